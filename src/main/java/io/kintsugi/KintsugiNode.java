@@ -41,22 +41,22 @@ import org.slf4j.LoggerFactory;
 /// them in reverse.
 final class KintsugiNode {
   private static final Logger LOG = LoggerFactory.getLogger(KintsugiNode.class);
-  private static final Duration TIMEOUT = Duration.ofSeconds(90);
-  private static final Duration STOP_LIMIT = Duration.ofSeconds(8);
+  private static final Duration SLOW_START_WARNING_INTERVAL = Duration.ofSeconds(90);
+  private static final Duration STOP_TIMEOUT = Duration.ofSeconds(8);
 
-  private record Deployed(String name, String id) {}
+  private record Deployment(String name, String id) {}
 
   private final NodeConfig config;
 
   /// Distinguishes this process from earlier runs of the same node.
-  private final String life = UUID.randomUUID().toString();
+  private final String processInstanceId = UUID.randomUUID().toString();
 
   private final @Nullable DataDirectoryLock lock;
   private final @Nullable EmbeddedPgServer postgres;
   private final Vertx vertx;
-  private boolean journalled;
-  private final Deque<Deployed> deployed = new ArrayDeque<>();
-  private final List<JsonObject> states = new ArrayList<>();
+  private boolean journalEnabled;
+  private final Deque<Deployment> deployments = new ArrayDeque<>();
+  private final List<JsonObject> verticleStates = new ArrayList<>();
 
   private KintsugiNode(
       NodeConfig config,
@@ -73,22 +73,22 @@ final class KintsugiNode {
   /// throws [StartupException] or the failed component's exception.
   ///
   /// @param cancelled aborts the startup when it completes
-  static KintsugiNode start(NodeConfig config, Future<Void> calledOff) {
-    var placement = VerticleDeploymentConfig.read(config.verticles());
-    makeDirectory(config.data());
-    boolean embedded = config.postgres() == null;
+  static KintsugiNode start(NodeConfig config, Future<Void> cancelled) {
+    var deploymentConfig = VerticleDeploymentConfig.read(config.verticlesFile());
+    createDataDirectory(config.dataDir());
+    boolean embedded = config.postgresUri() == null;
     // The embedded server acquires the lock itself.
-    var lock = embedded ? null : DataDirectoryLock.take(config.data());
-    var postgres = embedded ? EmbeddedPgServer.start(config.data()) : null;
-    var uri = postgres == null ? config.postgres() : postgres.address().revealUri();
+    var lock = embedded ? null : DataDirectoryLock.acquire(config.dataDir());
+    var postgres = embedded ? EmbeddedPgServer.start(config.dataDir()) : null;
+    var uri = postgres == null ? config.postgresUri() : postgres.address().revealUri();
     KintsugiNode node = null;
     try {
       SecretFile.write(postgresFile(config), uri + "\n");
       if (postgres != null) {
-        postgres.keepAlive();
+        postgres.startWatchdog();
       }
       node = new KintsugiNode(config, lock, postgres, Vertx.vertx(vertxOptions()));
-      node.deployAll(placement, calledOff);
+      node.deployAll(deploymentConfig, cancelled);
       // Warm up in the background after startup; the scalar kernel is used in the meantime.
       KernelSelector.warmUp();
       return node;
@@ -102,48 +102,50 @@ final class KintsugiNode {
     }
   }
 
-  private static void makeDirectory(Path data) {
+  private static void createDataDirectory(Path data) {
     try {
       Files.createDirectories(data);
     } catch (IOException e) {
-      throw new StartupException(
-          "Cannot create data directory " + data + ": " + e.getMessage(), e);
+      throw new StartupException("Cannot create data directory " + data + ": " + e.getMessage(), e);
     }
   }
 
   private static Path postgresFile(NodeConfig config) {
-    return config.data().resolve("postgres.uri");
+    return config.dataDir().resolve("postgres.uri");
   }
 
   private static Path keyFile(NodeConfig config) {
-    return config.data().resolve("cluster.key");
+    return config.dataDir().resolve("cluster.key");
   }
 
   /// Generates a cluster key if there is none, unless existing origins were written with one.
-  private void provideKey() {
+  private void ensureClusterKey() {
     var file = keyFile(config);
     // A dangling symlink may point to an unmounted volume and must not be replaced.
     if (Files.exists(file, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
-    boolean used =
-        isCatalogSealed()
-            || config.originsForShards().stream()
+    boolean keyInUse =
+        catalogHasOrigins()
+            || config.shardOrigins().stream()
                 .filter(origin -> origin.kind().equals("local"))
                 .map(origin -> Path.of(origin.settings().getOrDefault("path", "")))
                 .anyMatch(path -> Files.exists(path.resolve("kintsugi-origin.json")));
-    if (used) {
+    if (keyInUse) {
       throw new StartupException(
-          "The cluster key " + file + " is missing, but existing origins depend on it. Restore it from a backup.");
+          "The cluster key "
+              + file
+              + " is missing, but existing origins depend on it. Restore it from a backup.");
     }
     SecretFile.write(file, ClusterKey.generate(new SecureRandom()).revealHex() + "\n");
     LOG.info(
-        "Generated a cluster key; back it up, since data cannot be verified without it file={}", file);
+        "Generated a cluster key; back it up, since data cannot be verified without it file={}",
+        file);
   }
 
   /// Covers origins that are remote or down, whose marker files cannot be checked.
-  private boolean isCatalogSealed() {
-    if (deployed.isEmpty()) {
+  private boolean catalogHasOrigins() {
+    if (deployments.isEmpty()) {
       return false;
     }
     var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
@@ -153,23 +155,24 @@ final class KintsugiNode {
         .isEmpty();
   }
 
-  private void deployAll(VerticleDeploymentConfig placement, Future<Void> calledOff) {
-    journalled = placement.entries().stream().anyMatch(entry -> entry.name().equals("journal"));
+  private void deployAll(VerticleDeploymentConfig deploymentConfig, Future<Void> cancelled) {
+    journalEnabled =
+        deploymentConfig.entries().stream().anyMatch(entry -> entry.name().equals("journal"));
     publishStates(false);
-    if (SecretFile.isOpenToOthers(keyFile(config))) {
+    if (SecretFile.isReadableByOthers(keyFile(config))) {
       LOG.warn("Cluster key is readable by other users; run chmod 600 {}", keyFile(config));
     }
-    for (var entry : placement.entries()) {
+    for (var entry : deploymentConfig.entries()) {
       // The catalog needs no key and is deployed first, so it can show whether one existed.
       if (!entry.name().equals("catalog")) {
-        provideKey();
+        ensureClusterKey();
       }
-      deploy(entry, calledOff);
+      deploy(entry, cancelled);
     }
     publishStates(true);
   }
 
-  private void deploy(VerticleDeploymentConfig.Entry entry, Future<Void> calledOff) {
+  private void deploy(VerticleDeploymentConfig.Entry entry, Future<Void> cancelled) {
     var options =
         new DeploymentOptions()
             .setInstances(entry.instances())
@@ -177,18 +180,17 @@ final class KintsugiNode {
             .setConfig(configFor(entry));
     try {
       var deploying = Promise.<String>promise();
-      calledOff.onSuccess(
-          _ -> deploying.tryFail(new StartupException("shutdown requested")));
+      cancelled.onSuccess(_ -> deploying.tryFail(new StartupException("shutdown requested")));
       vertx
           .deployVerticle(entry.type(), options)
           .onSuccess(deploying::tryComplete)
           .onFailure(deploying::tryFail);
-      var id = awaited(entry.name(), deploying.future(), TIMEOUT);
-      deployed.push(new Deployed(entry.name(), id));
-      remember(entry, "deployed");
+      var id = awaitDeployment(entry.name(), deploying.future(), SLOW_START_WARNING_INTERVAL);
+      deployments.push(new Deployment(entry.name(), id));
+      recordState(entry, "deployed");
     } catch (RuntimeException e) {
-      remember(entry, "failed");
-      if (entry.required() || calledOff.isComplete()) {
+      recordState(entry, "failed");
+      if (entry.required() || cancelled.isComplete()) {
         throw new StartupException(
             "Cannot start verticle " + entry.name() + ": " + e.getMessage(), e);
       }
@@ -198,21 +200,21 @@ final class KintsugiNode {
 
   /// Waits indefinitely, logging periodic warnings. A large migration or journal replay starts over
   /// after a restart, so it might never finish under a timeout.
-  static String awaited(String name, Future<String> deploying, Duration timeout) {
-    for (int times = 1; ; times++) {
+  static String awaitDeployment(String name, Future<String> deploying, Duration warningInterval) {
+    for (int intervals = 1; ; intervals++) {
       try {
-        return deploying.await(timeout.toMillis(), TimeUnit.MILLISECONDS);
+        return deploying.await(warningInterval.toMillis(), TimeUnit.MILLISECONDS);
       } catch (TimeoutException e) {
         LOG.warn(
             "Verticle is still starting verticle={} elapsedSeconds={}",
             name,
-            times * timeout.toSeconds());
+            intervals * warningInterval.toSeconds());
       }
     }
   }
 
-  private void remember(VerticleDeploymentConfig.Entry entry, String state) {
-    states.add(
+  private void recordState(VerticleDeploymentConfig.Entry entry, String state) {
+    verticleStates.add(
         new JsonObject()
             .put("name", entry.name())
             .put("type", entry.type().getName())
@@ -229,56 +231,62 @@ final class KintsugiNode {
         .<String, String>getLocalMap("kintsugi.node")
         .put(
             "state",
-            new JsonObject().put("ready", ready).put("verticles", new JsonArray(states)).encode());
+            new JsonObject()
+                .put("ready", ready)
+                .put("verticles", new JsonArray(verticleStates))
+                .encode());
   }
 
   private JsonObject configFor(VerticleDeploymentConfig.Entry entry) {
-    var own = new JsonObject();
-    own.put("node", config.node()).put("life", life).put("version", BuildVersion.TEXT);
+    var json = new JsonObject();
+    json.put("node", config.node())
+        .put("life", processInstanceId)
+        .put("version", BuildVersion.TEXT);
     switch (entry.name()) {
       case "catalog" ->
-          own.put("postgresFile", postgresFile(config).toString())
-              .put("journal", journalled)
-              .put("graceMillis", config.graceMillis())
-              .put("originCount", config.originsForShards().size())
+          json.put("postgresFile", postgresFile(config).toString())
+              .put("journal", journalEnabled)
+              .put("graceMillis", config.gcGraceMillis())
+              .put("originCount", config.shardOrigins().size())
               .put("poolStrategy", config.pool().strategy());
-      case "collect" -> own.put("compactPercent", config.compactPercent());
+      case "collect" -> json.put("compactPercent", config.compactBelowPercent());
       case "cache" ->
-          own.put("folder", config.data().resolve("cache").toString())
-              .put("mode", config.cache())
+          json.put("folder", config.dataDir().resolve("cache").toString())
+              .put("mode", config.cacheMode())
               .put("limitBytes", config.cacheBytes());
-      case "tree" -> own.put("metadataBytes", config.metadataBytes());
+      case "tree" -> json.put("metadataBytes", config.metadataCacheBytes());
       case "metrics" -> {
         if (postgres != null) {
-          own.put("catalogFolder", config.data().resolve("postgres").toString());
+          json.put("catalogFolder", config.dataDir().resolve("postgres").toString());
         }
       }
-      case "origin" -> origins(own);
-      case "object", "scan", "journal", "heal" -> own.put("keyFile", keyFile(config).toString());
-      case "member" -> own.put("started", Instant.now().toString());
-      case "rest" -> own.put("hosts", new JsonArray(config.hosts())).put("port", config.httpPort());
-      case "s3" -> s3(own);
+      case "origin" -> addOriginConfig(json);
+      case "object", "scan", "journal", "heal" -> json.put("keyFile", keyFile(config).toString());
+      case "member" -> json.put("started", Instant.now().toString());
+      case "rest" ->
+          json.put("hosts", new JsonArray(config.hosts())).put("port", config.httpPort());
+      case "s3" -> addS3Config(json);
       default -> {}
     }
-    return own.mergeIn(new JsonObject(entry.config()), true);
+    return json.mergeIn(new JsonObject(entry.config()), true);
   }
 
-  private void s3(JsonObject own) {
-    own.put("hosts", new JsonArray(config.hosts()))
+  private void addS3Config(JsonObject json) {
+    json.put("hosts", new JsonArray(config.hosts()))
         .put("port", config.s3Port())
         .put("accessKey", config.s3AccessKey());
     var secret = config.s3Secret();
     var file = config.s3SecretFile();
     if (secret != null) {
-      own.put("secretKey", secret.reveal());
+      json.put("secretKey", secret.reveal());
     } else if (file != null) {
-      own.put("secretFile", file.toString());
+      json.put("secretFile", file.toString());
     } else {
-      own.put("secretKey", NodeConfig.DEV_SECRET_KEY);
+      json.put("secretKey", NodeConfig.DEV_SECRET_KEY);
     }
   }
 
-  private void origins(JsonObject own) {
+  private void addOriginConfig(JsonObject json) {
     var list = new JsonArray();
     for (var origin : config.origins()) {
       var settings = new JsonObject();
@@ -301,8 +309,8 @@ final class KintsugiNode {
               .put("role", origin.role()));
     }
     var pool = config.pool();
-    own.put("keyFile", keyFile(config).toString())
-        .put("dataFolder", config.data().toString())
+    json.put("keyFile", keyFile(config).toString())
+        .put("dataFolder", config.dataDir().toString())
         .put("origins", list)
         .put(
             "pool",
@@ -313,34 +321,34 @@ final class KintsugiNode {
                 .put("autoFailover", pool.autoFailover())
                 .put("minHealthyBackends", pool.minHealthyBackends()));
     if (config.checkTimeoutMillis() != null) {
-      own.put("checkTimeoutMillis", config.checkTimeoutMillis());
+      json.put("checkTimeoutMillis", config.checkTimeoutMillis());
     }
     var health = new JsonObject();
     config
         .unhealthyThresholds()
-        .forEach((kind, fall) -> health.put(kind, new JsonObject().put("fall", fall)));
-    own.put("health", health);
+        .forEach((kind, threshold) -> health.put(kind, new JsonObject().put("fall", threshold)));
+    json.put("health", health);
   }
 
   /// Returns the base URL of a gateway (`rest` or `s3`), if it is deployed.
-  Optional<String> url(String edge) {
+  Optional<String> url(String gateway) {
     var ports = vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports");
-    return Optional.ofNullable(ports.get(edge))
+    return Optional.ofNullable(ports.get(gateway))
         .map(port -> "http://%s:%d".formatted(config.hosts().getFirst(), port));
   }
 
   /// Stops the gateways first and the database last. Each step has a timeout.
   void stop() {
-    while (!deployed.isEmpty()) {
-      var next = deployed.pop();
+    while (!deployments.isEmpty()) {
+      var deployment = deployments.pop();
       try {
-        vertx.undeploy(next.id()).await(STOP_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+        vertx.undeploy(deployment.id()).await(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
       } catch (TimeoutException | RuntimeException e) {
-        LOG.warn("Verticle did not stop cleanly verticle={}", next.name(), e);
+        LOG.warn("Verticle did not stop cleanly verticle={}", deployment.name(), e);
       }
     }
     try {
-      vertx.close().await(STOP_LIMIT.toMillis(), TimeUnit.MILLISECONDS);
+      vertx.close().await(STOP_TIMEOUT.toMillis(), TimeUnit.MILLISECONDS);
     } catch (TimeoutException | RuntimeException e) {
       LOG.warn("Vert.x did not close cleanly", e);
     }

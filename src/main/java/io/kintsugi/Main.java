@@ -19,32 +19,32 @@ import picocli.CommandLine;
 
 /// Entry point of the server process. Runs a node until SIGTERM or Ctrl-C.
 public final class Main {
-  private static final long START_SECONDS = 25;
+  private static final long STARTUP_CANCEL_TIMEOUT_SECONDS = 25;
 
   private Main() {}
 
   public static void main(String[] args) throws InterruptedException {
-    int code = run(args);
-    if (code != 0) {
-      System.exit(code);
+    int exitCode = run(args);
+    if (exitCode != 0) {
+      System.exit(exitCode);
     }
   }
 
   private static int run(String[] args) throws InterruptedException {
-    var flags = new NodeOptions();
-    var line = new CommandLine(flags);
+    var options = new NodeOptions();
+    var commandLine = new CommandLine(options);
     try {
-      line.parseArgs(args);
-      if (line.isUsageHelpRequested()) {
-        line.usage(System.out);
+      commandLine.parseArgs(args);
+      if (commandLine.isUsageHelpRequested()) {
+        commandLine.usage(System.out);
         return 0;
       }
-      if (line.isVersionHelpRequested()) {
-        line.printVersionHelp(System.out);
+      if (commandLine.isVersionHelpRequested()) {
+        commandLine.printVersionHelp(System.out);
         return 0;
       }
-      var config = flags.resolve(System.getenv());
-      stopWithParent(System.getenv());
+      var config = options.resolve(System.getenv());
+      exitWithParent(System.getenv());
       serve(config);
       return 0;
     } catch (CommandLine.ParameterException e) {
@@ -57,32 +57,32 @@ public final class Main {
   }
 
   /// Exits when the process given by KINTSUGI_PARENT exits, so demos and tests do not leak nodes.
-  private static void stopWithParent(Map<String, String> env) {
+  private static void exitWithParent(Map<String, String> env) {
     var parent = env.get("KINTSUGI_PARENT");
     if (parent == null || parent.isEmpty()) {
       return;
     }
     if (!parent.matches("[0-9]{1,10}")) {
-      throw new StartupException(
-          "KINTSUGI_PARENT must be a process id, not '" + parent + "'");
+      throw new StartupException("KINTSUGI_PARENT must be a process id, not '" + parent + "'");
     }
     var process = ProcessHandle.of(Long.parseLong(parent));
     if (process.isEmpty()) {
-      throw new StartupException("Parent process " + parent + " (KINTSUGI_PARENT) has already exited");
+      throw new StartupException(
+          "Parent process " + parent + " (KINTSUGI_PARENT) has already exited");
     }
-    stopWith(process.get());
+    watchParent(process.get());
   }
 
   /// Confirms the exit in `/proc`, because the JDK reports a live process as exited when it runs
   /// out of file descriptors.
-  private static void stopWith(ProcessHandle parent) {
+  private static void watchParent(ProcessHandle parent) {
     var _ =
         parent
             .onExit()
             .thenRun(() -> {
               if (Files.exists(Path.of("/proc", Long.toString(parent.pid())))) {
                 CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS)
-                    .execute(() -> stopWith(parent));
+                    .execute(() -> watchParent(parent));
               } else {
                 System.exit(0);
               }
@@ -92,36 +92,38 @@ public final class Main {
   private static void serve(NodeConfig config) throws InterruptedException {
     LoggingConfigurator.apply(config.node(), config.logFormat(), config.logLevels());
     CrashPoint.armed()
-        .ifPresent(point -> LoggerFactory.getLogger(Main.class).warn("Crash point armed point={}", point));
+        .ifPresent(
+            point -> LoggerFactory.getLogger(Main.class).warn("Crash point armed point={}", point));
     // Register the hook first, so an interrupted startup does not leave PostgreSQL running.
     var started = new CompletableFuture<KintsugiNode>();
-    var calledOff = Promise.<Void>promise();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, calledOff), "stop"));
+    var cancelled = Promise.<Void>promise();
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, cancelled), "stop"));
     KintsugiNode node;
     try {
-      node = KintsugiNode.start(config, calledOff.future());
+      node = KintsugiNode.start(config, cancelled.future());
       started.complete(node);
     } catch (RuntimeException | Error e) {
       started.completeExceptionally(e);
       throw e;
     }
-    if (config.isForDevelopment()) {
+    if (config.usesDevCredentials()) {
       System.out.println(
-          "development mode: S3 keys are kintsugi / kintsugi-secret and REST needs no token on loopback; do not store sensitive data");
+          "development mode: S3 keys are kintsugi / kintsugi-secret and REST needs no token on"
+              + " loopback; do not store sensitive data");
     }
-    var line = new StringBuilder("ready");
-    node.url("rest").ifPresent(url -> line.append(" http=").append(url));
-    node.url("s3").ifPresent(url -> line.append(" s3=").append(url));
-    CrashPoint.serving();
-    System.out.println(line);
+    var readyLine = new StringBuilder("ready");
+    node.url("rest").ifPresent(url -> readyLine.append(" http=").append(url));
+    node.url("s3").ifPresent(url -> readyLine.append(" s3=").append(url));
+    CrashPoint.markServing();
+    System.out.println(readyLine);
     new CountDownLatch(1).await();
   }
 
   /// Stops the node or cancels its startup. A failed startup has already cleaned up.
-  private static void stop(CompletableFuture<KintsugiNode> started, Promise<Void> calledOff) {
-    calledOff.complete();
+  private static void stop(CompletableFuture<KintsugiNode> started, Promise<Void> cancelled) {
+    cancelled.complete();
     try {
-      started.get(START_SECONDS, TimeUnit.SECONDS).stop();
+      started.get(STARTUP_CANCEL_TIMEOUT_SECONDS, TimeUnit.SECONDS).stop();
     } catch (ExecutionException | TimeoutException e) {
       LoggerFactory.getLogger(Main.class).debug("Startup did not complete, nothing to stop", e);
     } catch (InterruptedException e) {

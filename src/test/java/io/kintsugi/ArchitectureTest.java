@@ -25,9 +25,9 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.HashSet;
-import java.util.regex.Pattern;
 import java.util.List;
 import java.util.Set;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
@@ -59,7 +59,7 @@ class ArchitectureTest {
           .importPackages(BASE);
 
   @Test
-  void featuresMeetOnlyOnTheBus() {
+  void featuresDoNotDependOnEachOther() {
     slices()
         .matching(BASE + ".(" + String.join("|", FEATURES) + ")..")
         .should()
@@ -68,7 +68,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void contractsKnowOnlyTheKernel() {
+  void contractsDependOnlyOnCore() {
     classes()
         .that()
         .resideInAPackage(BASE + ".contract..")
@@ -84,7 +84,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void formatErasureAndMirrorKnowOnlyTheJdkAndThemselves() {
+  void formatErasureAndDeltaAreSelfContained() {
     for (var library : List.of("format", "erasure", "delta")) {
       classes()
           .that()
@@ -104,7 +104,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void librariesKnowNoFeature() {
+  void librariesDoNotDependOnFeatures() {
     noClasses()
         .that()
         .resideInAnyPackage(
@@ -120,7 +120,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void driversAreKnownToOriginAlone() {
+  void onlyOriginUsesDrivers() {
     noClasses()
         .that()
         .resideOutsideOfPackages(BASE + ".origin..", BASE + ".driver..")
@@ -131,7 +131,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void onlyTheCatalogKnowsTheDatabase() {
+  void onlyCatalogUsesDatabase() {
     noClasses()
         .that()
         .resideInAnyPackage(FEATURE_PACKAGES)
@@ -145,7 +145,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void onlyEdgesAndDriversKnowHttp() {
+  void onlyGatewaysAndDriversUseHttp() {
     noClasses()
         .that()
         .resideOutsideOfPackages(
@@ -159,7 +159,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void theCommandLineKnowsOnlyContracts() {
+  void cliDoesNotDependOnVertxOrFeatures() {
     noClasses()
         .that()
         .resideInAPackage(BASE + ".cli..")
@@ -173,7 +173,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void pureMeansPure() {
+  void pureClassesUseNoIoOrConcurrency() {
     noClasses()
         .that(describe("are @Pure", ArchitectureTest::isPure))
         .should()
@@ -190,7 +190,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void onlyTheKernelKnowsTheTime() {
+  void featuresUseInjectedClockAndRandomness() {
     noClasses()
         .that()
         .resideInAnyPackage(FEATURE_PACKAGES)
@@ -208,7 +208,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void verticlesJsonNamesEveryRootVerticleAndNothingElse() {
+  void verticlesJsonListsExactlyTheRootVerticles() {
     var listed =
         VerticleDeploymentConfig.read(Path.of("verticles.json")).entries().stream()
             .map(entry -> entry.type().getName())
@@ -216,14 +216,15 @@ class ArchitectureTest {
     var roots =
         CODE.stream()
             .filter(type -> type.isAssignableTo(Deployable.class))
-            .filter(type -> type.getModifiers().contains(JavaModifier.PUBLIC) && !type.isInterface())
+            .filter(
+                type -> type.getModifiers().contains(JavaModifier.PUBLIC) && !type.isInterface())
             .map(JavaClass::getName)
             .collect(Collectors.toSet());
     assertThat(listed).isEqualTo(roots);
   }
 
   @Test
-  void everyRootVerticleHasATestOfItsOwn() {
+  void everyRootVerticleHasTest() {
     for (var entry : VerticleDeploymentConfig.read(Path.of("verticles.json")).entries()) {
       var path = "src/test/java/" + entry.type().getName().replace('.', '/');
       assertThat(List.of(Path.of(path + "Test.java"), Path.of(path + "IT.java")))
@@ -233,21 +234,26 @@ class ArchitectureTest {
   }
 
   @Test
-  void everyCallHasExactlyOneAnswerer() throws IOException {
-    var registration = Pattern.compile("\\b(?:answer|handle)\\w*\\(\\s*(?:env,\\s*)?(\\w+Contract\\.[A-Z_]+)");
+  void everyCallIsHandledByExactlyOneFeature() throws IOException {
+    var registration =
+        Pattern.compile("\\b(?:answer|handle)\\w*\\(\\s*(?:env,\\s*)?(\\w+Contract\\.[A-Z_]+)");
     var handlers = new HashMap<String, Set<String>>();
     for (var feature : FEATURES) {
       for (var text : sources(Path.of("src/main/java/io/kintsugi", feature))) {
-        registration.matcher(text).results()
-            .forEach(match -> handlers.computeIfAbsent(match.group(1), _ -> new HashSet<>()).add(feature));
+        registration
+            .matcher(text)
+            .results()
+            .forEach(match ->
+                handlers.computeIfAbsent(match.group(1), _ -> new HashSet<>()).add(feature));
       }
     }
-    var methods = CODE.stream()
-        .flatMap(type -> type.getFields().stream())
-        .filter(field -> field.getOwner().getPackageName().startsWith(BASE + ".contract"))
-        .filter(field -> field.getRawType().isEquivalentTo(RpcMethod.class))
-        .map(field -> field.getOwner().getSimpleName() + "." + field.getName())
-        .toList();
+    var methods =
+        CODE.stream()
+            .flatMap(type -> type.getFields().stream())
+            .filter(field -> field.getOwner().getPackageName().startsWith(BASE + ".contract"))
+            .filter(field -> field.getRawType().isEquivalentTo(RpcMethod.class))
+            .map(field -> field.getOwner().getSimpleName() + "." + field.getName())
+            .toList();
     assertThat(handlers).isNotEmpty().containsOnlyKeys(methods);
     handlers.forEach((method, features) -> assertThat(features).as(method).hasSize(1));
   }
@@ -263,7 +269,7 @@ class ArchitectureTest {
   }
 
   @Test
-  void sourceIsTidy() throws IOException {
+  void sourceFollowsConventions() throws IOException {
     try (var files = Files.walk(Path.of("src/main/java"))) {
       for (var file : files.filter(f -> f.toString().endsWith(".java")).toList()) {
         var text = Files.readString(file);

@@ -15,7 +15,8 @@ import org.junit.jupiter.api.io.TempDir;
 /// Tests that `bin/kintsugi` rebuilds cleanly after another version is checked out.
 class BuildTest {
   /// Records the files in `target` and fails.
-  private static final String MAVEN = "#!/bin/sh\nfind target -type f | sort > found\nexit 1\n";
+  private static final String FAKE_MAVEN =
+      "#!/bin/sh\nfind target -type f | sort > found\nexit 1\n";
 
   @TempDir private Path home;
 
@@ -26,12 +27,12 @@ class BuildTest {
   }
 
   @Test
-  void nothingOfAnotherVersionGetsIntoTheProgram() throws Exception {
+  void rebuildRemovesStaleArtifacts() throws Exception {
     Files.createDirectories(home.resolve("bin"));
     for (var script : List.of("bin/kintsugi", "bin/jdk.sh")) {
       Files.copy(Path.of(script), home.resolve(script));
     }
-    var maven = write("tools/mvn", MAVEN);
+    var maven = write("tools/mvn", FAKE_MAVEN);
     Files.setPosixFilePermissions(maven, PosixFilePermissions.fromString("rwx------"));
     write("target/classes/db/migration/V99__newer.sql", "");
     write("target/lib/library-1.0.jar", "");

@@ -14,12 +14,12 @@ import org.junit.jupiter.api.Timeout;
 class KintsugiNodeTest {
   /// Simulates a long schema migration.
   @Test
-  void aPartThatTakesItsTimeIsWaitedFor() throws Exception {
+  void waitsForSlowDeployment() throws Exception {
     var deploying = Promise.<String>promise();
-    try (var starter = Executors.newSingleThreadExecutor()) {
+    try (var executor = Executors.newSingleThreadExecutor()) {
       var id =
-          starter.submit(
-              () -> KintsugiNode.awaited("catalog", deploying.future(), Duration.ofMillis(5)));
+          executor.submit(() ->
+              KintsugiNode.awaitDeployment("catalog", deploying.future(), Duration.ofMillis(5)));
       deploying.future().timeout(50, TimeUnit.MILLISECONDS).otherwiseEmpty().await();
       assertThat(id.isDone()).isFalse();
       deploying.complete("served");

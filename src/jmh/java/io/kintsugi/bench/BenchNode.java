@@ -30,20 +30,20 @@ final class BenchNode implements AutoCloseable {
   private final Process process;
   private final HttpClient client = HttpClient.newHttpClient();
   private final String http;
-  private final S3Client s3;
+  private final BenchS3Client s3;
 
   private BenchNode(Process process, String ready) {
     this.process = process;
-    http = after(ready, "http=");
-    s3 = new S3Client(URI.create(after(ready, "s3=")), "kintsugi", "kintsugi-secret");
+    http = valueAfter(ready, "http=");
+    s3 = new BenchS3Client(URI.create(valueAfter(ready, "s3=")), "kintsugi", "kintsugi-secret");
   }
 
   static BenchNode start(Path data, String... flags) throws IOException {
-    return startIn("1g", data, flags);
+    return startWithHeap("1g", data, flags);
   }
 
   /// @param heap the `-Xmx` value
-  static BenchNode startIn(String heap, Path data, String... flags) throws IOException {
+  static BenchNode startWithHeap(String heap, Path data, String... flags) throws IOException {
     var command =
         new ArrayList<>(
             List.of(
@@ -72,16 +72,16 @@ final class BenchNode implements AutoCloseable {
         "the node did not start: " + Files.readString(data.resolve("node.log")));
   }
 
-  private static String after(String line, String word) {
-    return line.substring(line.indexOf(word) + word.length()).strip().split(" ", 2)[0];
+  private static String valueAfter(String line, String prefix) {
+    return line.substring(line.indexOf(prefix) + prefix.length()).strip().split(" ", 2)[0];
   }
 
-  S3Client s3() {
+  BenchS3Client s3() {
     return s3;
   }
 
   /// Sends a REST request and returns the `data` field.
-  JsonNode ask(String method, String path, String body) throws Exception {
+  JsonNode request(String method, String path, String body) throws Exception {
     var request =
         HttpRequest.newBuilder(URI.create(http + path))
             .method(
@@ -102,10 +102,10 @@ final class BenchNode implements AutoCloseable {
 
   /// Runs a full scan and returns its final status.
   JsonNode scan(String mode) throws Exception {
-    var asked = "{\"strategy\":{\"type\":\"Full\",\"mode\":\"" + mode + "\"}}";
-    var id = ask("POST", "/admin/scan/start", asked).get("scan_id").asText();
+    var body = "{\"strategy\":{\"type\":\"Full\",\"mode\":\"" + mode + "\"}}";
+    var id = request("POST", "/admin/scan/start", body).get("scan_id").asText();
     while (true) {
-      var scan = ask("GET", "/admin/scan/" + id + "/status", "");
+      var scan = request("GET", "/admin/scan/" + id + "/status", "");
       var status = scan.path("status").asText();
       if (status.equals("Completed")) {
         return scan;
@@ -131,8 +131,8 @@ final class BenchNode implements AutoCloseable {
   long liveHeapBytes() throws Exception {
     var pid = Long.toString(jvm(process.toHandle()).pid());
     var jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-    Peers.run(jcmd, pid, "GC.run");
-    var used = USED.matcher(Peers.run(jcmd, pid, "GC.heap_info"));
+    BenchCommands.run(jcmd, pid, "GC.run");
+    var used = USED.matcher(BenchCommands.run(jcmd, pid, "GC.heap_info"));
     if (!used.find()) {
       throw new IllegalStateException("Cannot parse heap usage from jcmd");
     }
@@ -145,8 +145,8 @@ final class BenchNode implements AutoCloseable {
 
   /// The launcher either execs the JVM or runs it as a child.
   private static ProcessHandle jvm(ProcessHandle script) {
-    boolean itself = script.info().command().orElse("").endsWith("java");
-    return itself
+    boolean isJvm = script.info().command().orElse("").endsWith("java");
+    return isJvm
         ? script
         : script
             .descendants()

@@ -41,7 +41,7 @@ public class CodecBenchmark {
 
   @Setup
   public void fill() {
-    KernelSelector.awaitWarm(Duration.ofSeconds(30));
+    KernelSelector.awaitSelection(Duration.ofSeconds(30));
     shards = new byte[8][OFFSET + cellBytes];
     for (byte[] shard : shards) {
       new Random(1).nextBytes(shard);

@@ -23,7 +23,7 @@ final class IsaL {
           "ec_encode_data",
           FunctionDescriptor.ofVoid(JAVA_INT, JAVA_INT, JAVA_INT, ADDRESS, ADDRESS, ADDRESS));
 
-  private static final MethodHandle SUM =
+  private static final MethodHandle CRC32C =
       handle("crc32_iscsi", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT, JAVA_INT));
 
   private final int k;
@@ -54,16 +54,16 @@ final class IsaL {
   }
 
   /// Returns the same value as `java.util.zip.CRC32C`.
-  static int sum(MemorySegment cell, int cellBytes) {
+  static int crc32c(MemorySegment cell, int cellBytes) {
     try {
-      return ~(int) SUM.invokeExact(cell, cellBytes, -1);
+      return ~(int) CRC32C.invokeExact(cell, cellBytes, -1);
     } catch (Throwable e) {
       throw new IllegalStateException("crc32_iscsi", e);
     }
   }
 
   /// Allocates 64-byte-aligned cells and returns the array of pointers to them.
-  static MemorySegment cells(int count, int cellBytes) {
+  static MemorySegment allocateCells(int count, int cellBytes) {
     var pointers = Arena.global().allocate(MemoryLayout.sequenceLayout(count, ADDRESS));
     for (int i = 0; i < count; i++) {
       pointers.setAtIndex(ADDRESS, i, Arena.global().allocate(cellBytes, 64));

@@ -5,41 +5,41 @@ import java.io.InputStream;
 /// Input stream that repeats one chunk, replacing its first eight bytes with the repetition's
 /// index.
 final class RepeatedBytes extends InputStream {
-  private final byte[] piece;
+  private final byte[] chunk;
   private final long end;
-  private long at;
+  private long position;
 
   /// @param from start position, a multiple of the chunk length
-  RepeatedBytes(byte[] piece, long from, long end) {
-    this.piece = piece.clone();
-    at = from;
+  RepeatedBytes(byte[] chunk, long from, long end) {
+    this.chunk = chunk.clone();
+    position = from;
     this.end = end;
   }
 
   @Override
   public int read() {
-    var one = new byte[1];
-    return read(one, 0, 1) < 0 ? -1 : one[0] & 0xff;
+    var single = new byte[1];
+    return read(single, 0, 1) < 0 ? -1 : single[0] & 0xff;
   }
 
   @Override
-  public int read(byte[] target, int offset, int wanted) {
-    if (at == end) {
+  public int read(byte[] target, int offset, int length) {
+    if (position == end) {
       return -1;
     }
-    int from = (int) (at % piece.length);
+    int from = (int) (position % chunk.length);
     if (from == 0) {
-      number(at / piece.length);
+      writeIndex(position / chunk.length);
     }
-    int given = (int) Math.min(Math.min(wanted, piece.length - from), end - at);
-    System.arraycopy(piece, from, target, offset, given);
-    at += given;
-    return given;
+    int count = (int) Math.min(Math.min(length, chunk.length - from), end - position);
+    System.arraycopy(chunk, from, target, offset, count);
+    position += count;
+    return count;
   }
 
-  private void number(long number) {
+  private void writeIndex(long number) {
     for (int i = 0; i < Long.BYTES; i++) {
-      piece[i] = (byte) (number >>> 8 * i);
+      chunk[i] = (byte) (number >>> 8 * i);
     }
   }
 }

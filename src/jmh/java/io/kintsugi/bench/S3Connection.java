@@ -18,12 +18,12 @@ final class S3Connection implements AutoCloseable {
   private static final Pattern LENGTH = Pattern.compile("(?i)\r\ncontent-length: (\\d+)");
   private static final String HEAD_END = "\r\n\r\n";
 
-  private final S3Client signer;
+  private final BenchS3Client signer;
   private final URI base;
   private final SocketChannel channel;
   private final ByteBuffer incoming = ByteBuffer.allocate(64 << 10);
 
-  S3Connection(S3Client signer, URI base) throws IOException {
+  S3Connection(BenchS3Client signer, URI base) throws IOException {
     this.signer = signer;
     this.base = base;
     channel = SocketChannel.open(new InetSocketAddress(base.getHost(), base.getPort()));
@@ -31,18 +31,18 @@ final class S3Connection implements AutoCloseable {
   }
 
   /// Uploads `chunk` repeated `times` times (at least once).
-  void put(String path, ByteBuffer piece, long times) throws IOException, GeneralSecurityException {
-    send(head("PUT", path, piece.remaining() * times), piece.duplicate());
+  void put(String path, ByteBuffer chunk, long times) throws IOException, GeneralSecurityException {
+    send(head("PUT", path, chunk.remaining() * times), chunk.duplicate());
     for (long sent = 1; sent < times; sent++) {
-      send(piece.duplicate());
+      send(chunk.duplicate());
     }
-    answer(path);
+    readResponse(path);
   }
 
   /// Downloads and discards an object, returning its size in bytes.
   long get(String path) throws IOException, GeneralSecurityException {
     send(head("GET", path, 0));
-    return answer(path);
+    return readResponse(path);
   }
 
   private ByteBuffer head(String method, String path, long sizeBytes)
@@ -55,13 +55,13 @@ final class S3Connection implements AutoCloseable {
     return ByteBuffer.wrap(head.toString().getBytes(ISO_8859_1));
   }
 
-  private void send(ByteBuffer... pieces) throws IOException {
-    while (pieces[pieces.length - 1].hasRemaining()) {
-      channel.write(pieces);
+  private void send(ByteBuffer... buffers) throws IOException {
+    while (buffers[buffers.length - 1].hasRemaining()) {
+      channel.write(buffers);
     }
   }
 
-  private long answer(String path) throws IOException {
+  private long readResponse(String path) throws IOException {
     var text = "";
     while (!text.contains(HEAD_END)) {
       text += new String(incoming.array(), 0, receive(), ISO_8859_1);

@@ -45,10 +45,10 @@ final class Snapraid {
   }
 
   /// Runs a command and returns its duration in seconds.
-  double seconds(String... arguments) throws Exception {
+  double runTimed(String... arguments) throws Exception {
     var command =
         new ArrayList<>(List.of("snapraid", "--test-skip-device", "-c", config.toString()));
     command.addAll(Arrays.asList(arguments));
-    return Peers.seconds(command);
+    return BenchCommands.runTimed(command);
   }
 }

@@ -8,9 +8,9 @@ import java.util.Locale;
 @Pure
 final class CacheAdmissionPolicy {
   /// An entry may use at most 1/8 of the cache, so that it cannot evict all others.
-  static final int LARGEST_SHARE = 8;
+  static final int MAX_ENTRY_DIVISOR = 8;
 
-  static final long SPARE_BYTES = 1L << 30;
+  static final long MIN_FREE_BYTES = 1L << 30;
 
   enum Reason {
     WANTED,
@@ -22,7 +22,7 @@ final class CacheAdmissionPolicy {
     /// The limit of concurrent cache writes is reached.
     BUSY;
 
-    String word() {
+    String wireName() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
   }
@@ -36,7 +36,7 @@ final class CacheAdmissionPolicy {
       CacheConfig config,
       long sizeBytes,
       boolean remote,
-      boolean there,
+      boolean alreadyCached,
       boolean busy,
       long freeBytes) {
     if (config.mode() == Mode.OFF || config.limitBytes() == 0) {
@@ -45,15 +45,15 @@ final class CacheAdmissionPolicy {
     if (config.mode() == Mode.REMOTE && !remote) {
       return Reason.LOCAL;
     }
-    if (there) {
+    if (alreadyCached) {
       return Reason.THERE;
     }
-    if (CacheFile.fileBytes(sizeBytes) > config.limitBytes() / LARGEST_SHARE) {
+    if (CacheFile.fileBytes(sizeBytes) > config.limitBytes() / MAX_ENTRY_DIVISOR) {
       return Reason.TOO_LARGE;
     }
     if (busy) {
       return Reason.BUSY;
     }
-    return freeBytes - sizeBytes < SPARE_BYTES ? Reason.DISK_FULL : Reason.WANTED;
+    return freeBytes - sizeBytes < MIN_FREE_BYTES ? Reason.DISK_FULL : Reason.WANTED;
   }
 }

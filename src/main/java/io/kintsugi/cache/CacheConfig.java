@@ -8,7 +8,7 @@ import java.util.List;
 ///
 /// @param limitBytes the maximum total size of the cache files
 record CacheConfig(Path directory, Mode mode, long limitBytes) {
-  private static final long USUAL_BYTES = 10_000_000_000L;
+  private static final long DEFAULT_LIMIT_BYTES = 10_000_000_000L;
 
   /// Selects which objects are cached.
   enum Mode {
@@ -17,14 +17,14 @@ record CacheConfig(Path directory, Mode mode, long limitBytes) {
     REMOTE("remote"),
     ALL("all");
 
-    private final String word;
+    private final String wireName;
 
-    Mode(String word) {
-      this.word = word;
+    Mode(String wireName) {
+      this.wireName = wireName;
     }
 
-    String word() {
-      return word;
+    String wireName() {
+      return wireName;
     }
   }
 
@@ -33,21 +33,21 @@ record CacheConfig(Path directory, Mode mode, long limitBytes) {
     if (directory == null) {
       throw new IllegalArgumentException("cache: folder is missing");
     }
-    long limitBytes = config.getLong("limitBytes", USUAL_BYTES);
+    long limitBytes = config.getLong("limitBytes", DEFAULT_LIMIT_BYTES);
     if (limitBytes < 0) {
       throw new IllegalArgumentException("cache: limitBytes must not be negative");
     }
     return new CacheConfig(
-        Path.of(directory), mode(config.getString("mode", "remote")), limitBytes);
+        Path.of(directory), parseMode(config.getString("mode", "remote")), limitBytes);
   }
 
-  private static Mode mode(String word) {
+  private static Mode parseMode(String wireName) {
     for (var mode : Mode.values()) {
-      if (mode.word().equals(word)) {
+      if (mode.wireName().equals(wireName)) {
         return mode;
       }
     }
     throw new IllegalArgumentException(
-        "cache: mode must be one of " + List.of("off", "remote", "all") + ", not " + word);
+        "cache: mode must be one of " + List.of("off", "remote", "all") + ", not " + wireName);
   }
 }

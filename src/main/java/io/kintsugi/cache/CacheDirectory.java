@@ -16,10 +16,10 @@ import java.util.regex.Pattern;
 /// while incomplete. The modification time records the last use, so the LRU order survives
 /// restarts. All file operations block.
 final class CacheDirectory {
-  private static final Pattern NAME = Pattern.compile("[0-9a-f]{32}");
+  private static final Pattern VERSION_ID = Pattern.compile("[0-9a-f]{32}");
   private static final int DIRECTORY_DIGITS = 2;
 
-  record Found(String versionId, long fileBytes, Instant used) {}
+  record ExistingFile(String versionId, long fileBytes, Instant lastUsed) {}
 
   private final Path directory;
 
@@ -29,10 +29,10 @@ final class CacheDirectory {
 
   /// Deletes incomplete files and returns the entries, least recently used first. Unrelated files
   /// are ignored.
-  List<Found> tidy() throws IOException {
+  List<ExistingFile> recover() throws IOException {
     Files.createDirectories(directory);
     Files.setPosixFilePermissions(directory, PosixFilePermissions.fromString("rwx------"));
-    var found = new ArrayList<Found>();
+    var files = new ArrayList<ExistingFile>();
     try (var paths = Files.walk(directory, 2)) {
       for (var path : (Iterable<Path>) paths::iterator) {
         var name = String.valueOf(path.getFileName());
@@ -41,17 +41,19 @@ final class CacheDirectory {
         }
         if (name.endsWith(".part")) {
           Files.deleteIfExists(path);
-        } else if (NAME.matcher(name).matches()) {
-          found.add(new Found(name, Files.size(path), Files.getLastModifiedTime(path).toInstant()));
+        } else if (VERSION_ID.matcher(name).matches()) {
+          files.add(
+              new ExistingFile(
+                  name, Files.size(path), Files.getLastModifiedTime(path).toInstant()));
         }
       }
     }
-    found.sort(Comparator.comparing(Found::used));
-    return found;
+    files.sort(Comparator.comparing(ExistingFile::lastUsed));
+    return files;
   }
 
   static boolean isVersionId(String text) {
-    return NAME.matcher(text).matches();
+    return VERSION_ID.matcher(text).matches();
   }
 
   private Path path(String versionId) {
@@ -60,24 +62,24 @@ final class CacheDirectory {
         .resolve(versionId);
   }
 
-  private Path part(String versionId) {
+  private Path tempPath(String versionId) {
     return path(versionId).resolveSibling(versionId + ".part");
   }
 
-  CacheFile begin(String versionId, long sizeBytes) throws IOException {
-    var part = part(versionId);
-    Files.createDirectories(part.getParent());
-    Files.deleteIfExists(part);
-    return CacheFile.create(part, versionId, sizeBytes);
+  CacheFile createTemp(String versionId, long sizeBytes) throws IOException {
+    var tempPath = tempPath(versionId);
+    Files.createDirectories(tempPath.getParent());
+    Files.deleteIfExists(tempPath);
+    return CacheFile.create(tempPath, versionId, sizeBytes);
   }
 
   /// Renames a completely written file to its final name.
-  void finish(String versionId) throws IOException {
-    Files.move(part(versionId), path(versionId));
+  void commit(String versionId) throws IOException {
+    Files.move(tempPath(versionId), path(versionId));
   }
 
-  void giveUp(String versionId) throws IOException {
-    Files.deleteIfExists(part(versionId));
+  void deleteTemp(String versionId) throws IOException {
+    Files.deleteIfExists(tempPath(versionId));
   }
 
   CacheFile open(String versionId) throws IOException {

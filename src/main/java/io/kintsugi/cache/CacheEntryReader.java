@@ -16,44 +16,45 @@ final class CacheEntryReader {
   private final OfflineCache cache;
   private final ReadCopy request;
   private final long endOffset;
-  private long at;
-  private boolean over;
+  private long position;
+  private boolean closed;
 
   CacheEntryReader(OfflineCache cache, ReadCopy request) {
     this.cache = cache;
     this.request = request;
-    at = request.offset();
+    position = request.offset();
     endOffset = request.offset() + request.lengthBytes();
   }
 
-  private record Opened(CacheFile file, Buffer first) {}
+  private record OpenedFile(CacheFile file, Buffer firstBlock) {}
 
   /// Completes once the first block is verified.
-  Future<CopyOpened> run(Instant stored) {
+  Future<CopyOpened> run(Instant storedAt) {
     return cache
-        .onDisk(this::open)
+        .runBlocking(this::open)
         .map(opened -> {
-          var sink = cache.env().streams().connect(request.into());
+          var sink = cache.env().streams().connect(request.destination());
           sink.done()
               .onComplete(_ -> {
-                over = true;
-                cache.onDisk(() -> {
+                closed = true;
+                cache.runBlocking(() -> {
                   opened.file().close();
                   return true;
                 });
               });
-          send(opened.file(), sink, opened.first());
-          return new CopyOpened(stored);
+          send(opened.file(), sink, opened.firstBlock());
+          return new CopyOpened(storedAt);
         });
   }
 
-  private Opened open() throws IOException {
-    var file = cache.shelf().open(request.versionId());
+  private OpenedFile open() throws IOException {
+    var file = cache.directory().open(request.versionId());
     try {
       if (request.offset() < 0 || request.lengthBytes() < 0 || endOffset > file.sizeBytes()) {
-        throw KintsugiException.of(FailureCode.INVALID_RANGE, "The requested range is outside the cached object");
+        throw KintsugiException.of(
+            FailureCode.INVALID_RANGE, "The requested range is outside the cached object");
       }
-      return new Opened(file, next(file));
+      return new OpenedFile(file, readBlock(file));
     } catch (IOException | RuntimeException e) {
       file.close();
       throw e;
@@ -61,19 +62,19 @@ final class CacheEntryReader {
   }
 
   /// Reads from `position` to the end of the block or range. Returns an empty buffer at the end.
-  private Buffer next(CacheFile file) throws IOException {
-    if (at >= endOffset) {
+  private Buffer readBlock(CacheFile file) throws IOException {
+    if (position >= endOffset) {
       return Buffer.buffer();
     }
-    ByteBuffer block = file.read(at / CacheFile.BLOCK_BYTES);
-    int skip = (int) (at % CacheFile.BLOCK_BYTES);
-    int length = (int) Math.min(block.remaining() - skip, endOffset - at);
+    ByteBuffer block = file.read(position / CacheFile.BLOCK_BYTES);
+    int skip = (int) (position % CacheFile.BLOCK_BYTES);
+    int length = (int) Math.min(block.remaining() - skip, endOffset - position);
     int from = block.arrayOffset() + block.position() + skip;
     return Buffer.buffer(java.util.Arrays.copyOfRange(block.array(), from, from + length));
   }
 
   private void send(CacheFile file, ByteStreamSink sink, Buffer bytes) {
-    if (over) {
+    if (closed) {
       return;
     }
     if (bytes.length() == 0) {
@@ -81,25 +82,25 @@ final class CacheEntryReader {
       return;
     }
     sink.write(bytes);
-    at += bytes.length();
+    position += bytes.length();
     if (sink.writeQueueFull()) {
-      sink.drainHandler(_ -> advance(file, sink));
+      sink.drainHandler(_ -> sendNext(file, sink));
     } else {
-      advance(file, sink);
+      sendNext(file, sink);
     }
   }
 
-  private void advance(CacheFile file, ByteStreamSink sink) {
-    if (over) {
+  private void sendNext(CacheFile file, ByteStreamSink sink) {
+    if (closed) {
       return;
     }
     cache
-        .onDisk(() -> next(file))
+        .runBlocking(() -> readBlock(file))
         .onSuccess(bytes -> send(file, sink, bytes))
         .onFailure(cause -> {
           // A cancelled stream closes the file, so a failure after that does not indicate damage.
-          if (!over) {
-            cache.lost(request.versionId(), cause).onSuccess(sink::abort);
+          if (!closed) {
+            cache.handleReadFailure(request.versionId(), cause).onSuccess(sink::abort);
           }
         });
   }

@@ -23,9 +23,9 @@ final class CacheEntryWriter {
   private final Promise<Void> written = Promise.promise();
   private final ByteBuffer block = ByteBuffer.allocate(CacheFile.BLOCK_BYTES);
   private @Nullable CacheFile file;
-  private long blocks;
+  private long nextBlock;
   private long receivedBytes;
-  private boolean over;
+  private boolean closed;
 
   CacheEntryWriter(OfflineCache cache, String versionId, long sizeBytes, ByteStreamSource source) {
     this.cache = cache;
@@ -37,102 +37,104 @@ final class CacheEntryWriter {
   /// Completes when the file has its final name.
   Future<Void> run() {
     source.pause();
-    source.exceptionHandler(this::giveUp);
+    source.exceptionHandler(this::abort);
     cache
-        .onDisk(() -> cache.shelf().begin(versionId, sizeBytes))
-        .onSuccess(this::begin)
-        .onFailure(this::giveUp);
+        .runBlocking(() -> cache.directory().createTemp(versionId, sizeBytes))
+        .onSuccess(this::onFileCreated)
+        .onFailure(this::abort);
     return written.future();
   }
 
-  private void begin(CacheFile opened) {
+  private void onFileCreated(CacheFile opened) {
     file = opened;
-    if (over) {
+    if (closed) {
       close(false);
       return;
     }
     source.endHandler(_ -> finish());
-    source.handler(bytes -> take(opened, bytes));
+    source.handler(bytes -> onData(opened, bytes));
     source.resume();
   }
 
-  private void take(CacheFile into, Buffer bytes) {
-    if (over) {
+  private void onData(CacheFile target, Buffer bytes) {
+    if (closed) {
       return;
     }
     source.pause();
     receivedBytes += bytes.length();
     if (receivedBytes > sizeBytes) {
-      giveUp(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is longer than its declared size"));
+      abort(
+          KintsugiException.of(
+              FailureCode.INVALID_REQUEST, "The body is longer than its declared size"));
       return;
     }
     cache
-        .onDisk(() -> {
-          append(into, bytes);
+        .runBlocking(() -> {
+          append(target, bytes);
           return true;
         })
         .onSuccess(_ -> source.resume())
-        .onFailure(this::giveUp);
+        .onFailure(this::abort);
   }
 
   /// Runs on a worker thread. The stream is paused, so access to `block` is exclusive.
-  private void append(CacheFile into, Buffer bytes) throws IOException {
-    int at = 0;
-    while (at < bytes.length()) {
-      int moved = Math.min(block.remaining(), bytes.length() - at);
-      block.put(bytes.getBytes(at, at + moved));
-      at += moved;
-      if (block.position() == into.blockBytes(blocks)) {
+  private void append(CacheFile target, Buffer bytes) throws IOException {
+    int position = 0;
+    while (position < bytes.length()) {
+      int count = Math.min(block.remaining(), bytes.length() - position);
+      block.put(bytes.getBytes(position, position + count));
+      position += count;
+      if (block.position() == target.blockBytes(nextBlock)) {
         block.flip();
-        into.write(blocks++, block);
+        target.write(nextBlock++, block);
         block.clear();
       }
     }
   }
 
   private void finish() {
-    if (over) {
+    if (closed) {
       return;
     }
     if (receivedBytes != sizeBytes) {
-      giveUp(
+      abort(
           KintsugiException.of(
               FailureCode.INVALID_REQUEST, "The body is shorter than its declared size"));
       return;
     }
-    over = true;
+    closed = true;
     close(true);
   }
 
-  private void giveUp(Throwable cause) {
-    if (over) {
+  private void abort(Throwable cause) {
+    if (closed) {
       return;
     }
-    over = true;
+    closed = true;
     source.cancel(KintsugiException.from(cause));
     written.tryFail(cause);
     close(false);
   }
 
-  private void close(boolean whole) {
+  private void close(boolean commit) {
     var opened = file;
     if (opened == null) {
       return;
     }
     cache
-        .onDisk(() -> {
+        .runBlocking(() -> {
           opened.close();
-          if (whole) {
-            cache.shelf().finish(versionId);
+          if (commit) {
+            cache.directory().commit(versionId);
           } else {
-            cache.shelf().giveUp(versionId);
+            cache.directory().deleteTemp(versionId);
           }
           return true;
         })
         .onSuccess(_ -> written.tryComplete())
         .onFailure(cause -> {
-          LOG.warn("Failed to store cache entry version={} error={}", versionId, cause.getMessage());
+          LOG.warn(
+              "Failed to store cache entry version={} error={}", versionId, cause.getMessage());
           written.tryFail(cause);
         });
   }

@@ -18,13 +18,13 @@ final class CacheFile implements AutoCloseable {
   private static final byte[] MAGIC = "KGCOPY1\n".getBytes(StandardCharsets.US_ASCII);
   private static final int ID_BYTES = 32;
   private static final int HEADER_BYTES = 64;
-  private static final int HEADER_SUM_AT = MAGIC.length + Long.BYTES + ID_BYTES;
+  private static final int HEADER_CHECKSUM_OFFSET = MAGIC.length + Long.BYTES + ID_BYTES;
 
   /// The file is corrupt or belongs to another version.
-  static final class Damaged extends IOException {
+  static final class CorruptEntryException extends IOException {
     private static final long serialVersionUID = 1;
 
-    Damaged(String message) {
+    CorruptEntryException(String message) {
       super(message);
     }
   }
@@ -46,7 +46,7 @@ final class CacheFile implements AutoCloseable {
     var channel = FileChannel.open(path, StandardOpenOption.CREATE_NEW, StandardOpenOption.WRITE);
     var file = new CacheFile(channel, sizeBytes);
     try {
-      file.writeAll(header(versionId, sizeBytes), 0);
+      file.writeAll(encodeHeader(versionId, sizeBytes), 0);
       return file;
     } catch (IOException e) {
       channel.close();
@@ -58,13 +58,13 @@ final class CacheFile implements AutoCloseable {
   static CacheFile open(Path path, String versionId) throws IOException {
     var channel = FileChannel.open(path, StandardOpenOption.READ);
     try {
-      var found = ByteBuffer.allocate(HEADER_BYTES);
-      readAll(channel, found, 0);
-      long sizeBytes = found.getLong(MAGIC.length);
+      var storedHeader = ByteBuffer.allocate(HEADER_BYTES);
+      readAll(channel, storedHeader, 0);
+      long sizeBytes = storedHeader.getLong(MAGIC.length);
       if (sizeBytes < 0
-          || !found.equals(header(versionId, sizeBytes))
+          || !storedHeader.equals(encodeHeader(versionId, sizeBytes))
           || channel.size() != fileBytes(sizeBytes)) {
-        throw new Damaged("header or file size does not match version " + versionId);
+        throw new CorruptEntryException("header or file size does not match version " + versionId);
       }
       return new CacheFile(channel, sizeBytes);
     } catch (IOException e) {
@@ -73,12 +73,12 @@ final class CacheFile implements AutoCloseable {
     }
   }
 
-  private static ByteBuffer header(String versionId, long sizeBytes) {
+  private static ByteBuffer encodeHeader(String versionId, long sizeBytes) {
     var header = ByteBuffer.allocate(HEADER_BYTES);
     header.put(MAGIC).putLong(sizeBytes).put(versionId.getBytes(StandardCharsets.US_ASCII));
-    var sum = new CRC32C();
-    sum.update(header.array(), 0, HEADER_SUM_AT);
-    header.putInt((int) sum.getValue());
+    var checksum = new CRC32C();
+    checksum.update(header.array(), 0, HEADER_CHECKSUM_OFFSET);
+    header.putInt((int) checksum.getValue());
     return header.clear();
   }
 
@@ -86,60 +86,61 @@ final class CacheFile implements AutoCloseable {
     return sizeBytes;
   }
 
-  int blockBytes(long number) {
-    return (int) Math.min(BLOCK_BYTES, sizeBytes - number * BLOCK_BYTES);
+  int blockBytes(long blockIndex) {
+    return (int) Math.min(BLOCK_BYTES, sizeBytes - blockIndex * BLOCK_BYTES);
   }
 
-  void write(long number, ByteBuffer bytes) throws IOException {
-    if (bytes.remaining() != blockBytes(number)) {
-      throw new IOException("block " + number + " has the wrong length: " + bytes.remaining() + " bytes");
+  void write(long blockIndex, ByteBuffer bytes) throws IOException {
+    if (bytes.remaining() != blockBytes(blockIndex)) {
+      throw new IOException(
+          "block " + blockIndex + " has the wrong length: " + bytes.remaining() + " bytes");
     }
     var block = ByteBuffer.allocate(Integer.BYTES + bytes.remaining());
-    block.putInt(sum(number, bytes.duplicate())).put(bytes).flip();
-    writeAll(block, position(number));
+    block.putInt(checksum(blockIndex, bytes.duplicate())).put(bytes).flip();
+    writeAll(block, position(blockIndex));
   }
 
   /// Reads and verifies a block.
-  ByteBuffer read(long number) throws IOException {
-    var block = ByteBuffer.allocate(Integer.BYTES + blockBytes(number));
-    readAll(channel, block, position(number));
-    int sum = block.getInt();
-    if (sum != sum(number, block.duplicate())) {
-      throw new Damaged("checksum mismatch in block " + number);
+  ByteBuffer read(long blockIndex) throws IOException {
+    var block = ByteBuffer.allocate(Integer.BYTES + blockBytes(blockIndex));
+    readAll(channel, block, position(blockIndex));
+    int checksum = block.getInt();
+    if (checksum != checksum(blockIndex, block.duplicate())) {
+      throw new CorruptEntryException("checksum mismatch in block " + blockIndex);
     }
     return block;
   }
 
-  private static long position(long number) {
-    return HEADER_BYTES + number * (Integer.BYTES + BLOCK_BYTES);
+  private static long position(long blockIndex) {
+    return HEADER_BYTES + blockIndex * (Integer.BYTES + BLOCK_BYTES);
   }
 
-  private static int sum(long number, ByteBuffer bytes) {
-    var sum = new CRC32C();
-    sum.update(ByteBuffer.allocate(Long.BYTES).putLong(number).flip());
-    sum.update(bytes);
-    return (int) sum.getValue();
+  private static int checksum(long blockIndex, ByteBuffer bytes) {
+    var checksum = new CRC32C();
+    checksum.update(ByteBuffer.allocate(Long.BYTES).putLong(blockIndex).flip());
+    checksum.update(bytes);
+    return (int) checksum.getValue();
   }
 
   private void writeAll(ByteBuffer bytes, long position) throws IOException {
-    long at = position;
+    long offset = position;
     while (bytes.hasRemaining()) {
-      at += channel.write(bytes, at);
+      offset += channel.write(bytes, offset);
     }
   }
 
   /// Fills the buffer and flips it.
-  private static void readAll(FileChannel channel, ByteBuffer into, long position)
+  private static void readAll(FileChannel channel, ByteBuffer buffer, long position)
       throws IOException {
-    long at = position;
-    while (into.hasRemaining()) {
-      int read = channel.read(into, at);
+    long offset = position;
+    while (buffer.hasRemaining()) {
+      int read = channel.read(buffer, offset);
       if (read < 0) {
         throw new EOFException("unexpected end of file");
       }
-      at += read;
+      offset += read;
     }
-    into.flip();
+    buffer.flip();
   }
 
   @Override

@@ -9,57 +9,58 @@ import org.jspecify.annotations.Nullable;
 /// The in-memory LRU index of the offline cache.
 final class CacheIndex {
   /// Bounds the memory use of the index.
-  private static final int MAX_COPIES = 200_000;
+  private static final int MAX_ENTRIES = 200_000;
 
   /// @param touchedAt when the file's modification time was last updated
-  record Copy(long fileBytes, Instant stored, Instant told) {}
+  record Entry(long fileBytes, Instant storedAt, Instant touchedAt) {}
 
   private final long limitBytes;
-  private final LinkedHashMap<String, Copy> copies = new LinkedHashMap<>(16, 0.75f, true);
+  private final LinkedHashMap<String, Entry> entries = new LinkedHashMap<>(16, 0.75f, true);
   private long bytes;
 
   CacheIndex(long limitBytes) {
     this.limitBytes = limitBytes;
   }
 
-  boolean has(String versionId) {
-    return copies.containsKey(versionId);
+  boolean contains(String versionId) {
+    return entries.containsKey(versionId);
   }
 
   /// Returns the entry and marks it as most recently used.
-  @Nullable Copy use(String versionId) {
-    return copies.get(versionId);
+  @Nullable Entry get(String versionId) {
+    return entries.get(versionId);
   }
 
-  void told(String versionId, Instant now) {
-    copies.computeIfPresent(versionId, (_, copy) -> new Copy(copy.fileBytes(), copy.stored(), now));
+  void recordTouch(String versionId, Instant now) {
+    entries.computeIfPresent(
+        versionId, (_, entry) -> new Entry(entry.fileBytes(), entry.storedAt(), now));
   }
 
-  void add(String versionId, Copy copy) {
+  void add(String versionId, Entry entry) {
     remove(versionId);
-    copies.put(versionId, copy);
-    bytes += copy.fileBytes();
+    entries.put(versionId, entry);
+    bytes += entry.fileBytes();
   }
 
   void remove(String versionId) {
-    var gone = copies.remove(versionId);
-    if (gone != null) {
-      bytes -= gone.fileBytes();
+    var removed = entries.remove(versionId);
+    if (removed != null) {
+      bytes -= removed.fileBytes();
     }
   }
 
   /// Removes the least recently used entries until the limits are met, and returns their version
   /// ids.
   List<String> evict() {
-    var gone = new ArrayList<String>();
-    var oldest = copies.entrySet().iterator();
-    while ((bytes > limitBytes || copies.size() > MAX_COPIES) && oldest.hasNext()) {
+    var removed = new ArrayList<String>();
+    var oldest = entries.entrySet().iterator();
+    while ((bytes > limitBytes || entries.size() > MAX_ENTRIES) && oldest.hasNext()) {
       var next = oldest.next();
-      gone.add(next.getKey());
+      removed.add(next.getKey());
       bytes -= next.getValue().fileBytes();
       oldest.remove();
     }
-    return gone;
+    return removed;
   }
 
   long bytes() {
@@ -67,6 +68,6 @@ final class CacheIndex {
   }
 
   int size() {
-    return copies.size();
+    return entries.size();
   }
 }

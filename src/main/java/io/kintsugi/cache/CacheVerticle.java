@@ -12,21 +12,23 @@ public final class CacheVerticle extends VerticleBase {
   /// The cache has its own pool, so a hung disk blocks only these threads.
   private static final int THREADS = 2;
 
-  private @Nullable WorkerExecutor disk;
+  private @Nullable WorkerExecutor diskExecutor;
 
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
-    var settings = CacheConfig.parse(config());
-    var threads = vertx.createSharedWorkerExecutor("cache-" + context.deploymentID(), THREADS);
-    disk = threads;
-    var cache = new OfflineCache(env, settings, new CacheDirectory(settings.directory()), threads);
+    var cacheConfig = CacheConfig.parse(config());
+    var executor = vertx.createSharedWorkerExecutor("cache-" + context.deploymentID(), THREADS);
+    diskExecutor = executor;
+    var cache =
+        new OfflineCache(env, cacheConfig, new CacheDirectory(cacheConfig.directory()), executor);
     var bus = env.bus();
     return cache
         .start()
         .compose(_ -> {
           bus.handle(
-              CacheContract.WANT_COPY, request -> Future.succeededFuture(cache.want(request)));
+              CacheContract.CHECK_ADMISSION,
+              request -> Future.succeededFuture(cache.checkAdmission(request)));
           bus.handle(CacheContract.STORE_COPY, cache::store);
           bus.handle(CacheContract.READ_COPY, cache::read);
           bus.handle(CacheContract.GET_CACHE, _ -> Future.succeededFuture(cache.view()));
@@ -36,6 +38,6 @@ public final class CacheVerticle extends VerticleBase {
 
   @Override
   public Future<?> stop() {
-    return disk == null ? Future.succeededFuture() : disk.close();
+    return diskExecutor == null ? Future.succeededFuture() : diskExecutor.close();
   }
 }

@@ -1,12 +1,12 @@
 package io.kintsugi.cache;
 
-import io.kintsugi.cache.CacheIndex.Copy;
+import io.kintsugi.cache.CacheIndex.Entry;
+import io.kintsugi.contract.CacheContract.AdmissionResult;
 import io.kintsugi.contract.CacheContract.CacheView;
+import io.kintsugi.contract.CacheContract.CheckAdmission;
 import io.kintsugi.contract.CacheContract.CopyOpened;
 import io.kintsugi.contract.CacheContract.ReadCopy;
 import io.kintsugi.contract.CacheContract.StoreCopy;
-import io.kintsugi.contract.CacheContract.WantCopy;
-import io.kintsugi.contract.CacheContract.Wanted;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -32,17 +32,17 @@ final class OfflineCache {
   private static final Logger LOG = LoggerFactory.getLogger(OfflineCache.class);
 
   /// Each write may buffer one stream window.
-  private static final int MAX_STORING = 16;
+  private static final int MAX_CONCURRENT_WRITES = 16;
 
   /// The minimum interval between updates of a file's modification time.
-  private static final Duration TELL_PERIOD = Duration.ofMinutes(1);
+  private static final Duration TOUCH_INTERVAL = Duration.ofMinutes(1);
 
   private final RuntimeEnvironment env;
   private final CacheConfig config;
-  private final CacheDirectory shelf;
-  private final WorkerExecutor disk;
+  private final CacheDirectory directory;
+  private final WorkerExecutor diskExecutor;
   private final CacheIndex index;
-  private final Set<String> storing = new HashSet<>();
+  private final Set<String> lockedVersions = new HashSet<>();
   private long freeBytes;
   private long hits;
   private long misses;
@@ -51,26 +51,30 @@ final class OfflineCache {
   private long damaged;
 
   OfflineCache(
-      RuntimeEnvironment env, CacheConfig config, CacheDirectory shelf, WorkerExecutor disk) {
+      RuntimeEnvironment env,
+      CacheConfig config,
+      CacheDirectory directory,
+      WorkerExecutor diskExecutor) {
     this.env = env;
     this.config = config;
-    this.shelf = shelf;
-    this.disk = disk;
+    this.directory = directory;
+    this.diskExecutor = diskExecutor;
     index = new CacheIndex(config.limitBytes());
   }
 
   /// Rebuilds the index from the files on disk.
   Future<Void> start() {
-    return onDisk(shelf::tidy)
-        .compose(found -> {
-          found.forEach(copy ->
-              index.add(copy.versionId(), new Copy(copy.fileBytes(), copy.used(), copy.used())));
-          return settle();
+    return runBlocking(directory::recover)
+        .compose(files -> {
+          files.forEach(file ->
+              index.add(
+                  file.versionId(), new Entry(file.fileBytes(), file.lastUsed(), file.lastUsed())));
+          return evict();
         })
         .onSuccess(_ ->
             LOG.info(
                 "Offline cache started mode={} entries={} bytes={} limitBytes={}",
-                config.mode().word(),
+                config.mode().wireName(),
                 index.size(),
                 index.bytes(),
                 config.limitBytes()));
@@ -79,47 +83,50 @@ final class OfflineCache {
   /// Wraps a result that may be null.
   private record Result<T>(T value) {}
 
-  <T> Future<T> onDisk(Callable<T> work) {
-    return disk.executeBlocking(() -> new Result<>(work.call()), false)
+  <T> Future<T> runBlocking(Callable<T> work) {
+    return diskExecutor
+        .executeBlocking(() -> new Result<>(work.call()), false)
         .map(result -> Objects.requireNonNull(result).value());
   }
 
-  CacheDirectory shelf() {
-    return shelf;
+  CacheDirectory directory() {
+    return directory;
   }
 
   RuntimeEnvironment env() {
     return env;
   }
 
-  Wanted want(WantCopy request) {
+  AdmissionResult checkAdmission(CheckAdmission request) {
     var version = request.versionId();
     if (!CacheDirectory.isVersionId(version) || request.sizeBytes() < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid version id or size for version " + version);
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "Invalid version id or size for version " + version);
     }
     var reason =
         CacheAdmissionPolicy.decide(
             config,
             request.sizeBytes(),
             request.remote(),
-            index.has(version) || storing.contains(version),
-            storing.size() >= MAX_STORING,
+            index.contains(version) || lockedVersions.contains(version),
+            lockedVersions.size() >= MAX_CONCURRENT_WRITES,
             freeBytes);
-    return new Wanted(reason == CacheAdmissionPolicy.Reason.WANTED, reason.word());
+    return new AdmissionResult(reason == CacheAdmissionPolicy.Reason.WANTED, reason.wireName());
   }
 
   Future<EmptyResponse> store(StoreCopy request) {
     var version = request.versionId();
-    var verdict = want(new WantCopy(version, request.sizeBytes(), true));
-    if (!verdict.wanted()) {
+    var admission = checkAdmission(new CheckAdmission(version, request.sizeBytes(), true));
+    if (!admission.admitted()) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.CONFLICT, "The cache did not admit the version: " + verdict.reason()));
+          KintsugiException.of(
+              FailureCode.CONFLICT, "The cache did not admit the version: " + admission.reason()));
     }
-    storing.add(version);
+    lockedVersions.add(version);
     var source = env.streams().accept(request.body(), StreamTransport.OBJECT_WINDOW_BYTES);
     return new CacheEntryWriter(this, version, request.sizeBytes(), source)
         .run()
-        .onComplete(_ -> storing.remove(version))
+        .onComplete(_ -> lockedVersions.remove(version))
         .compose(_ -> add(version, CacheFile.fileBytes(request.sizeBytes())))
         .map(_ -> new EmptyResponse());
   }
@@ -127,20 +134,20 @@ final class OfflineCache {
   private Future<Void> add(String version, long fileBytes) {
     stored++;
     var now = env.clock().instant();
-    index.add(version, new Copy(fileBytes, now, now));
-    return settle();
+    index.add(version, new Entry(fileBytes, now, now));
+    return evict();
   }
 
   /// Deletes entries beyond the limits and refreshes the free disk space.
-  private Future<Void> settle() {
-    var gone = index.evict();
-    evicted += gone.size();
-    return onDisk(
+  private Future<Void> evict() {
+    var evictedIds = index.evict();
+    evicted += evictedIds.size();
+    return runBlocking(
             () -> {
-              for (var version : gone) {
-                shelf.remove(version);
+              for (var version : evictedIds) {
+                directory.remove(version);
               }
-              return shelf.freeBytes();
+              return directory.freeBytes();
             })
         .onSuccess(free -> freeBytes = free)
         .mapEmpty();
@@ -148,37 +155,38 @@ final class OfflineCache {
 
   Future<CopyOpened> read(ReadCopy request) {
     var version = request.versionId();
-    var copy = index.use(version);
-    if (copy == null) {
+    var entry = index.get(version);
+    if (entry == null) {
       misses++;
       return Future.failedFuture(
           KintsugiException.of(
               FailureCode.NOT_FOUND, "Version " + version + " is not cached", "what", "copy"));
     }
-    tell(version, copy);
+    touch(version, entry);
     return new CacheEntryReader(this, request)
-        .run(copy.stored())
+        .run(entry.storedAt())
         .onSuccess(_ -> hits++)
-        .recover(cause -> lost(version, cause).compose(Future::failedFuture));
+        .recover(cause -> handleReadFailure(version, cause).compose(Future::failedFuture));
   }
 
-  private void tell(String version, Copy copy) {
+  private void touch(String version, Entry entry) {
     Instant now = env.clock().instant();
-    if (Duration.between(copy.told(), now).compareTo(TELL_PERIOD) >= 0) {
-      index.told(version, now);
-      onDisk(
+    if (Duration.between(entry.touchedAt(), now).compareTo(TOUCH_INTERVAL) >= 0) {
+      index.recordTouch(version, now);
+      runBlocking(
               () -> {
-                shelf.touch(version, now);
+                directory.touch(version, now);
                 return true;
               })
-          .onFailure(cause -> LOG.debug("Failed to update cache access time version={}", version, cause));
+          .onFailure(
+              cause -> LOG.debug("Failed to update cache access time version={}", version, cause));
     }
   }
 
   /// Drops a missing or corrupt entry and returns the failure to report. After other errors the
   /// entry is kept, because it may be the only readable copy.
-  Future<KintsugiException> lost(String version, Throwable cause) {
-    if (!isGone(cause)) {
+  Future<KintsugiException> handleReadFailure(String version, Throwable cause) {
+    if (!isCorruptOrMissing(cause)) {
       LOG.warn("Failed to read cache entry version={} error={}", version, cause.toString());
       return Future.succeededFuture(
           cause instanceof IOException
@@ -187,33 +195,34 @@ final class OfflineCache {
               : KintsugiException.from(cause));
     }
     var damage =
-        KintsugiException.of(FailureCode.CORRUPT, "The cache entry is corrupt: " + cause.getMessage());
+        KintsugiException.of(
+            FailureCode.CORRUPT, "The cache entry is corrupt: " + cause.getMessage());
     // Lock the version, so that the pending delete cannot remove a newly stored file.
-    if (!storing.add(version)) {
+    if (!lockedVersions.add(version)) {
       return Future.succeededFuture(damage);
     }
     damaged++;
     index.remove(version);
     LOG.warn("Dropped corrupt cache entry version={} error={}", version, cause.getMessage());
-    return onDisk(
+    return runBlocking(
             () -> {
-              shelf.remove(version);
+              directory.remove(version);
               return true;
             })
         .onFailure(e -> LOG.warn("Failed to delete cache entry version={}", version, e))
-        .onComplete(_ -> storing.remove(version))
+        .onComplete(_ -> lockedVersions.remove(version))
         .transform(_ -> Future.succeededFuture(damage));
   }
 
-  private static boolean isGone(Throwable cause) {
-    return cause instanceof CacheFile.Damaged
+  private static boolean isCorruptOrMissing(Throwable cause) {
+    return cause instanceof CacheFile.CorruptEntryException
         || cause instanceof EOFException
         || cause instanceof NoSuchFileException;
   }
 
   CacheView view() {
     return new CacheView(
-        config.mode().word(),
+        config.mode().wireName(),
         config.limitBytes(),
         index.bytes(),
         index.size(),

@@ -10,38 +10,38 @@ import java.util.function.Function;
 /// Registers catalog RPC handlers and wraps them with the fence check and journaling that their
 /// [Mode] requires.
 record CatalogDispatcher(
-    RuntimeEnvironment env, CatalogFence guard, ChangeLogRepository changes, Mode mode) {
+    RuntimeEnvironment env, CatalogFence fence, ChangeLogRepository changeLog, Mode mode) {
   enum Mode {
     /// Handles the request even while the catalog is fenced.
-    ALWAYS,
+    IGNORE_FENCE,
     /// Rejects the request while the catalog is fenced.
-    GUARDED,
+    CHECK_FENCE,
     /// Checks the fence and notifies the journal without waiting. For changes that can be recovered
     /// from the data on the origins.
-    HINTED,
+    JOURNAL_ASYNC,
     /// Checks the fence and responds only once the journal is up to date. For changes that leave no
     /// other trace on the origins.
-    LASTING
+    JOURNAL_SYNC
   }
 
-  CatalogDispatcher in(Mode other) {
-    return new CatalogDispatcher(env, guard, changes, other);
+  CatalogDispatcher withMode(Mode newMode) {
+    return new CatalogDispatcher(env, fence, changeLog, newMode);
   }
 
-  <Q extends Record, A extends Record> void answer(
-      RpcMethod<Q, A> call, Function<Q, Future<A>> work) {
+  <Q extends Record, A extends Record> void handle(
+      RpcMethod<Q, A> method, Function<Q, Future<A>> handler) {
     env.bus()
         .handle(
-            call,
+            method,
             request -> {
-              if (mode != Mode.ALWAYS) {
-                guard.require();
+              if (mode != Mode.IGNORE_FENCE) {
+                fence.requireUnfenced();
               }
-              var response = work.apply(request);
+              var response = handler.apply(request);
               return switch (mode) {
-                case ALWAYS, GUARDED -> response;
-                case HINTED -> response.map(changes::hinted);
-                case LASTING -> response.compose(changes::reached);
+                case IGNORE_FENCE, CHECK_FENCE -> response;
+                case JOURNAL_ASYNC -> response.map(changeLog::notifyJournal);
+                case JOURNAL_SYNC -> response.compose(changeLog::awaitJournal);
               };
             });
   }

@@ -99,7 +99,7 @@ public final class CatalogVerticle extends VerticleBase {
 
   /// Plans each execution separately, because a cached plan may date from when the tables were
   /// empty. The low page cost reflects that rows are mostly in memory.
-  private static final Map<String, String> SETTINGS =
+  private static final Map<String, String> DEFAULT_SETTINGS =
       Map.of("plan_cache_mode", "force_custom_plan", "random_page_cost", "1.1");
 
   /// Caches plans for single-row lookups: the index is always the best plan, and planning would
@@ -112,7 +112,7 @@ public final class CatalogVerticle extends VerticleBase {
   private static final Map<String, String> COMMIT_SETTINGS =
       Map.of("plan_cache_mode", "force_generic_plan", "random_page_cost", "1.1");
 
-  private static final int POOL_SIZE = 8;
+  private static final int DEFAULT_POOL_SIZE = 8;
 
   /// Commit batches run serially.
   private static final int COMMIT_POOL_SIZE = 1;
@@ -123,21 +123,21 @@ public final class CatalogVerticle extends VerticleBase {
   /// own pool.
   private static final int COUNT_POOL_SIZE = 4;
 
-  private static final Duration COUNT_SILENCE = Duration.ofHours(6);
+  private static final Duration COUNT_IDLE_TIMEOUT = Duration.ofHours(6);
 
-  private static final long GRACE_MILLIS = 86_400_000;
-  private static final long LEASE_MILLIS = 60_000;
-  private static final long SILENCE_MILLIS = 60_000;
+  private static final long DEFAULT_GRACE_MILLIS = 86_400_000;
+  private static final long DEFAULT_LEASE_MILLIS = 60_000;
+  private static final long DEFAULT_IDLE_TIMEOUT_MILLIS = 60_000;
 
   private final List<Pool> pools = new ArrayList<>();
-  private final CatalogRollbackDetector progress = new CatalogRollbackDetector();
+  private final CatalogRollbackDetector rollbackDetector = new CatalogRollbackDetector();
 
   @Override
   public Future<?> start() {
     var config = config();
     return vertx
-        .executeBlocking(() -> migrated(config))
-        .compose(address -> serve(requireNonNull(address), config));
+        .executeBlocking(() -> migrateSchema(config))
+        .compose(connectionConfig -> registerHandlers(requireNonNull(connectionConfig), config));
   }
 
   @Override
@@ -145,32 +145,35 @@ public final class CatalogVerticle extends VerticleBase {
     return Future.join(pools.stream().map(Pool::close).toList());
   }
 
-  private static PgConnectionConfig migrated(JsonObject config) throws java.io.IOException {
+  private static PgConnectionConfig migrateSchema(JsonObject config) throws java.io.IOException {
     var file = config.getString("postgresFile");
     var uri = file == null ? config.getString("postgres") : Files.readString(Path.of(file)).strip();
     if (uri == null) {
-      throw new IllegalArgumentException("Cannot start the catalog: set 'postgres' or 'postgresFile'");
+      throw new IllegalArgumentException(
+          "Cannot start the catalog: set 'postgres' or 'postgresFile'");
     }
-    var address = PgConnectionConfig.parse(uri);
-    SchemaMigrator.apply(address);
-    return address;
+    var connectionConfig = PgConnectionConfig.parse(uri);
+    SchemaMigrator.migrate(connectionConfig);
+    return connectionConfig;
   }
 
-  private Database open(
-      PgConnectionConfig address,
+  private Database openDatabase(
+      PgConnectionConfig connectionConfig,
       int size,
       Map<String, String> settings,
-      Duration silence,
+      Duration idleTimeout,
       RuntimeEnvironment env) {
-    var opened = PgPoolFactory.open(vertx, address, size, settings, silence, this::greet);
-    pools.add(opened);
-    return new Database(opened, env, progress);
+    var pool =
+        PgPoolFactory.open(
+            vertx, connectionConfig, size, settings, idleTimeout, this::checkNewConnection);
+    pools.add(pool);
+    return new Database(pool, env, rollbackDetector);
   }
 
   /// Checks for a rollback or failover, since each new connection may reach a different server. A
   /// connection to a standby is terminated so that the next one can reach the primary.
-  private void greet(SqlConnection connection) {
-    var known = progress.known();
+  private void checkNewConnection(SqlConnection connection) {
+    var watermark = rollbackDetector.watermark();
     connection
         .query("SELECT seq, pg_is_in_recovery() FROM clock")
         .execute()
@@ -180,268 +183,305 @@ public final class CatalogVerticle extends VerticleBase {
             LOG.warn("Connected to a standby database; reconnecting");
             return connection.query("SELECT pg_terminate_backend(pg_backend_pid())").execute();
           }
-          progress.met(row.getLong(0), known);
+          rollbackDetector.checkDatabaseSeq(row.getLong(0), watermark);
           return Future.succeededFuture();
         })
         .onComplete(_ -> connection.close());
   }
 
-  private Future<Void> serve(PgConnectionConfig address, JsonObject config) {
+  private Future<Void> registerHandlers(PgConnectionConfig connectionConfig, JsonObject config) {
     var env = VertxEnvironment.of(vertx, config);
-    int size = config.getInteger("poolSize", POOL_SIZE);
-    var silence = Duration.ofMillis(config.getLong("silenceMillis", SILENCE_MILLIS));
-    var db = open(address, size, SETTINGS, PgPoolFactory.SILENCE_MAX, env);
-    var lookups = open(address, LOOKUP_POOL_SIZE, LOOKUP_SETTINGS, silence, env);
-    var taking = open(address, COMMIT_POOL_SIZE, COMMIT_SETTINGS, silence, env);
-    var counts = open(address, COUNT_POOL_SIZE, SETTINGS, COUNT_SILENCE, env);
-    LOG.info("Catalog ready database={}", address);
-    var journalled = config.getBoolean("journal", false);
-    var guard = new CatalogFence(db, env, progress, journalled);
-    var changes = new ChangeLogRepository(db, env, guard, progress, journalled);
-    var desk = new CatalogDispatcher(env, guard, changes, Mode.ALWAYS);
-    var lane = new SerialTaskQueue();
-    answerBuckets(desk, db, config);
-    answerObjects(desk, db, counts);
-    answerSessions(
-        desk,
-        new WriteSessionRepository(taking, lane, env, config.getLong("leaseMillis", LEASE_MILLIS)));
-    var commits = new CommitBatcher(taking, lane, env);
-    desk.in(Mode.HINTED)
-        .answer(
+    int size = config.getInteger("poolSize", DEFAULT_POOL_SIZE);
+    var idleTimeout =
+        Duration.ofMillis(config.getLong("silenceMillis", DEFAULT_IDLE_TIMEOUT_MILLIS));
+    var db =
+        openDatabase(
+            connectionConfig, size, DEFAULT_SETTINGS, PgPoolFactory.DEFAULT_READ_TIMEOUT, env);
+    var lookupDb =
+        openDatabase(connectionConfig, LOOKUP_POOL_SIZE, LOOKUP_SETTINGS, idleTimeout, env);
+    var commitDb =
+        openDatabase(connectionConfig, COMMIT_POOL_SIZE, COMMIT_SETTINGS, idleTimeout, env);
+    var countDb =
+        openDatabase(connectionConfig, COUNT_POOL_SIZE, DEFAULT_SETTINGS, COUNT_IDLE_TIMEOUT, env);
+    LOG.info("Catalog ready database={}", connectionConfig);
+    var journalEnabled = config.getBoolean("journal", false);
+    var fence = new CatalogFence(db, env, rollbackDetector, journalEnabled);
+    var changeLog = new ChangeLogRepository(db, env, fence, rollbackDetector, journalEnabled);
+    var dispatcher = new CatalogDispatcher(env, fence, changeLog, Mode.IGNORE_FENCE);
+    var commitQueue = new SerialTaskQueue();
+    registerBuckets(dispatcher, db, config);
+    registerObjects(dispatcher, db, countDb);
+    registerSessions(
+        dispatcher,
+        new WriteSessionRepository(
+            commitDb, commitQueue, env, config.getLong("leaseMillis", DEFAULT_LEASE_MILLIS)));
+    var commits = new CommitBatcher(commitDb, commitQueue, env);
+    dispatcher
+        .withMode(Mode.JOURNAL_ASYNC)
+        .handle(
             CatalogContract.COMMIT_OBJECT,
-            request -> commits.commit(request).recover(changes::refused));
-    answerLookups(desk.in(Mode.GUARDED), new ObjectRepository(lookups));
-    answerUploads(desk, db);
-    answerHeals(desk, db, counts);
-    answerAbsences(desk, db, counts);
-    answerScans(desk, db, config);
-    answerCollection(desk, db, counts, config);
-    answerJournal(desk, db, counts);
+            request -> commits.commit(request).recover(changeLog::failAfterJournal));
+    registerLookups(dispatcher.withMode(Mode.CHECK_FENCE), new ObjectRepository(lookupDb));
+    registerUploads(dispatcher, db);
+    registerHeals(dispatcher, db, countDb);
+    registerOutages(dispatcher, db, countDb);
+    registerScans(dispatcher, db, config);
+    registerGc(dispatcher, db, countDb, config);
+    registerJournal(dispatcher, db, countDb);
     var policies = new PolicyRepository(db);
-    desk.answer(CatalogPolicyContract.LIST_POLICY_ROWS, policies::list);
-    desk.in(Mode.LASTING).answer(CatalogPolicyContract.SAVE_POLICY_ROW, policies::save);
-    var origins = new OriginRepository(db, env, guard);
-    desk.answer(CatalogOriginContract.GET_CLUSTER, origins::cluster);
-    desk.answer(CatalogOriginContract.LIST_ORIGIN_ROWS, origins::list);
+    dispatcher.handle(CatalogPolicyContract.LIST_POLICY_ROWS, policies::list);
+    dispatcher
+        .withMode(Mode.JOURNAL_SYNC)
+        .handle(CatalogPolicyContract.SAVE_POLICY_ROW, policies::save);
+    var origins = new OriginRepository(db, env, fence);
+    dispatcher.handle(CatalogOriginContract.GET_CLUSTER, origins::getCluster);
+    dispatcher.handle(CatalogOriginContract.LIST_ORIGIN_ROWS, origins::list);
     // Cannot wait for the journal, which needs an origin to exist first. Origin markers hold the
     // same information.
-    desk.in(Mode.HINTED).answer(CatalogOriginContract.SAVE_ORIGIN_ROW, origins::save);
-    answerRegistry(desk, db, counts);
-    answerTrees(desk, db);
-    return origins.found().compose(_ -> env.bus().registered());
+    dispatcher
+        .withMode(Mode.JOURNAL_ASYNC)
+        .handle(CatalogOriginContract.SAVE_ORIGIN_ROW, origins::save);
+    registerOriginRegistry(dispatcher, db, countDb);
+    registerTrees(dispatcher, db);
+    return origins.initializeCluster().compose(_ -> env.bus().registered());
   }
 
-  private static void answerRegistry(CatalogDispatcher desk, Database db, Database counts) {
-    var hinted = desk.in(Mode.HINTED);
+  private static void registerOriginRegistry(
+      CatalogDispatcher dispatcher, Database db, Database countDb) {
+    var journalAsync = dispatcher.withMode(Mode.JOURNAL_ASYNC);
     var definitions = new OriginDefinitionRepository(db);
-    desk.answer(CatalogRegistryContract.LIST_DEFINITIONS, definitions::list);
+    dispatcher.handle(CatalogRegistryContract.LIST_DEFINITIONS, definitions::list);
     // Cannot wait for the journal, because this may define the first origin.
-    hinted.answer(CatalogRegistryContract.SAVE_DEFINITION, definitions::save);
-    desk.in(Mode.LASTING).answer(CatalogRegistryContract.DROP_ORIGIN, definitions::drop);
-    var words = new HealthOverrideRepository(db);
-    desk.answer(CatalogRegistryContract.GET_FORCED_HEALTH, words::get);
-    desk.answer(CatalogRegistryContract.SAVE_FORCED_HEALTH, words::save);
-    var guarded = desk.in(Mode.GUARDED);
+    journalAsync.handle(CatalogRegistryContract.SAVE_DEFINITION, definitions::save);
+    dispatcher
+        .withMode(Mode.JOURNAL_SYNC)
+        .handle(CatalogRegistryContract.DROP_ORIGIN, definitions::drop);
+    var healthOverrides = new HealthOverrideRepository(db);
+    dispatcher.handle(CatalogRegistryContract.GET_HEALTH_OVERRIDE, healthOverrides::get);
+    dispatcher.handle(CatalogRegistryContract.SAVE_HEALTH_OVERRIDE, healthOverrides::save);
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     var drains = new DrainRepository(db);
-    hinted.answer(CatalogRegistryContract.SAVE_DRAIN, drains::save);
-    guarded.answer(CatalogRegistryContract.OPEN_MOVES, drains::open);
-    var counting = new DrainRepository(counts);
-    desk.answer(CatalogRegistryContract.LIST_DRAINS, counting::list);
-    guarded.answer(CatalogRegistryContract.COUNT_USAGE, counting::usage);
+    journalAsync.handle(CatalogRegistryContract.SAVE_DRAIN, drains::save);
+    fenceChecked.handle(CatalogRegistryContract.ENQUEUE_MOVES, drains::enqueueMoves);
+    var drainCounts = new DrainRepository(countDb);
+    dispatcher.handle(CatalogRegistryContract.LIST_DRAINS, drainCounts::list);
+    fenceChecked.handle(CatalogRegistryContract.COUNT_USAGE, drainCounts::countUsage);
   }
 
-  private static void answerTrees(CatalogDispatcher desk, Database db) {
+  private static void registerTrees(CatalogDispatcher dispatcher, Database db) {
     var trees = new TreeRepository(db);
-    var lasting = desk.in(Mode.LASTING);
-    lasting.answer(CatalogTreeContract.SAVE_TREE, trees::save);
-    lasting.answer(CatalogTreeContract.DROP_TREE, trees::drop);
-    var guarded = desk.in(Mode.GUARDED);
-    guarded.answer(CatalogTreeContract.LOAD_TREES, trees::load);
+    var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
+    journalSync.handle(CatalogTreeContract.SAVE_TREE, trees::save);
+    journalSync.handle(CatalogTreeContract.DROP_TREE, trees::drop);
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
+    fenceChecked.handle(CatalogTreeContract.LOAD_TREES, trees::load);
     var files = new FileMetadataRepository(db);
-    guarded.answer(CatalogTreeContract.FIND_FILE_RECORDS, files::find);
-    guarded.answer(CatalogTreeContract.SAVE_FILE_RECORD, files::save);
-    var care = new TreeVerificationRepository(db);
-    guarded.answer(CatalogTreeVerificationContract.SAVE_VERIFICATION, care::save);
-    guarded.answer(CatalogTreeVerificationContract.LOAD_VERIFICATIONS, care::load);
-    guarded.answer(CatalogTreeVerificationContract.LIST_ROTTEN, care::rotten);
-    guarded.answer(CatalogTreeVerificationContract.EXPECT_FILE, care::expect);
-    desk.answer(CatalogTreeContract.GET_FILE_ROOT, files::root);
-    desk.answer(CatalogTreeContract.SAVE_FILE_ROOT, files::saveRoot);
-    var deeds = new WriteIntentRepository(db);
-    guarded.answer(CatalogWriteIntentContract.OPEN_DEED, deeds::open);
-    guarded.answer(CatalogWriteIntentContract.FIND_DEEDS, deeds::find);
-    guarded.answer(CatalogWriteIntentContract.CLAIM_DEEDS, deeds::claim);
-    guarded.answer(CatalogWriteIntentContract.RELEASE_DEEDS, deeds::release);
-    guarded.answer(CatalogWriteIntentContract.LIST_DEEDS, deeds::list);
-    guarded.answer(CatalogWriteIntentContract.UNDO_DEED, deeds::undo);
-    desk.in(Mode.HINTED).answer(CatalogWriteIntentContract.SETTLE_DEED, deeds::settle);
-    lasting.answer(CatalogWriteIntentContract.KEEP_DEED, deeds::keep);
+    fenceChecked.handle(CatalogTreeContract.FIND_FILE_RECORDS, files::find);
+    fenceChecked.handle(CatalogTreeContract.SAVE_FILE_RECORD, files::save);
+    var verifications = new TreeVerificationRepository(db);
+    fenceChecked.handle(CatalogTreeVerificationContract.SAVE_VERIFICATION, verifications::save);
+    fenceChecked.handle(CatalogTreeVerificationContract.LOAD_VERIFICATIONS, verifications::load);
+    fenceChecked.handle(
+        CatalogTreeVerificationContract.LIST_CORRUPT_FILES, verifications::listCorrupt);
+    fenceChecked.handle(
+        CatalogTreeVerificationContract.SAVE_EXPECTED_CHECKSUM,
+        verifications::saveExpectedChecksum);
+    dispatcher.handle(CatalogTreeContract.GET_FILE_ROOT, files::getRoot);
+    dispatcher.handle(CatalogTreeContract.SAVE_FILE_ROOT, files::saveRoot);
+    var intents = new WriteIntentRepository(db);
+    fenceChecked.handle(CatalogWriteIntentContract.OPEN_WRITE_INTENT, intents::open);
+    fenceChecked.handle(CatalogWriteIntentContract.FIND_WRITE_INTENTS, intents::find);
+    fenceChecked.handle(CatalogWriteIntentContract.CLAIM_WRITE_INTENTS, intents::claim);
+    fenceChecked.handle(CatalogWriteIntentContract.RELEASE_WRITE_INTENTS, intents::release);
+    fenceChecked.handle(CatalogWriteIntentContract.LIST_WRITE_INTENTS, intents::list);
+    fenceChecked.handle(CatalogWriteIntentContract.UNDO_WRITE_INTENT, intents::undo);
+    dispatcher
+        .withMode(Mode.JOURNAL_ASYNC)
+        .handle(CatalogWriteIntentContract.COMPLETE_WRITE_INTENT, intents::complete);
+    journalSync.handle(CatalogWriteIntentContract.RETAIN_WRITE_INTENT, intents::retain);
   }
 
-  private static void answerBuckets(CatalogDispatcher desk, Database db, JsonObject config) {
+  private static void registerBuckets(
+      CatalogDispatcher dispatcher, Database db, JsonObject config) {
     var buckets =
         new BucketRepository(
             db,
             config.getInteger("originCount", 1),
             config.getString("poolStrategy", "RoundRobin"));
-    var guarded = desk.in(Mode.GUARDED);
-    guarded.answer(CatalogContract.GET_BUCKET, buckets::get);
-    guarded.answer(CatalogContract.LIST_BUCKETS, buckets::list);
-    var lasting = desk.in(Mode.LASTING);
-    lasting.answer(CatalogContract.CREATE_BUCKET, buckets::create);
-    lasting.answer(CatalogContract.CHANGE_BUCKET, buckets::change);
-    lasting.answer(CatalogContract.DELETE_BUCKET, buckets::delete);
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
+    fenceChecked.handle(CatalogContract.GET_BUCKET, buckets::get);
+    fenceChecked.handle(CatalogContract.LIST_BUCKETS, buckets::list);
+    var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
+    journalSync.handle(CatalogContract.CREATE_BUCKET, buckets::create);
+    journalSync.handle(CatalogContract.UPDATE_BUCKET, buckets::update);
+    journalSync.handle(CatalogContract.DELETE_BUCKET, buckets::delete);
   }
 
-  private static void answerSessions(CatalogDispatcher desk, WriteSessionRepository sessions) {
-    var guarded = desk.in(Mode.GUARDED);
-    guarded.answer(CatalogContract.OPEN_SESSION, sessions::open);
-    guarded.answer(CatalogContract.RENEW_SESSION, sessions::renew);
-    desk.answer(CatalogContract.CLOSE_SESSION, sessions::close);
+  private static void registerSessions(
+      CatalogDispatcher dispatcher, WriteSessionRepository sessions) {
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
+    fenceChecked.handle(CatalogContract.OPEN_SESSION, sessions::open);
+    fenceChecked.handle(CatalogContract.RENEW_SESSION, sessions::renew);
+    dispatcher.handle(CatalogContract.CLOSE_SESSION, sessions::close);
   }
 
-  private static void answerObjects(CatalogDispatcher desk, Database db, Database counts) {
-    var guarded = desk.in(Mode.GUARDED);
-    var env = desk.env();
-    desk.in(Mode.LASTING)
-        .answer(CatalogContract.DELETE_OBJECTS, new ObjectDeleter(db, env)::delete);
+  private static void registerObjects(CatalogDispatcher dispatcher, Database db, Database countDb) {
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
+    var env = dispatcher.env();
+    dispatcher
+        .withMode(Mode.JOURNAL_SYNC)
+        .handle(CatalogContract.DELETE_OBJECTS, new ObjectDeleter(db, env)::delete);
     var listing = new ObjectListQuery(db);
-    guarded.answer(CatalogContract.LIST_OBJECTS, listing::list);
-    guarded.answer(CatalogContract.COUNT_OBJECTS, listing::count);
-    guarded.answer(CatalogContract.LIST_VERSIONS, new VersionListQuery(db)::list);
-    guarded.answer(CatalogContract.GET_STANDING, new DurabilityReportQuery(counts, env)::get);
+    fenceChecked.handle(CatalogContract.LIST_OBJECTS, listing::list);
+    fenceChecked.handle(CatalogContract.COUNT_OBJECTS, listing::count);
+    fenceChecked.handle(CatalogContract.LIST_VERSIONS, new VersionListQuery(db)::list);
+    fenceChecked.handle(
+        CatalogContract.GET_DURABILITY, new DurabilityReportQuery(countDb, env)::get);
   }
 
-  private static void answerLookups(CatalogDispatcher guarded, ObjectRepository objects) {
-    guarded.answer(CatalogContract.FIND_OBJECT, objects::find);
-    guarded.answer(CatalogContract.HEAD_OBJECT, objects::head);
+  private static void registerLookups(CatalogDispatcher fenceChecked, ObjectRepository objects) {
+    fenceChecked.handle(CatalogContract.FIND_OBJECT, objects::find);
+    fenceChecked.handle(CatalogContract.HEAD_OBJECT, objects::head);
   }
 
-  private static void answerUploads(CatalogDispatcher desk, Database db) {
-    var uploads = new MultipartUploadRepository(db, desk.env());
-    var guarded = desk.in(Mode.GUARDED);
-    guarded.answer(CatalogMultipartContract.FIND_UPLOAD, uploads::find);
-    guarded.answer(CatalogMultipartContract.LIST_PARTS, uploads::parts);
-    guarded.answer(CatalogMultipartContract.LIST_UPLOADS, uploads::list);
-    var lasting = desk.in(Mode.LASTING);
+  private static void registerUploads(CatalogDispatcher dispatcher, Database db) {
+    var uploads = new MultipartUploadRepository(db, dispatcher.env());
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
+    fenceChecked.handle(CatalogMultipartContract.FIND_UPLOAD, uploads::find);
+    fenceChecked.handle(CatalogMultipartContract.LIST_PARTS, uploads::listParts);
+    fenceChecked.handle(CatalogMultipartContract.LIST_UPLOADS, uploads::list);
+    var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
     // Shard footers alone are not enough to recover a part, and the wait is short relative to its
     // upload.
-    lasting.answer(CatalogMultipartContract.COMMIT_PART, uploads::commitPart);
-    lasting.answer(CatalogMultipartContract.CREATE_UPLOAD, uploads::create);
-    lasting.answer(
-        CatalogMultipartContract.COMPLETE_UPLOAD, new MultipartCompleter(db, desk.env())::complete);
-    lasting.answer(CatalogMultipartContract.ABORT_UPLOAD, uploads::abort);
+    journalSync.handle(CatalogMultipartContract.COMMIT_PART, uploads::commitPart);
+    journalSync.handle(CatalogMultipartContract.CREATE_UPLOAD, uploads::create);
+    journalSync.handle(
+        CatalogMultipartContract.COMPLETE_UPLOAD,
+        new MultipartCompleter(db, dispatcher.env())::complete);
+    journalSync.handle(CatalogMultipartContract.ABORT_UPLOAD, uploads::abort);
   }
 
-  private static void answerHeals(CatalogDispatcher desk, Database db, Database counts) {
-    var guarded = desk.in(Mode.GUARDED);
+  private static void registerHeals(CatalogDispatcher dispatcher, Database db, Database countDb) {
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     var reports = new DamageReportRepository(db);
-    guarded.answer(CatalogHealContract.REPORT_DAMAGE, reports::report);
-    guarded.answer(CatalogHealContract.REMAP_PRIORITIES, reports::remap);
-    guarded.answer(CatalogHealContract.OPEN_REQUEST, new HealRequestCreator(db)::open);
+    fenceChecked.handle(CatalogHealContract.REPORT_DAMAGE, reports::report);
+    fenceChecked.handle(CatalogHealContract.REMAP_PRIORITIES, reports::remapPriorities);
+    fenceChecked.handle(
+        CatalogHealContract.CREATE_HEAL_REQUEST, new HealRequestCreator(db)::create);
     var requests = new HealRequestRepository(db);
-    desk.answer(CatalogHealContract.FIND_REQUEST, requests::find);
-    desk.answer(CatalogHealContract.LIST_REQUESTS, requests::list);
-    guarded.answer(CatalogHealContract.CANCEL_REQUEST, requests::cancel);
-    var claims = new HealClaimRepository(db.relaxed());
-    guarded.answer(CatalogHealContract.CLAIM_HEALS, claims::claim);
-    guarded.answer(CatalogHealContract.RENEW_HEAL, claims::renew);
-    guarded.answer(CatalogHealContract.HASTEN_HEALS, claims::hasten);
-    desk.answer(CatalogHealContract.LIST_ACTIVE, new ActiveHealQuery(db)::list);
-    desk.answer(CatalogHealContract.GET_QUEUE, new HealClaimRepository(counts)::queue);
-    var hinted = desk.in(Mode.HINTED);
-    hinted.answer(CatalogHealContract.MOVE_SHARDS, new ShardLocationUpdater(db.keyed())::move);
-    hinted.answer(CatalogHealContract.MEND_MANY, new HealBatchTransaction(db)::mend);
-    guarded.answer(
-        CatalogHealContract.SETTLE_HEAL, new HealTaskCompleter(db.relaxed().keyed())::settle);
+    dispatcher.handle(CatalogHealContract.FIND_HEAL_REQUEST, requests::find);
+    dispatcher.handle(CatalogHealContract.LIST_HEAL_REQUESTS, requests::list);
+    fenceChecked.handle(CatalogHealContract.CANCEL_HEAL_REQUEST, requests::cancel);
+    var claims = new HealClaimRepository(db.withAsyncCommit());
+    fenceChecked.handle(CatalogHealContract.CLAIM_HEALS, claims::claim);
+    fenceChecked.handle(CatalogHealContract.RENEW_HEAL, claims::renew);
+    fenceChecked.handle(CatalogHealContract.RESET_HEAL_BACKOFF, claims::resetBackoff);
+    dispatcher.handle(CatalogHealContract.LIST_ACTIVE_HEALS, new ActiveHealQuery(db)::list);
+    dispatcher.handle(
+        CatalogHealContract.GET_HEAL_QUEUE, new HealClaimRepository(countDb)::getQueueStats);
+    var journalAsync = dispatcher.withMode(Mode.JOURNAL_ASYNC);
+    journalAsync.handle(
+        CatalogHealContract.MOVE_SHARDS, new ShardLocationUpdater(db.withGenericPlans())::move);
+    journalAsync.handle(CatalogHealContract.COMPLETE_HEALS, new HealBatchTransaction(db)::complete);
+    fenceChecked.handle(
+        CatalogHealContract.COMPLETE_HEAL,
+        new HealTaskCompleter(db.withAsyncCommit().withGenericPlans())::complete);
   }
 
-  private static void answerAbsences(CatalogDispatcher desk, Database db, Database counts) {
-    var guarded = desk.in(Mode.GUARDED);
-    var absences = new OriginOutageRepository(db);
-    guarded.answer(CatalogOutageContract.LIST_ABSENCES, absences::list);
-    guarded.answer(CatalogOutageContract.NOTE_ABSENCES, absences::note);
-    desk.in(Mode.LASTING).answer(CatalogOutageContract.DECLARE_LOST, absences::declare);
-    guarded.answer(CatalogOutageContract.FIND_NEEDED, new OriginOutageRepository(counts)::needed);
-    var rebuilds = new BackfillEnqueuer(db, new DamageReportRepository(db));
-    guarded.answer(CatalogOutageContract.OPEN_REBUILDS, rebuilds::open);
-    guarded.answer(CatalogOutageContract.OPEN_TRIMS, rebuilds::openTrims);
-    guarded.answer(CatalogRegistryContract.OPEN_DEPARTED, rebuilds::openDeparted);
-    var hinted = desk.in(Mode.HINTED);
-    hinted.answer(CatalogOutageContract.TRIM_SHARDS, new ExcessReplicaRepository(db)::trim);
-    var relays = new RestripeRepository(db);
-    guarded.answer(CatalogRestripeContract.OPEN_RELAYS, relays::open);
-    hinted.answer(CatalogRestripeContract.SWAP_SEGMENT, relays::swap);
+  private static void registerOutages(CatalogDispatcher dispatcher, Database db, Database countDb) {
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
+    var outages = new OriginOutageRepository(db);
+    fenceChecked.handle(CatalogOutageContract.LIST_OUTAGES, outages::list);
+    fenceChecked.handle(CatalogOutageContract.RECORD_OUTAGES, outages::record);
+    dispatcher
+        .withMode(Mode.JOURNAL_SYNC)
+        .handle(CatalogOutageContract.MARK_LOST, outages::markLost);
+    fenceChecked.handle(
+        CatalogOutageContract.FIND_NEEDED_ORIGINS, new OriginOutageRepository(countDb)::findNeeded);
+    var backfills = new BackfillEnqueuer(db, new DamageReportRepository(db));
+    fenceChecked.handle(CatalogOutageContract.ENQUEUE_BACKFILLS, backfills::enqueueBackfills);
+    fenceChecked.handle(CatalogOutageContract.ENQUEUE_TRIMS, backfills::enqueueTrims);
+    fenceChecked.handle(
+        CatalogRegistryContract.ENQUEUE_REMOVED_SHARDS, backfills::enqueueRemovedShards);
+    var journalAsync = dispatcher.withMode(Mode.JOURNAL_ASYNC);
+    journalAsync.handle(CatalogOutageContract.TRIM_SHARDS, new ExcessReplicaRepository(db)::trim);
+    var restripes = new RestripeRepository(db);
+    fenceChecked.handle(CatalogRestripeContract.ENQUEUE_RESTRIPES, restripes::enqueue);
+    journalAsync.handle(CatalogRestripeContract.SWAP_SEGMENT, restripes::swap);
   }
 
-  private static void answerScans(CatalogDispatcher desk, Database db, JsonObject config) {
-    var guarded = desk.in(Mode.GUARDED);
+  private static void registerScans(CatalogDispatcher dispatcher, Database db, JsonObject config) {
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     var scans = new ScanRepository(db);
-    guarded.answer(CatalogScanContract.CREATE_SCAN, scans::create);
-    guarded.answer(CatalogScanContract.SAVE_SCAN, scans::save);
-    desk.answer(CatalogScanContract.FIND_SCAN, scans::find);
-    desk.answer(CatalogScanContract.LIST_SCANS, scans::list);
-    desk.answer(CatalogScanContract.LIST_ISSUES, scans::issues);
-    var extents = new PartitionScanRepository(db);
-    guarded.answer(CatalogScanContract.LIST_EXTENTS, extents::list);
-    guarded.answer(CatalogScanContract.GET_HORIZON, extents::horizon);
-    guarded.answer(CatalogScanContract.LIST_SHARDS, extents::shards);
-    guarded.answer(CatalogScanContract.NOTE_VERIFIED, extents::noteVerified);
-    guarded.answer(CatalogPackContract.FIND_SHARDS, extents::find);
+    fenceChecked.handle(CatalogScanContract.CREATE_SCAN, scans::create);
+    fenceChecked.handle(CatalogScanContract.SAVE_SCAN, scans::save);
+    dispatcher.handle(CatalogScanContract.FIND_SCAN, scans::find);
+    dispatcher.handle(CatalogScanContract.LIST_SCANS, scans::list);
+    dispatcher.handle(CatalogScanContract.LIST_ISSUES, scans::listIssues);
+    var partitions = new PartitionScanRepository(db);
+    fenceChecked.handle(CatalogScanContract.LIST_PARTITIONS, partitions::list);
+    fenceChecked.handle(CatalogScanContract.GET_HORIZON, partitions::getHorizon);
+    fenceChecked.handle(CatalogScanContract.LIST_SHARDS, partitions::listShards);
+    fenceChecked.handle(CatalogScanContract.RECORD_VERIFIED, partitions::recordVerified);
+    fenceChecked.handle(CatalogPackContract.FIND_SHARDS, partitions::findShards);
     var packs = new PackScanRepository(db);
-    guarded.answer(CatalogPackContract.LIST_PACKS, packs::list);
-    guarded.answer(CatalogPackContract.SUM_PACKS, packs::sum);
-    guarded.answer(CatalogPackContract.LIST_RECORDS, packs::records);
-    guarded.answer(CatalogPackContract.NOTE_PACKS_VERIFIED, packs::noteVerified);
-    var orphans = new OrphanCandidateRepository(db, config.getLong("graceMillis", GRACE_MILLIS));
-    guarded.answer(CatalogScanContract.NOTE_UNREFERENCED, orphans::note);
+    fenceChecked.handle(CatalogPackContract.LIST_PACKS, packs::list);
+    fenceChecked.handle(CatalogPackContract.SUMMARIZE_PACKS, packs::summarize);
+    fenceChecked.handle(CatalogPackContract.LIST_RECORDS, packs::listRecords);
+    fenceChecked.handle(CatalogPackContract.RECORD_PACKS_VERIFIED, packs::recordVerified);
+    var orphans =
+        new OrphanCandidateRepository(db, config.getLong("graceMillis", DEFAULT_GRACE_MILLIS));
+    fenceChecked.handle(CatalogScanContract.RECORD_ORPHAN_CANDIDATES, orphans::record);
   }
 
-  private static void answerCollection(
-      CatalogDispatcher desk, Database db, Database counts, JsonObject config) {
-    long graceMillis = config.getLong("graceMillis", GRACE_MILLIS);
-    var guarded = desk.in(Mode.GUARDED);
+  private static void registerGc(
+      CatalogDispatcher dispatcher, Database db, Database countDb, JsonObject config) {
+    long graceMillis = config.getLong("graceMillis", DEFAULT_GRACE_MILLIS);
+    var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     // Data may be removed from an origin only after its deletion has been journaled.
-    var lasting = desk.in(Mode.LASTING);
-    var lease = new GcLeaseRepository(db, config.getLong("leaseMillis", LEASE_MILLIS));
-    guarded.answer(CatalogGcContract.HOLD_COLLECTION, lease::hold);
-    var remnants = new GarbageShardRepository(db, graceMillis);
-    guarded.answer(CatalogGcContract.RETIRE_SEGMENTS, remnants::retire);
-    lasting.answer(CatalogGcContract.LIST_REMNANTS, remnants::list);
-    guarded.answer(CatalogGcContract.CONFIRM_GONE, remnants::confirm);
-    var litters =
+    var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
+    var lease = new GcLeaseRepository(db, config.getLong("leaseMillis", DEFAULT_LEASE_MILLIS));
+    fenceChecked.handle(CatalogGcContract.ACQUIRE_GC_LEASE, lease::acquire);
+    var garbage = new GarbageShardRepository(db, graceMillis);
+    fenceChecked.handle(CatalogGcContract.RETIRE_SEGMENTS, garbage::retire);
+    journalSync.handle(CatalogGcContract.LIST_GARBAGE_SHARDS, garbage::list);
+    fenceChecked.handle(CatalogGcContract.CONFIRM_DELETED, garbage::confirmDeleted);
+    var orphans =
         new OrphanLifecycleRepository(db, graceMillis, config.getBoolean("journal", false));
-    guarded.answer(CatalogGcContract.NOTE_PACKS, litters::notePacks);
-    guarded.answer(CatalogGcContract.NOTE_QUARANTINE, litters::noteQuarantine);
-    lasting.answer(CatalogGcContract.JUDGE_NAMES, litters::judge);
-    guarded.answer(CatalogGcContract.SETTLE_NAMES, litters::settle);
-    var sparse = new PackCompactionRepository(db);
-    guarded.answer(CatalogGcContract.FIND_SPARSE, sparse::find);
-    desk.in(Mode.HINTED).answer(CatalogGcContract.MOVE_RECORDS, sparse::move);
-    var brakes = new SafeModeRepository(db, graceMillis);
-    guarded.answer(
-        CatalogGcContract.GET_LITTER, new SafeModeRepository(counts, graceMillis)::litter);
-    guarded.answer(CatalogGcContract.NOTE_VERDICTS, brakes::note);
-    guarded.answer(CatalogGcContract.LIST_VERDICTS, brakes::list);
-    guarded.answer(CatalogGcContract.SET_BRAKE, brakes::set);
+    fenceChecked.handle(CatalogGcContract.RECORD_PACKS, orphans::recordPacks);
+    fenceChecked.handle(CatalogGcContract.RECORD_QUARANTINE, orphans::recordQuarantine);
+    journalSync.handle(CatalogGcContract.CLASSIFY_ORPHANS, orphans::classify);
+    fenceChecked.handle(CatalogGcContract.RECORD_ORPHAN_RESULTS, orphans::recordResults);
+    var compaction = new PackCompactionRepository(db);
+    fenceChecked.handle(CatalogGcContract.FIND_SPARSE_PACKS, compaction::findSparse);
+    dispatcher
+        .withMode(Mode.JOURNAL_ASYNC)
+        .handle(CatalogGcContract.MOVE_RECORDS, compaction::move);
+    var safeMode = new SafeModeRepository(db, graceMillis);
+    fenceChecked.handle(
+        CatalogGcContract.GET_GARBAGE_STATS,
+        new SafeModeRepository(countDb, graceMillis)::getGarbageStats);
+    fenceChecked.handle(CatalogGcContract.RECORD_VERIFY_STATS, safeMode::recordVerifyStats);
+    fenceChecked.handle(CatalogGcContract.GET_VERIFY_STATS, safeMode::getVerifyStats);
+    fenceChecked.handle(CatalogGcContract.SET_SAFE_MODE, safeMode::setSafeMode);
   }
 
-  private static void answerJournal(CatalogDispatcher desk, Database db, Database counts) {
-    desk.answer(CatalogJournalContract.GET_JOURNAL_STATE, desk.changes()::state);
-    desk.answer(CatalogJournalContract.READ_CHANGES, desk.changes()::read);
-    desk.answer(CatalogJournalContract.SET_GUARD, desk.guard()::set);
-    var snapshots = new SnapshotRepository(db, desk.guard());
-    desk.answer(CatalogJournalContract.MAKE_SNAPSHOT, snapshots::make);
-    desk.answer(CatalogJournalContract.READ_SNAPSHOT, snapshots::read);
-    desk.answer(CatalogJournalContract.FORGET_CHANGES, snapshots::forget);
+  private static void registerJournal(CatalogDispatcher dispatcher, Database db, Database countDb) {
+    dispatcher.handle(CatalogJournalContract.GET_JOURNAL_STATE, dispatcher.changeLog()::getState);
+    dispatcher.handle(CatalogJournalContract.READ_CHANGES, dispatcher.changeLog()::read);
+    dispatcher.handle(CatalogJournalContract.SET_FENCE, dispatcher.fence()::set);
+    var snapshots = new SnapshotRepository(db, dispatcher.fence());
+    dispatcher.handle(CatalogJournalContract.CREATE_SNAPSHOT, snapshots::create);
+    dispatcher.handle(CatalogJournalContract.READ_SNAPSHOT, snapshots::read);
+    dispatcher.handle(CatalogJournalContract.TRUNCATE_CHANGES, snapshots::truncateChanges);
     // Uses the pool for long queries, because finishing a rebuild reads every shard location.
-    var rebuild = new CatalogRebuildRepository(counts, desk.guard(), desk.changes());
-    desk.answer(CatalogJournalContract.BEGIN_REBUILD, rebuild::begin);
-    desk.answer(CatalogJournalContract.LOAD_SNAPSHOT, snapshots::load);
-    desk.answer(CatalogJournalContract.REPLAY_CHANGES, rebuild::replay);
-    desk.answer(CatalogJournalContract.FIND_UNKNOWN, rebuild::unknown);
-    desk.answer(CatalogJournalContract.FIND_GAPPED, rebuild::gapped);
-    desk.answer(CatalogJournalContract.ADOPT_VERSION, rebuild::adopt);
-    desk.answer(CatalogJournalContract.FINISH_REBUILD, rebuild::finish);
+    var rebuild = new CatalogRebuildRepository(countDb, dispatcher.fence(), dispatcher.changeLog());
+    dispatcher.handle(CatalogJournalContract.BEGIN_REBUILD, rebuild::begin);
+    dispatcher.handle(CatalogJournalContract.LOAD_SNAPSHOT, snapshots::load);
+    dispatcher.handle(CatalogJournalContract.REPLAY_CHANGES, rebuild::replay);
+    dispatcher.handle(CatalogJournalContract.FIND_UNKNOWN_WRITES, rebuild::findUnknownWrites);
+    dispatcher.handle(CatalogJournalContract.FIND_PACKS_WITH_GAPS, rebuild::findPacksWithGaps);
+    dispatcher.handle(CatalogJournalContract.IMPORT_VERSION, rebuild::importVersion);
+    dispatcher.handle(CatalogJournalContract.FINISH_REBUILD, rebuild::finish);
   }
 }

@@ -25,7 +25,7 @@ final class PolicyRepository {
     return db.query("SELECT name, json, version FROM policy ORDER BY name")
         .map(rows -> {
           var policies = new ArrayList<PolicyRow>();
-          rows.forEach(row -> policies.add(policy(row)));
+          rows.forEach(row -> policies.add(toPolicy(row)));
           return new PolicyRows(policies);
         });
   }
@@ -33,21 +33,21 @@ final class PolicyRepository {
   /// Saves a policy. A retry with the same content returns the same result.
   Future<PolicyRow> save(SavePolicyRow request) {
     SqlIds.requireText("policy", request.json());
-    return db.tx(tx ->
-        replace(tx, request)
+    return db.inTransaction(tx ->
+        compareAndSet(tx, request)
             .compose(rows -> {
               if (rows.size() == 0) {
-                return savedBefore(tx, request);
+                return findAlreadySaved(tx, request);
               }
-              var saved = policy(rows.iterator().next());
-              var tick = new ChangeSequencer();
-              tick.change("policy-saved", saved);
-              return tick.take(tx).map(_ -> saved);
+              var saved = toPolicy(rows.iterator().next());
+              var sequencer = new ChangeSequencer();
+              sequencer.addChange("policy-saved", saved);
+              return sequencer.append(tx).map(_ -> saved);
             }));
   }
 
-  private static Future<RowSet<Row>> replace(SqlConnection tx, SavePolicyRow request) {
-    if (request.replaces() == 0) {
+  private static Future<RowSet<Row>> compareAndSet(SqlConnection tx, SavePolicyRow request) {
+    if (request.expectedVersion() == 0) {
       return Database.run(
           tx,
           "INSERT INTO policy (name, json, version) VALUES ($1, $2, 1)"
@@ -61,28 +61,32 @@ final class PolicyRepository {
             + " WHERE name = $1 AND version = $3 RETURNING name, json, version",
         request.name(),
         request.json(),
-        request.replaces());
+        request.expectedVersion());
   }
 
-  private static Future<PolicyRow> savedBefore(SqlConnection tx, SavePolicyRow request) {
+  private static Future<PolicyRow> findAlreadySaved(SqlConnection tx, SavePolicyRow request) {
     return Database.run(
             tx,
             "SELECT name, json, version FROM policy"
                 + " WHERE name = $1 AND json = $2 AND version = $3",
             request.name(),
             request.json(),
-            request.replaces() + 1)
+            request.expectedVersion() + 1)
         .map(rows -> {
           if (rows.size() == 0) {
             throw SqlIds.conflict(
                 "policy",
-                "Cannot save policy " + request.name() + ": expected version " + request.replaces() + ", but it was modified concurrently");
+                "Cannot save policy "
+                    + request.name()
+                    + ": expected version "
+                    + request.expectedVersion()
+                    + ", but it was modified concurrently");
           }
-          return policy(rows.iterator().next());
+          return toPolicy(rows.iterator().next());
         });
   }
 
-  private static PolicyRow policy(Row row) {
+  private static PolicyRow toPolicy(Row row) {
     return new PolicyRow(row.getString("name"), row.getString("json"), row.getLong("version"));
   }
 }

@@ -23,8 +23,8 @@ import org.jspecify.annotations.Nullable;
 /// throws [CliException] for error responses.
 public final class AdminApiClient {
   private static final ObjectMapper JSON = new ObjectMapper();
-  private static final Duration CONNECT_LIMIT = Duration.ofSeconds(5);
-  private static final Duration RESPONSE_LIMIT = Duration.ofSeconds(60);
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(60);
   private static final int SUCCESS_FROM = 200;
   private static final int SUCCESS_BELOW = 300;
 
@@ -32,7 +32,7 @@ public final class AdminApiClient {
   private final HttpClient http =
       HttpClient.newBuilder()
           .version(HttpClient.Version.HTTP_1_1)
-          .connectTimeout(CONNECT_LIMIT)
+          .connectTimeout(CONNECT_TIMEOUT)
           .build();
 
   public AdminApiClient(String url) {
@@ -43,11 +43,13 @@ public final class AdminApiClient {
     try {
       var uri = URI.create(url.endsWith("/") ? url.substring(0, url.length() - 1) : url);
       if (uri.getHost() == null || uri.getScheme() == null || !uri.getScheme().startsWith("http")) {
-        throw new CliException("USAGE", "invalid node URL '" + url + "'; expected http://HOST:PORT");
+        throw new CliException(
+            "USAGE", "invalid node URL '" + url + "'; expected http://HOST:PORT");
       }
       return uri;
     } catch (IllegalArgumentException e) {
-      throw new CliException("USAGE", "invalid node URL '" + url + "'; expected http://HOST:PORT", e);
+      throw new CliException(
+          "USAGE", "invalid node URL '" + url + "'; expected http://HOST:PORT", e);
     }
   }
 
@@ -113,7 +115,7 @@ public final class AdminApiClient {
     var request =
         HttpRequest.newBuilder(URI.create(base + path))
             .method(method, publisher)
-            .timeout(RESPONSE_LIMIT);
+            .timeout(RESPONSE_TIMEOUT);
     if (body != null) {
       request.header("Content-Type", "application/json");
     }
@@ -122,7 +124,7 @@ public final class AdminApiClient {
     }
     var response = exchange(request.build());
     if (response.statusCode() < SUCCESS_FROM || response.statusCode() >= SUCCESS_BELOW) {
-      throw refused(method + " " + path, response);
+      throw toException(method + " " + path, response);
     }
     return response.body();
   }
@@ -133,7 +135,9 @@ public final class AdminApiClient {
     } catch (ConnectException e) {
       throw new CliException(
           "NO_NODE",
-          "cannot connect to " + base + "; start a node with 'bin/kintsugi dev', or set --url or KINTSUGI_URL",
+          "cannot connect to "
+              + base
+              + "; start a node with 'bin/kintsugi dev', or set --url or KINTSUGI_URL",
           e);
     } catch (IOException e) {
       throw new UncheckedIOException("request to " + base + " failed: " + e.getMessage(), e);
@@ -143,7 +147,7 @@ public final class AdminApiClient {
     }
   }
 
-  private static CliException refused(String what, HttpResponse<String> response) {
+  private static CliException toException(String operation, HttpResponse<String> response) {
     try {
       var tree = JSON.readTree(response.body());
       if (tree != null && tree.hasNonNull("message")) {
@@ -154,8 +158,10 @@ public final class AdminApiClient {
       }
     } catch (JsonProcessingException e) {
       return new CliException(
-          "FAILED", what + " returned HTTP " + response.statusCode() + " with a non-JSON body", e);
+          "FAILED",
+          operation + " returned HTTP " + response.statusCode() + " with a non-JSON body",
+          e);
     }
-    return new CliException("FAILED", what + " returned HTTP " + response.statusCode());
+    return new CliException("FAILED", operation + " returned HTTP " + response.statusCode());
   }
 }

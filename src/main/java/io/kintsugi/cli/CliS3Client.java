@@ -21,18 +21,18 @@ import java.util.stream.Collectors;
 public final class CliS3Client {
   private static final String EMPTY_SHA256 =
       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
-  private static final Duration RESPONSE_LIMIT = Duration.ofMinutes(10);
+  private static final Duration RESPONSE_TIMEOUT = Duration.ofMinutes(10);
   private static final int OK = 200;
   private static final int FORBIDDEN = 403;
   private static final int CONFLICT = 409;
   private static final int BUFFER_BYTES = 256 * 1024;
-  private static final int ERROR_CHARS = 300;
+  private static final int MAX_ERROR_CHARS = 300;
 
-  public sealed interface Read {
-    record Whole(long bytes, String sha256) implements Read {}
+  public sealed interface ReadResult {
+    record Complete(long bytes, String sha256) implements ReadResult {}
 
     /// An error response or a truncated body.
-    record Refused(String reason) implements Read {}
+    record Failed(String reason) implements ReadResult {}
   }
 
   private final URI endpoint;
@@ -49,67 +49,70 @@ public final class CliS3Client {
     var request = request("PUT", "/" + bucket, BodyPublishers.noBody(), EMPTY_SHA256);
     var response = send(request, BodyHandlers.ofString(), "create the bucket " + bucket);
     if (response.statusCode() != OK && response.statusCode() != CONFLICT) {
-      throw refused("create the bucket " + bucket, response.statusCode(), response.body());
+      throw toException("create the bucket " + bucket, response.statusCode(), response.body());
     }
   }
 
   /// Throws unless the credentials grant access to the bucket.
   public void requireReadable(String bucket) {
-    var what = "access the bucket " + bucket;
+    var operation = "access the bucket " + bucket;
     var request = request("HEAD", "/" + bucket, BodyPublishers.noBody(), EMPTY_SHA256);
-    var response = send(request, BodyHandlers.ofString(), what);
+    var response = send(request, BodyHandlers.ofString(), operation);
     if (response.statusCode() == FORBIDDEN) {
       throw new CliException(
           "FORBIDDEN",
-          "the node rejected the S3 credentials; set KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, or run this command in the directory of its kintsugi.toml");
+          "the node rejected the S3 credentials; set KINTSUGI_S3_ACCESS_KEY and"
+              + " KINTSUGI_S3_SECRET_KEY, or run this command in the directory of its"
+              + " kintsugi.toml");
     }
     if (response.statusCode() != OK) {
-      throw refused(what, response.statusCode(), response.body());
+      throw toException(operation, response.statusCode(), response.body());
     }
   }
 
   /// Uploads a file. The node verifies the content against the signed `sha256`.
   public void put(String bucket, String key, Path file, String sha256) {
-    var what = "store " + bucket + "/" + key;
+    var operation = "store " + bucket + "/" + key;
     try {
       var request = request("PUT", path(bucket, key), BodyPublishers.ofFile(file), sha256);
-      var response = send(request, BodyHandlers.ofString(), what);
+      var response = send(request, BodyHandlers.ofString(), operation);
       if (response.statusCode() != OK) {
-        throw refused(what, response.statusCode(), response.body());
+        throw toException(operation, response.statusCode(), response.body());
       }
     } catch (IOException e) {
       throw new CliException("AMISS", "cannot read " + file + ": " + e.getMessage(), e);
     }
   }
 
-  public Read get(String bucket, String key) {
+  public ReadResult get(String bucket, String key) {
     var request = request("GET", path(bucket, key), BodyPublishers.noBody(), EMPTY_SHA256);
     var response = send(request, BodyHandlers.ofInputStream(), "read " + bucket + "/" + key);
     try (var body = response.body()) {
       if (response.statusCode() != OK) {
         var text = new String(body.readNBytes(BUFFER_BYTES), StandardCharsets.UTF_8);
-        return new Read.Refused(reason("read " + bucket + "/" + key, response.statusCode(), text));
+        return new ReadResult.Failed(
+            errorMessage("read " + bucket + "/" + key, response.statusCode(), text));
       }
       return digest(body);
     } catch (IOException e) {
-      return new Read.Refused("download aborted: " + e.getMessage());
+      return new ReadResult.Failed("download aborted: " + e.getMessage());
     }
   }
 
-  private static Read.Whole digest(InputStream body) throws IOException {
-    var sum = CliRequestSigner.newSha256();
+  private static ReadResult.Complete digest(InputStream body) throws IOException {
+    var digest = CliRequestSigner.newSha256();
     var buffer = new byte[BUFFER_BYTES];
     long bytes = 0;
     for (int n = body.read(buffer); n >= 0; n = body.read(buffer)) {
-      sum.update(buffer, 0, n);
+      digest.update(buffer, 0, n);
       bytes += n;
     }
-    return new Read.Whole(bytes, HexFormat.of().formatHex(sum.digest()));
+    return new ReadResult.Complete(bytes, HexFormat.of().formatHex(digest.digest()));
   }
 
   private HttpRequest request(String method, String path, BodyPublisher body, String sha256) {
     var uri = URI.create(endpoint + path);
-    var request = HttpRequest.newBuilder(uri).method(method, body).timeout(RESPONSE_LIMIT);
+    var request = HttpRequest.newBuilder(uri).method(method, body).timeout(RESPONSE_TIMEOUT);
     signer.headers(method, uri, sha256, Instant.now()).forEach(request::header);
     return request.build();
   }
@@ -124,24 +127,25 @@ public final class CliS3Client {
   }
 
   private <T> HttpResponse<T> send(
-      HttpRequest request, HttpResponse.BodyHandler<T> handler, String what) {
+      HttpRequest request, HttpResponse.BodyHandler<T> handler, String operation) {
     try {
       return http.send(request, handler);
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot " + what + ": " + e, e);
+      throw new CliException("AMISS", "cannot " + operation + ": " + e, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CliException("INTERRUPTED", "interrupted", e);
     }
   }
 
-  private static CliException refused(String what, int status, String body) {
-    return new CliException("AMISS", reason(what, status, body));
+  private static CliException toException(String operation, int status, String body) {
+    return new CliException("AMISS", errorMessage(operation, status, body));
   }
 
-  private static String reason(String what, int status, String body) {
-    var said = body.strip().replaceAll("\\s+", " ");
+  private static String errorMessage(String operation, int status, String body) {
+    var excerpt = body.strip().replaceAll("\\s+", " ");
     return "cannot %s: %d %s"
-        .formatted(what, status, said.substring(0, Math.min(said.length(), ERROR_CHARS)));
+        .formatted(
+            operation, status, excerpt.substring(0, Math.min(excerpt.length(), MAX_ERROR_CHARS)));
   }
 }

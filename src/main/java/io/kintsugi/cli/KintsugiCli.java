@@ -36,7 +36,8 @@ import picocli.CommandLine.ScopeType;
     version = "kintsugi " + BuildVersion.TEXT,
     synopsisSubcommandLabel = "COMMAND",
     description = "Manages a Kintsugi self-healing object storage node.",
-    commandListHeading = "%nCommands:%n  dev              Runs a development node in the foreground.%n",
+    commandListHeading =
+        "%nCommands:%n  dev              Runs a development node in the foreground.%n",
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {"0:done", "1:failed", "2:invalid usage", "3:data is lost"},
     subcommands = {
@@ -56,10 +57,10 @@ import picocli.CommandLine.ScopeType;
       DemoCommand.class
     })
 public final class KintsugiCli implements Callable<Integer> {
-  public static final int DONE = 0;
-  public static final int FAILED = 1;
-  static final int USAGE = 2;
-  public static final int LOST = 3;
+  public static final int EXIT_OK = 0;
+  public static final int EXIT_FAILED = 1;
+  static final int EXIT_USAGE = 2;
+  public static final int EXIT_DATA_LOSS = 3;
 
   private final PrintStream out;
   private final PrintStream err;
@@ -95,17 +96,17 @@ public final class KintsugiCli implements Callable<Integer> {
   }
 
   static int run(PrintStream out, PrintStream err, String... args) {
-    var line = new CommandLine(new KintsugiCli(out, err));
-    line.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
-    line.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
-    line.setCaseInsensitiveEnumValuesAllowed(true);
-    line.setExecutionExceptionHandler((failure, _, _) -> {
+    var commandLine = new CommandLine(new KintsugiCli(out, err));
+    commandLine.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
+    commandLine.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
+    commandLine.setCaseInsensitiveEnumValuesAllowed(true);
+    commandLine.setExecutionExceptionHandler((failure, _, _) -> {
       err.println("kintsugi: " + message(failure));
-      return failure instanceof CliException refused && refused.code().equals("USAGE")
-          ? USAGE
-          : FAILED;
+      return failure instanceof CliException cliFailure && cliFailure.code().equals("USAGE")
+          ? EXIT_USAGE
+          : EXIT_FAILED;
     });
-    return line.execute(args);
+    return commandLine.execute(args);
   }
 
   private static String message(Exception failure) {
@@ -134,13 +135,13 @@ public final class KintsugiCli implements Callable<Integer> {
   }
 
   /// Prints `data` if `--json` is set, otherwise runs `textPrinter`. Returns [#EXIT_OK].
-  public int answer(JsonNode data, Runnable people) {
+  public int print(JsonNode data, Runnable textPrinter) {
     if (json) {
       out.println(AdminApiClient.pretty(data));
     } else {
-      people.run();
+      textPrinter.run();
     }
-    return DONE;
+    return EXIT_OK;
   }
 
   @Override
@@ -148,6 +149,6 @@ public final class KintsugiCli implements Callable<Integer> {
     if (spec != null) {
       spec.commandLine().usage(out);
     }
-    return DONE;
+    return EXIT_OK;
   }
 }

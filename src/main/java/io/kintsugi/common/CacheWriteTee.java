@@ -18,27 +18,27 @@ public final class CacheWriteTee {
 
   private final RuntimeEnvironment env;
   private final ByteStreamSink sink;
-  private boolean over;
+  private boolean closed;
 
   /// @param startStore sends the stream to the cache; if it fails, further data is discarded
-  CacheWriteTee(RuntimeEnvironment env, Function<ByteStreamSink, Future<?>> taker) {
+  CacheWriteTee(RuntimeEnvironment env, Function<ByteStreamSink, Future<?>> startStore) {
     this.env = env;
     sink = env.streams().offer();
-    taker.apply(sink).onFailure(_ -> over = true);
+    startStore.apply(sink).onFailure(_ -> closed = true);
   }
 
-  public void write(List<Buffer> pieces) {
-    for (var piece : pieces) {
-      if (over) {
+  public void write(List<Buffer> buffers) {
+    for (var buffer : buffers) {
+      if (closed) {
         return;
       }
-      sink.write(piece);
+      sink.write(buffer);
     }
   }
 
   /// Runs `next` when the cache can accept more data or caching has been abandoned.
-  public void whenTaken(Runnable next) {
-    if (over || !sink.writeQueueFull()) {
+  public void whenWritable(Runnable next) {
+    if (closed || !sink.writeQueueFull()) {
       next.run();
       return;
     }
@@ -50,16 +50,16 @@ public final class CacheWriteTee {
   }
 
   public void end() {
-    if (!over) {
-      over = true;
+    if (!closed) {
+      closed = true;
       sink.end();
     }
   }
 
-  public void abort(String why) {
-    if (!over) {
-      over = true;
-      sink.abort(KintsugiException.of(FailureCode.CANCELLED, why));
+  public void abort(String reason) {
+    if (!closed) {
+      closed = true;
+      sink.abort(KintsugiException.of(FailureCode.CANCELLED, reason));
     }
   }
 }

@@ -1,10 +1,10 @@
 package io.kintsugi.common;
 
 import io.kintsugi.contract.CacheContract;
+import io.kintsugi.contract.CacheContract.CheckAdmission;
 import io.kintsugi.contract.CacheContract.CopyOpened;
 import io.kintsugi.contract.CacheContract.ReadCopy;
 import io.kintsugi.contract.CacheContract.StoreCopy;
-import io.kintsugi.contract.CacheContract.WantCopy;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTicket;
@@ -23,12 +23,12 @@ public final class OfflineCacheClient {
 
   private static final Logger LOG = LoggerFactory.getLogger(OfflineCacheClient.class);
 
-  private static final Duration PAUSE = Duration.ofSeconds(10);
+  private static final Duration FAILURE_BACKOFF = Duration.ofSeconds(10);
 
   private final RuntimeEnvironment env;
-  private boolean off;
+  private boolean disabled;
   private boolean remoteOnly;
-  private Instant askFrom = Instant.EPOCH;
+  private Instant retryAt = Instant.EPOCH;
 
   public OfflineCacheClient(RuntimeEnvironment env) {
     this.env = env;
@@ -38,8 +38,9 @@ public final class OfflineCacheClient {
   ///
   /// @param id 32 hex digits that identify immutable content
   /// @param remote whether any of the content is on a remote origin
-  public Future<Optional<CacheWriteTee>> tee(String id, long sizeBytes, BooleanSupplier remote) {
-    if (off || env.clock().instant().isBefore(askFrom)) {
+  public Future<Optional<CacheWriteTee>> openTee(
+      String id, long sizeBytes, BooleanSupplier remote) {
+    if (disabled || env.clock().instant().isBefore(retryAt)) {
       return NO_TEE;
     }
     boolean isRemote = remote.getAsBoolean();
@@ -47,39 +48,42 @@ public final class OfflineCacheClient {
       return NO_TEE;
     }
     return env.bus()
-        .request(CacheContract.WANT_COPY, new WantCopy(id, sizeBytes, isRemote))
-        .map(verdict -> {
-          off = verdict.reason().equals("off");
-          remoteOnly = remoteOnly || verdict.reason().equals("local");
-          return verdict.wanted()
-              ? Optional.of(begin(id, sizeBytes))
+        .request(CacheContract.CHECK_ADMISSION, new CheckAdmission(id, sizeBytes, isRemote))
+        .map(admission -> {
+          disabled = admission.reason().equals("off");
+          remoteOnly = remoteOnly || admission.reason().equals("local");
+          return admission.admitted()
+              ? Optional.of(startStore(id, sizeBytes))
               : Optional.<CacheWriteTee>empty();
         })
         .recover(_ -> {
-          askFrom = env.clock().instant().plus(PAUSE);
+          retryAt = env.clock().instant().plus(FAILURE_BACKOFF);
           return NO_TEE;
         });
   }
 
-  private CacheWriteTee begin(String id, long sizeBytes) {
+  private CacheWriteTee startStore(String id, long sizeBytes) {
     return new CacheWriteTee(
         env,
         sink ->
             env.bus()
                 .requestWithBody(
                     sink, CacheContract.STORE_COPY, new StoreCopy(id, sizeBytes, sink.offer()))
-                .onFailure(cause -> LOG.debug("Content not cached id={} error={}", id, cause.getMessage())));
+                .onFailure(cause ->
+                    LOG.debug("Content not cached id={} error={}", id, cause.getMessage())));
   }
 
   /// Returns whether a read that failed this way may be served from the cache.
-  public static boolean mayReplace(KintsugiException failure) {
+  public static boolean allowsFallback(KintsugiException failure) {
     return switch (failure.code()) {
       case UNAVAILABLE, TIMEOUT, CORRUPT -> true;
       default -> false;
     };
   }
 
-  public Future<CopyOpened> read(String id, long offset, long lengthBytes, StreamTicket into) {
-    return env.bus().request(CacheContract.READ_COPY, new ReadCopy(id, offset, lengthBytes, into));
+  public Future<CopyOpened> read(
+      String id, long offset, long lengthBytes, StreamTicket destination) {
+    return env.bus()
+        .request(CacheContract.READ_COPY, new ReadCopy(id, offset, lengthBytes, destination));
   }
 }

@@ -23,16 +23,16 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
   }
 
   /// Flags that prevent writes but do not affect reads.
-  private static final Set<String> OF_WRITING =
+  private static final Set<String> WRITE_ONLY_FLAGS =
       Set.of(OriginState.FULL, OriginState.READ_ONLY, OriginState.DRAINING);
 
-  private static final Comparator<OriginRank> GRADE =
+  private static final Comparator<OriginRank> HEALTH_AND_PRIORITY =
       Comparator.comparing(OriginRank::tier)
           .thenComparingInt(rank -> rank.tier == Tier.UNHEALTHY ? rank.failures : 0)
           .thenComparingInt(OriginRank::priority);
 
   private static final Comparator<OriginRank> ORDER =
-      GRADE.thenComparingDouble(OriginRank::latencyMillis);
+      HEALTH_AND_PRIORITY.thenComparingDouble(OriginRank::latencyMillis);
 
   /// Ranks an origin by its last known state, which is null for an unknown origin.
   public static OriginRank of(@Nullable OriginState state) {
@@ -43,7 +43,7 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
   }
 
   /// Returns whether new shards can currently be written to the origin.
-  public static boolean takesShards(OriginState origin) {
+  public static boolean acceptsShards(OriginState origin) {
     return origin.marker().equals("ours")
         && origin.incarnation() != null
         && origin.writable()
@@ -54,24 +54,25 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
     return switch (state.health()) {
       case "healthy" -> Tier.HEALTHY;
       case "unhealthy" -> Tier.UNHEALTHY;
-      default -> isHamperedInWriting(state) ? Tier.HEALTHY : Tier.DEGRADED;
+      default -> isDegradedOnlyForWrites(state) ? Tier.HEALTHY : Tier.DEGRADED;
     };
   }
 
-  private static boolean isHamperedInWriting(OriginState state) {
-    boolean told = !state.flags().isEmpty() && OF_WRITING.containsAll(state.flags());
-    return state.health().equals("degraded") && state.consecutiveFailures() == 0 && told;
+  private static boolean isDegradedOnlyForWrites(OriginState state) {
+    boolean onlyWriteFlags =
+        !state.flags().isEmpty() && WRITE_ONLY_FLAGS.containsAll(state.flags());
+    return state.health().equals("degraded") && state.consecutiveFailures() == 0 && onlyWriteFlags;
   }
 
   /// Returns this rank capped at `DEGRADED`, for an origin that is slower than its peers.
-  public OriginRank dawdling() {
+  public OriginRank demoted() {
     return tier == Tier.HEALTHY
         ? new OriginRank(Tier.DEGRADED, failures, priority, latencyMillis)
         : this;
   }
 
-  public int compareGrade(OriginRank other) {
-    return GRADE.compare(this, other);
+  public int compareIgnoringLatency(OriginRank other) {
+    return HEALTH_AND_PRIORITY.compare(this, other);
   }
 
   @Override

@@ -10,7 +10,7 @@ import java.util.List;
 @Pure
 public final class OriginRouter {
   /// One in this many reads uses the second-best origin, to keep its latency estimate current.
-  public static final int FRESHEN_ONE_IN = 100;
+  public static final int EXPLORE_ONE_IN = 100;
 
   private OriginRouter() {}
 
@@ -24,7 +24,7 @@ public final class OriginRouter {
         .toList();
   }
 
-  public static boolean isDown(Collection<OriginState> origins) {
+  public static boolean areAllUnhealthy(Collection<OriginState> origins) {
     return !origins.isEmpty()
         && origins.stream()
             .allMatch(origin -> OriginRank.of(origin).tier() == OriginRank.Tier.UNHEALTHY);
@@ -33,9 +33,9 @@ public final class OriginRouter {
   /// Returns whether the two best origins are healthy and differ only in latency.
   ///
   /// @param ranks sorted best first
-  public static boolean mayFreshen(List<OriginRank> ranks) {
+  public static boolean mayExplore(List<OriginRank> ranks) {
     return ranks.size() > 1
         && ranks.get(0).tier() == OriginRank.Tier.HEALTHY
-        && ranks.get(0).compareGrade(ranks.get(1)) == 0;
+        && ranks.get(0).compareIgnoringLatency(ranks.get(1)) == 0;
   }
 }

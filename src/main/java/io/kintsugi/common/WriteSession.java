@@ -11,58 +11,58 @@ public final class WriteSession {
   private final String sessionId;
   private final long sessionBits;
   private final long leaseMillis;
-  private final TreeSet<Long> held = new TreeSet<>();
+  private final TreeSet<Long> reservedCounters = new TreeSet<>();
   private long nextCounter = 1;
-  private long goodUntilNanos;
-  private boolean lost;
+  private long leaseExpiryNanos;
+  private boolean invalid;
 
-  WriteSession(Session session, long askedNanos) {
+  WriteSession(Session session, long requestedNanos) {
     sessionId = session.sessionId();
     sessionBits = HexFormat.fromHexDigitsToLong(sessionId);
     leaseMillis = session.leaseMillis();
-    renewed(askedNanos);
+    extendLease(requestedNanos);
   }
 
   /// Holds back the low-water mark until the outcome of a write is known.
-  public final class Hold {
-    private final WriteId first;
+  public final class Reservation {
+    private final WriteId writeId;
 
-    private Hold(WriteId first) {
-      this.first = first;
+    private Reservation(WriteId writeId) {
+      this.writeId = writeId;
     }
 
     public WriteSession session() {
       return WriteSession.this;
     }
 
-    public WriteId first() {
-      return first;
+    public WriteId writeId() {
+      return writeId;
     }
 
     public void release() {
-      held.remove(first.counter());
+      reservedCounters.remove(writeId.counter());
     }
   }
 
   /// Allocates an id and keeps the low-water mark from passing it until the reservation is
   /// released.
-  public Hold hold() {
-    var hold = new Hold(draw());
-    held.add(hold.first().counter());
-    return hold;
+  public Reservation reserve() {
+    var reservation = new Reservation(nextWriteId());
+    reservedCounters.add(reservation.writeId().counter());
+    return reservation;
   }
 
-  public WriteId draw() {
+  public WriteId nextWriteId() {
     return new WriteId(sessionBits, nextCounter++);
   }
 
   /// Returns the lowest counter for which a commit may still be requested.
-  long lowWater() {
-    return held.isEmpty() ? nextCounter : held.first();
+  long lowWaterMark() {
+    return reservedCounters.isEmpty() ? nextCounter : reservedCounters.first();
   }
 
   boolean isIdle() {
-    return held.isEmpty();
+    return reservedCounters.isEmpty();
   }
 
   public String sessionId() {
@@ -74,15 +74,15 @@ public final class WriteSession {
   }
 
   /// Measures the lease from the time of the request, because the response may have been delayed.
-  void renewed(long askedNanos) {
-    goodUntilNanos = askedNanos + leaseMillis * 1_000_000;
+  void extendLease(long requestedNanos) {
+    leaseExpiryNanos = requestedNanos + leaseMillis * 1_000_000;
   }
 
-  void lose() {
-    lost = true;
+  void invalidate() {
+    invalid = true;
   }
 
-  public boolean isGood(long nowNanos) {
-    return !lost && nowNanos - goodUntilNanos < 0;
+  public boolean isValid(long nowNanos) {
+    return !invalid && nowNanos - leaseExpiryNanos < 0;
   }
 }

@@ -33,9 +33,9 @@ public final class WriteSessionManager {
   }
 
   /// Returns the current session, opening one if necessary.
-  public Future<WriteSession> take() {
+  public Future<WriteSession> acquire() {
     var session = current;
-    if (session != null && session.isGood(env.nanos())) {
+    if (session != null && session.isValid(env.nanos())) {
       return Future.succeededFuture(session);
     }
     current = null;
@@ -49,32 +49,32 @@ public final class WriteSessionManager {
   }
 
   private Future<WriteSession> open() {
-    long askedNanos = env.nanos();
+    long requestedNanos = env.nanos();
     return env.bus()
         .request(
             CatalogContract.OPEN_SESSION,
             new OpenSession(holder, env.processId()),
             OPEN_TIMEOUT_MILLIS)
         .map(response -> {
-          var session = new WriteSession(response, askedNanos);
+          var session = new WriteSession(response, requestedNanos);
           LOG.info(
               "Write session opened session={} leaseMillis={}",
               session.sessionId(),
               response.leaseMillis());
           current = session;
-          keep(session);
+          scheduleRenewal(session);
           return session;
         });
   }
 
-  private void keep(WriteSession session) {
+  private void scheduleRenewal(WriteSession session) {
     env.after(Duration.ofMillis(session.leaseMillis() / 3), () -> renew(session));
   }
 
   private void renew(WriteSession session) {
-    long askedNanos = env.nanos();
-    if (!session.isGood(askedNanos)) {
-      lose(session, "lease expired");
+    long requestedNanos = env.nanos();
+    if (!session.isValid(requestedNanos)) {
+      invalidate(session, "lease expired");
       return;
     }
     if (session != current && session.isIdle()) {
@@ -84,26 +84,26 @@ public final class WriteSessionManager {
     env.bus()
         .request(
             CatalogContract.RENEW_SESSION,
-            new RenewSession(session.sessionId(), session.lowWater()),
+            new RenewSession(session.sessionId(), session.lowWaterMark()),
             session.leaseMillis() / 3)
         .onSuccess(_ -> {
-          session.renewed(askedNanos);
-          keep(session);
+          session.extendLease(requestedNanos);
+          scheduleRenewal(session);
         })
-        .onFailure(cause -> refused(session, KintsugiException.from(cause)));
+        .onFailure(cause -> onRenewalFailed(session, KintsugiException.from(cause)));
   }
 
-  private void refused(WriteSession session, KintsugiException failure) {
+  private void onRenewalFailed(WriteSession session, KintsugiException failure) {
     if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND)) {
-      lose(session, failure.text());
+      invalidate(session, failure.text());
     } else {
-      keep(session);
+      scheduleRenewal(session);
     }
   }
 
   /// Stops all writes under the session.
-  public void lose(WriteSession session, String reason) {
-    session.lose();
+  public void invalidate(WriteSession session, String reason) {
+    session.invalidate();
     if (session == current) {
       current = null;
     }
@@ -125,7 +125,7 @@ public final class WriteSessionManager {
     if (session == null) {
       return Future.succeededFuture();
     }
-    session.lose();
+    session.invalidate();
     return env.bus()
         .request(
             CatalogContract.CLOSE_SESSION,

@@ -18,12 +18,12 @@ public record ClientConfig(
     @Nullable Path mountPoint,
     @Nullable Path cacheDir,
     int cacheGb) {
-  private static final int CACHE_GB = 10;
+  private static final int DEFAULT_CACHE_GB = 10;
 
   /// Loads KINTSUGI_S3_ACCESS_KEY, KINTSUGI_S3_SECRET_KEY and the configuration file
   /// (KINTSUGI_CONFIG, or `./kintsugi.toml`).
-  public static ClientConfig read(Map<String, String> env) {
-    var file = TomlConfig.find(null, env);
+  public static ClientConfig load(Map<String, String> env) {
+    var file = TomlConfig.load(null, env);
     var s3 = Optional.ofNullable(file.s3());
     var accessKey =
         Optional.ofNullable(env.get("KINTSUGI_S3_ACCESS_KEY"))
@@ -34,18 +34,19 @@ public record ClientConfig(
         Optional.ofNullable(env.get("KINTSUGI_S3_SECRET_KEY"))
             .filter(value -> !value.isBlank())
             .or(() ->
-                s3.map(TomlConfig.S3::secretFile).map(named -> SecretFile.read(Path.of(named))))
+                s3.map(TomlConfig.S3::secretFile)
+                    .map(secretFile -> SecretFile.read(Path.of(secretFile))))
             .orElse(NodeConfig.DEV_SECRET_KEY);
     var cacheGb = Optional.ofNullable(file.cache()).map(TomlConfig.Cache::contentCacheGb);
     return new ClientConfig(
         accessKey,
         new Secret(secretKey.strip()),
-        path(file.mountPoint()),
-        path(file.cacheDir()),
-        cacheGb.orElse(CACHE_GB));
+        toPath(file.mountPoint()),
+        toPath(file.cacheDir()),
+        cacheGb.orElse(DEFAULT_CACHE_GB));
   }
 
-  private static @Nullable Path path(@Nullable String text) {
+  private static @Nullable Path toPath(@Nullable String text) {
     return text == null ? null : Path.of(text);
   }
 }

@@ -16,61 +16,61 @@ import org.jspecify.annotations.Nullable;
 /// @param httpPort REST port; 0 picks a free port
 /// @param s3Port S3 port; 0 picks a free port
 /// @param s3Secret secret from the environment; overrides `s3SecretFile`. If both are null,
-///     [#DEV_SECRET_KEY] applies
+///   [#DEV_SECRET_KEY] applies
 /// @param postgresUri external database, or null to run the embedded server
 /// @param origins contains at least one shard origin
 /// @param checkTimeoutMillis health probe timeout, or null for the default
 /// @param unhealthyThresholds consecutive failures that mark an origin unhealthy, by origin kind;
-///     missing kinds use the default
+///   missing kinds use the default
 /// @param gcGraceMillis how long garbage is retained before deletion
 /// @param compactBelowPercent packs with a smaller share of live data are compacted; 0 disables
-///     compaction
+///   compaction
 /// @param cacheMode which objects are cached when read: off, remote or all
 /// @param cacheBytes maximum size of the content cache
 /// @param logFormat text or json
 /// @param logLevels log level by feature, or for `root`
 public record NodeConfig(
     String node,
-    Path data,
+    Path dataDir,
     List<String> hosts,
     int httpPort,
     int s3Port,
     String s3AccessKey,
     @Nullable Secret s3Secret,
     @Nullable Path s3SecretFile,
-    @Nullable String postgres,
+    @Nullable String postgresUri,
     List<OriginDefinition> origins,
     PoolConfig pool,
     @Nullable Long checkTimeoutMillis,
     Map<String, Integer> unhealthyThresholds,
-    long graceMillis,
-    int compactPercent,
-    String cache,
+    long gcGraceMillis,
+    int compactBelowPercent,
+    String cacheMode,
     long cacheBytes,
-    long metadataBytes,
+    long metadataCacheBytes,
     String logFormat,
     Map<String, String> logLevels,
-    Path verticles) {
+    Path verticlesFile) {
   /// Publicly known S3 credentials for development mode.
   static final String DEV_ACCESS_KEY = "kintsugi";
 
   public static final String DEV_SECRET_KEY = "kintsugi-secret";
 
   /// Number of local origins created when no shard origin is configured.
-  static final int DEV_ORIGINS = 8;
+  static final int DEV_ORIGIN_COUNT = 8;
 
   public NodeConfig {
     hosts = List.copyOf(hosts);
     origins = List.copyOf(origins);
     unhealthyThresholds = Map.copyOf(unhealthyThresholds);
     logLevels = Map.copyOf(logLevels);
-    requirePort("HTTP port", httpPort);
-    requirePort("S3 port", s3Port);
+    validatePort("HTTP port", httpPort);
+    validatePort("S3 port", s3Port);
     if (httpPort != 0 && httpPort == s3Port) {
       throw new StartupException("The HTTP and S3 ports must differ, but are both " + httpPort);
     }
-    requireCache(cache, cacheBytes);
-    if (metadataBytes < 0) {
+    validateCache(cacheMode, cacheBytes);
+    if (metadataCacheBytes < 0) {
       throw new StartupException("metadata_cache_mb must not be negative");
     }
     if (!logFormat.equals("text") && !logFormat.equals("json")) {
@@ -78,24 +78,24 @@ public record NodeConfig(
     }
   }
 
-  public boolean isForDevelopment() {
+  public boolean usesDevCredentials() {
     return s3Secret == null && s3SecretFile == null;
   }
 
-  public List<OriginDefinition> originsForShards() {
+  public List<OriginDefinition> shardOrigins() {
     return origins.stream().filter(origin -> !origin.holdsFiles()).toList();
   }
 
-  private static void requireCache(String cache, long cacheBytes) {
-    if (!List.of("off", "remote", "all").contains(cache)) {
-      throw new StartupException("Cache mode must be off, remote or all, not " + cache);
+  private static void validateCache(String cacheMode, long cacheBytes) {
+    if (!List.of("off", "remote", "all").contains(cacheMode)) {
+      throw new StartupException("Cache mode must be off, remote or all, not " + cacheMode);
     }
     if (cacheBytes < 0) {
       throw new StartupException("Cache size must not be negative: " + cacheBytes);
     }
   }
 
-  private static void requirePort(String name, int port) {
+  private static void validatePort(String name, int port) {
     if (port < 0 || port > 65_535) {
       throw new StartupException(name + " must be 0 to 65535, not " + port);
     }
@@ -103,6 +103,6 @@ public record NodeConfig(
 
   @Override
   public String toString() {
-    return "NodeConfig[node=" + node + ", data=" + data + ", origins=" + origins.size() + "]";
+    return "NodeConfig[node=" + node + ", data=" + dataDir + ", origins=" + origins.size() + "]";
   }
 }

@@ -22,12 +22,13 @@ import picocli.CommandLine.Option;
     sortOptions = false,
     mixinStandardHelpOptions = true,
     version = "kintsugi " + BuildVersion.TEXT,
-    description = "Runs a development node in the foreground, with an embedded database and local origins.")
+    description =
+        "Runs a development node in the foreground, with an embedded database and local origins.")
 public final class NodeOptions {
   private static final long BYTES_PER_GB = 1_000_000_000;
   private static final long BYTES_PER_MB = 1_000_000;
-  private static final int CACHE_GB = 10;
-  private static final int METADATA_CACHE_MB = 100;
+  private static final int DEFAULT_CACHE_GB = 10;
+  private static final int DEFAULT_METADATA_CACHE_MB = 100;
 
   @Option(names = "--data", description = "Data directory (KINTSUGI_DATA), default ./data.")
   private @Nullable String data;
@@ -41,13 +42,13 @@ public final class NodeOptions {
   @Option(
       names = "--postgres",
       description =
-          "URI of an external PostgreSQL database. Prefer KINTSUGI_POSTGRES, which keeps the password out of the process list.")
+          "URI of an external PostgreSQL database. Prefer KINTSUGI_POSTGRES, which keeps the"
+              + " password out of the process list.")
   private @Nullable String postgres;
 
   @Option(
       names = "--origins",
-      description =
-          "Number of local origins in the data directory (KINTSUGI_ORIGINS), default 8.")
+      description = "Number of local origins in the data directory (KINTSUGI_ORIGINS), default 8.")
   private @Nullable String origins;
 
   @Option(
@@ -63,7 +64,8 @@ public final class NodeOptions {
   @Option(
       names = "--cache",
       description =
-          "Objects to cache on read for use during origin outages: off, remote (objects on non-local origins) or all (KINTSUGI_CACHE), default remote.")
+          "Objects to cache on read for use during origin outages: off, remote (objects on"
+              + " non-local origins) or all (KINTSUGI_CACHE), default remote.")
   private @Nullable String cache;
 
   @Option(
@@ -71,7 +73,9 @@ public final class NodeOptions {
       description = "Maximum cache size in GB (KINTSUGI_CACHE_GB), default 10.")
   private @Nullable String cacheGb;
 
-  @Option(names = "--log-format", description = "Log format, text or json (KINTSUGI_LOG_FORMAT), default text.")
+  @Option(
+      names = "--log-format",
+      description = "Log format, text or json (KINTSUGI_LOG_FORMAT), default text.")
   private @Nullable String logFormat;
 
   @Option(
@@ -80,78 +84,87 @@ public final class NodeOptions {
   private @Nullable String logLevels;
 
   public NodeConfig resolve(Map<String, String> env) {
-    var file = TomlConfig.find(config, env);
+    var file = TomlConfig.load(config, env);
     var server = Optional.ofNullable(file.server());
     var s3 = Optional.ofNullable(file.s3());
-    var root = Path.of(text(data, env, "DATA", file.data(), "./data")).toAbsolutePath().normalize();
+    var dataDir =
+        Path.of(resolveString(data, env, "DATA", file.data(), "./data"))
+            .toAbsolutePath()
+            .normalize();
     var hosts = server.map(TomlConfig.Server::hosts).orElse(List.of("127.0.0.1", "::1"));
     return new NodeConfig(
-        text(null, env, "NODE", file.node(), "node-1"),
-        root,
+        resolveString(null, env, "NODE", file.node(), "node-1"),
+        dataDir,
         hosts,
-        number(
+        resolveInt(
             "--http-port",
             httpPort,
             env,
             "HTTP_PORT",
-            of(server, TomlConfig.Server::httpPort),
+            getOrNull(server, TomlConfig.Server::httpPort),
             9000),
-        number("--s3-port", s3Port, env, "S3_PORT", of(server, TomlConfig.Server::s3Port), 9001),
-        text(
+        resolveInt(
+            "--s3-port",
+            s3Port,
+            env,
+            "S3_PORT",
+            getOrNull(server, TomlConfig.Server::s3Port),
+            9001),
+        resolveString(
             null,
             env,
             "S3_ACCESS_KEY",
             s3.map(TomlConfig.S3::accessKey).orElse(null),
             NodeConfig.DEV_ACCESS_KEY),
-        Optional.of(text(null, env, "S3_SECRET_KEY", null, "").strip())
+        Optional.of(resolveString(null, env, "S3_SECRET_KEY", null, "").strip())
             .filter(secret -> !secret.isEmpty())
             .map(Secret::new)
             .orElse(null),
         s3.map(TomlConfig.S3::secretFile).map(Path::of).orElse(null),
-        postgres(env, file),
-        origins(env, file, root),
-        OriginConfigParser.pool(file),
+        resolvePostgresUri(env, file),
+        resolveOrigins(env, file, dataDir),
+        OriginConfigParser.parsePool(file),
         OriginConfigParser.checkTimeoutMillis(file),
         OriginConfigParser.unhealthyThresholds(file),
-        graceMillis(env, file),
-        compactPercent(env, file),
-        text(
+        resolveGcGraceMillis(env, file),
+        resolveCompactPercent(env, file),
+        resolveString(
             cache,
             env,
             "CACHE",
-            of(Optional.ofNullable(file.cache()), TomlConfig.Cache::content),
+            getOrNull(Optional.ofNullable(file.cache()), TomlConfig.Cache::content),
             "remote"),
         BYTES_PER_GB
-            * number(
+            * resolveInt(
                 "--cache-gb",
                 cacheGb,
                 env,
                 "CACHE_GB",
-                of(Optional.ofNullable(file.cache()), TomlConfig.Cache::contentCacheGb),
-                CACHE_GB),
+                getOrNull(Optional.ofNullable(file.cache()), TomlConfig.Cache::contentCacheGb),
+                DEFAULT_CACHE_GB),
         BYTES_PER_MB
-            * number(
+            * resolveInt(
                 "[cache] metadata_cache_mb",
                 null,
                 env,
                 "METADATA_CACHE_MB",
-                of(Optional.ofNullable(file.cache()), TomlConfig.Cache::metadataCacheMb),
-                METADATA_CACHE_MB),
-        text(
+                getOrNull(Optional.ofNullable(file.cache()), TomlConfig.Cache::metadataCacheMb),
+                DEFAULT_METADATA_CACHE_MB),
+        resolveString(
             logFormat,
             env,
             "LOG_FORMAT",
-            of(Optional.ofNullable(file.log()), TomlConfig.Log::format),
+            getOrNull(Optional.ofNullable(file.log()), TomlConfig.Log::format),
             "text"),
-        levels(env, file),
-        Path.of(text(verticles, env, "VERTICLES", null, "verticles.json")));
+        resolveLogLevels(env, file),
+        Path.of(resolveString(verticles, env, "VERTICLES", null, "verticles.json")));
   }
 
-  private static <T, R> @Nullable R of(Optional<T> table, Function<T, @Nullable R> field) {
+  private static <T, R> @Nullable R getOrNull(Optional<T> table, Function<T, @Nullable R> field) {
     return table.isEmpty() ? null : field.apply(table.get());
   }
 
-  private @Nullable String postgres(Map<String, String> env, TomlConfig file) {
+  private @Nullable String resolvePostgresUri(Map<String, String> env, TomlConfig file) {
     if (postgres != null) {
       return postgres;
     }
@@ -159,13 +172,13 @@ public final class NodeOptions {
     if (fromEnv != null && !fromEnv.isEmpty()) {
       return fromEnv;
     }
-    var uriFile = of(Optional.ofNullable(file.postgres()), TomlConfig.Postgres::uriFile);
+    var uriFile = getOrNull(Optional.ofNullable(file.postgres()), TomlConfig.Postgres::uriFile);
     return uriFile == null ? null : SecretFile.read(Path.of(uriFile)).strip();
   }
 
-  private static long graceMillis(Map<String, String> env, TomlConfig file) {
-    var fromFile = of(Optional.ofNullable(file.collect()), TomlConfig.Collect::grace);
-    var text = text(null, env, "COLLECT_GRACE", fromFile, "24h");
+  private static long resolveGcGraceMillis(Map<String, String> env, TomlConfig file) {
+    var fromFile = getOrNull(Optional.ofNullable(file.collect()), TomlConfig.Collect::grace);
+    var text = resolveString(null, env, "COLLECT_GRACE", fromFile, "24h");
     var millis = DurationFormat.parseMillis(text).orElse(0);
     if (millis < 1) {
       throw new StartupException(
@@ -178,15 +191,15 @@ public final class NodeOptions {
     return millis;
   }
 
-  private static int compactPercent(Map<String, String> env, TomlConfig file) {
+  private static int resolveCompactPercent(Map<String, String> env, TomlConfig file) {
     var key = "[collect] compact_below_percent";
     int percent =
-        number(
+        resolveInt(
             key,
             null,
             env,
             "COMPACT_BELOW_PERCENT",
-            of(Optional.ofNullable(file.collect()), TomlConfig.Collect::compactBelowPercent),
+            getOrNull(Optional.ofNullable(file.collect()), TomlConfig.Collect::compactBelowPercent),
             50);
     if (percent < 0 || percent > 90) {
       throw new StartupException(key + " must be 0 (never) to 90, not " + percent);
@@ -194,78 +207,82 @@ public final class NodeOptions {
     return percent;
   }
 
-  private List<OriginDefinition> origins(Map<String, String> env, TomlConfig file, Path root) {
+  private List<OriginDefinition> resolveOrigins(
+      Map<String, String> env, TomlConfig file, Path dataDir) {
     var tables = file.origins();
-    var named = tables == null ? List.<OriginDefinition>of() : OriginConfigParser.origins(tables);
-    if (named.stream().anyMatch(origin -> !origin.holdsFiles())) {
+    var configured =
+        tables == null ? List.<OriginDefinition>of() : OriginConfigParser.parseOrigins(tables);
+    if (configured.stream().anyMatch(origin -> !origin.holdsFiles())) {
       if (origins != null) {
         throw new StartupException(
             "--origins and [[origins]] in the configuration file are mutually exclusive");
       }
-      return named;
+      return configured;
     }
-    int count = number("--origins", origins, env, "ORIGINS", null, NodeConfig.DEV_ORIGINS);
+    int count = resolveInt("--origins", origins, env, "ORIGINS", null, NodeConfig.DEV_ORIGIN_COUNT);
     if (count < 1 || count > 24) {
       throw new StartupException("--origins must be 1 to 24, not " + count);
     }
     // No configured origin stores shards, so add the default local origins.
-    var made = new ArrayList<>(named);
+    var definitions = new ArrayList<>(configured);
     for (int i = 1; i <= count; i++) {
       var id = "disk-" + i;
-      var path = root.resolve("origins").resolve(id);
-      made.add(OriginDefinition.of(id, "local", Map.of("path", path.toString())));
+      var path = dataDir.resolve("origins").resolve(id);
+      definitions.add(OriginDefinition.of(id, "local", Map.of("path", path.toString())));
     }
-    return made;
+    return definitions;
   }
 
-  private Map<String, String> levels(Map<String, String> env, TomlConfig file) {
+  private Map<String, String> resolveLogLevels(Map<String, String> env, TomlConfig file) {
     var levels = new HashMap<String, String>();
-    var fromFile = of(Optional.ofNullable(file.log()), TomlConfig.Log::levels);
+    var fromFile = getOrNull(Optional.ofNullable(file.log()), TomlConfig.Log::levels);
     if (fromFile != null) {
       levels.putAll(fromFile);
     }
-    for (var pair : text(logLevels, env, "LOG_LEVELS", null, "").split(",", -1)) {
+    for (var pair : resolveString(logLevels, env, "LOG_LEVELS", null, "").split(",", -1)) {
       if (!pair.isBlank()) {
-        int equals = pair.indexOf('=');
-        if (equals < 1) {
+        int separator = pair.indexOf('=');
+        if (separator < 1) {
           throw new StartupException(
               "--log-levels must be a list such as scan=debug,root=info, not " + pair);
         }
-        levels.put(pair.substring(0, equals).strip(), pair.substring(equals + 1).strip());
+        levels.put(pair.substring(0, separator).strip(), pair.substring(separator + 1).strip());
       }
     }
     return levels;
   }
 
-  private static String text(
+  private static String resolveString(
       @Nullable String flag,
       Map<String, String> env,
-      String name,
+      String envSuffix,
       @Nullable String fromFile,
-      String otherwise) {
+      String defaultValue) {
     if (flag != null) {
       return flag;
     }
-    var value = env.get("KINTSUGI_" + name);
+    var value = env.get("KINTSUGI_" + envSuffix);
     if (value != null && !value.isEmpty()) {
       return value;
     }
-    return fromFile != null ? fromFile : otherwise;
+    return fromFile != null ? fromFile : defaultValue;
   }
 
-  private static int number(
+  private static int resolveInt(
       String flagName,
       @Nullable String flag,
       Map<String, String> env,
-      String name,
+      String envSuffix,
       @Nullable Integer fromFile,
-      int otherwise) {
-    var text = text(flag, env, name, fromFile == null ? null : fromFile.toString(), "" + otherwise);
+      int defaultValue) {
+    var text =
+        resolveString(
+            flag, env, envSuffix, fromFile == null ? null : fromFile.toString(), "" + defaultValue);
     try {
       return Integer.parseInt(text.strip());
     } catch (NumberFormatException e) {
       throw new StartupException(
-          flagName + " (KINTSUGI_" + name + ") must be an integer, not '" + text + "'", e);
+          flagName + " (KINTSUGI_" + envSuffix + ") must be an integer, not '" + text + "'", e);
     }
   }
 }

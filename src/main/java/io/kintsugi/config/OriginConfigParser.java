@@ -21,60 +21,65 @@ final class OriginConfigParser {
 
   private OriginConfigParser() {}
 
-  static List<OriginDefinition> origins(List<TomlConfig.OriginTable> tables) {
-    var named = tables.stream().map(OriginConfigParser::origin).toList();
-    requireDistinct("id", named.stream().map(OriginDefinition::id).toList());
+  static List<OriginDefinition> parseOrigins(List<TomlConfig.OriginTable> tables) {
+    var origins = tables.stream().map(OriginConfigParser::parseOrigin).toList();
+    requireDistinct("id", origins.stream().map(OriginDefinition::id).toList());
     requireDistinct(
         "path",
-        named.stream()
+        origins.stream()
             .filter(origin -> origin.kind().equals("local") || origin.kind().equals("nfs"))
             .map(origin -> origin.settings().getOrDefault("path", ""))
             .toList());
-    return named;
+    return origins;
   }
 
-  private static void requireDistinct(String what, List<?> values) {
+  private static void requireDistinct(String key, List<?> values) {
     var seen = new HashSet<>();
     for (var value : values) {
       if (!seen.add(value)) {
-        throw new StartupException("[[origins]]: " + what + " " + value + " is used twice");
+        throw new StartupException("[[origins]]: " + key + " " + value + " is used twice");
       }
     }
   }
 
-  private static OriginDefinition origin(TomlConfig.OriginTable table) {
+  private static OriginDefinition parseOrigin(TomlConfig.OriginTable table) {
     var id = table.id;
     if (id == null) {
       throw new StartupException("[[origins]]: an entry has no id");
     }
     if (!id.matches("[a-z0-9][a-z0-9-]{0,62}")) {
-      throw new StartupException("[[origins]]: id must be 1 to 63 characters from a-z, 0-9 and -, not " + id);
+      throw new StartupException(
+          "[[origins]]: id must be 1 to 63 characters from a-z, 0-9 and -, not " + id);
     }
-    var where = "[[origins]] " + id + ": ";
-    var word = Objects.requireNonNullElse(table.kind, "local");
+    var errorPrefix = "[[origins]] " + id + ": ";
+    var kindName = Objects.requireNonNullElse(table.kind, "local");
     var kind =
-        OriginKind.of(word)
+        OriginKind.parse(kindName)
             .orElseThrow(() ->
                 new StartupException(
-                    where + "unknown kind '" + word + "'; expected one of: " + OriginKind.words()));
-    var settings = settings(where, kind, table.settings());
-    kind.objection(settings)
-        .ifPresent(what -> {
-          throw new StartupException(where + what);
+                    errorPrefix
+                        + "unknown kind '"
+                        + kindName
+                        + "'; expected one of: "
+                        + OriginKind.labels()));
+    var settings = normalizeSettings(errorPrefix, kind, table.settings());
+    kind.validate(settings)
+        .ifPresent(error -> {
+          throw new StartupException(errorPrefix + error);
         });
-    requireWhole(where, "priority", table.priority);
-    requireWhole(where, "reserve_bytes", table.reserveBytes);
-    requireWhole(where, "capacity", table.capacity);
-    requireWhole(where, "size_threshold", table.sizeThreshold);
+    requireNonNegative(errorPrefix, "priority", table.priority);
+    requireNonNegative(errorPrefix, "reserve_bytes", table.reserveBytes);
+    requireNonNegative(errorPrefix, "capacity", table.capacity);
+    requireNonNegative(errorPrefix, "size_threshold", table.sizeThreshold);
     double cost = Objects.requireNonNullElse(table.costPerGb, 0.0);
     double weight = Objects.requireNonNullElse(table.weight, 1.0);
     if (cost < 0 || weight <= 0) {
       throw new StartupException(
-          where + (cost < 0 ? "cost_per_gb must not be negative" : "weight must be positive"));
+          errorPrefix
+              + (cost < 0 ? "cost_per_gb must not be negative" : "weight must be positive"));
     }
-    requireRole(where, table.role);
-    return OriginDefinition.of(id, kind.word(), settings)
-        .draft()
+    requireRole(errorPrefix, table.role);
+    return OriginDefinition.of(id, kind.label(), settings).toBuilder()
         .priority(table.priority)
         .domain(table.domain)
         .enabled(table.enabled)
@@ -86,53 +91,54 @@ final class OriginConfigParser {
         .sizeThresholdBytes(table.sizeThreshold)
         .weight(weight)
         .role(OriginDefinition.SHARDS.equals(table.role) ? null : table.role)
-        .done();
+        .build();
   }
 
-  private static void requireRole(String where, @Nullable String role) {
+  private static void requireRole(String errorPrefix, @Nullable String role) {
     if (role != null
         && !role.equals(OriginDefinition.SHARDS)
         && !role.equals(OriginDefinition.FILES)) {
-      throw new StartupException(where + "role must be shards or files, not '" + role + "'");
+      throw new StartupException(errorPrefix + "role must be shards or files, not '" + role + "'");
     }
   }
 
-  private static void requireWhole(String where, String name, @Nullable Number value) {
+  private static void requireNonNegative(String errorPrefix, String name, @Nullable Number value) {
     if (value != null && value.longValue() < 0) {
-      throw new StartupException(where + name + " must not be negative: " + value);
+      throw new StartupException(errorPrefix + name + " must not be negative: " + value);
     }
   }
 
-  private static Map<String, String> settings(
-      String where, OriginKind kind, Map<String, String> given) {
-    var settings = new HashMap<>(given);
+  private static Map<String, String> normalizeSettings(
+      String errorPrefix, OriginKind kind, Map<String, String> configured) {
+    var settings = new HashMap<>(configured);
     if (kind == OriginKind.LOCAL || kind == OriginKind.NFS) {
       try {
         settings.computeIfPresent(
             "path", (_, path) -> Path.of(path).toAbsolutePath().normalize().toString());
       } catch (InvalidPathException e) {
-        throw new StartupException(where + "invalid path: " + e.getReason(), e);
+        throw new StartupException(errorPrefix + "invalid path: " + e.getReason(), e);
       }
     }
     return settings;
   }
 
-  static PoolConfig pool(TomlConfig file) {
-    var usual = PoolConfig.DEFAULT;
+  static PoolConfig parsePool(TomlConfig file) {
+    var defaults = PoolConfig.DEFAULT;
     var pool = file.pool();
-    long interval = usual.healthCheckIntervalMillis();
+    long interval = defaults.healthCheckIntervalMillis();
     var health = file.health();
     if (health != null && health.checkIntervalSecs() != null) {
       interval =
-          positive("[health] check_interval_secs", health.checkIntervalSecs()) * MILLIS_PER_SECOND;
+          requirePositive("[health] check_interval_secs", health.checkIntervalSecs())
+              * MILLIS_PER_SECOND;
     }
     if (pool == null) {
       return new PoolConfig(
-          usual.strategy(),
-          usual.replicationFactor(),
+          defaults.strategy(),
+          defaults.replicationFactor(),
           interval,
-          usual.autoFailover(),
-          usual.minHealthyBackends());
+          defaults.autoFailover(),
+          defaults.minHealthyBackends());
     }
     if (pool.healthCheckInterval() != null) {
       interval =
@@ -141,22 +147,22 @@ final class OriginConfigParser {
                   new StartupException("[pool] health_check_interval " + DurationFormat.HINT));
     }
     return new PoolConfig(
-        Objects.requireNonNullElse(pool.strategy(), usual.strategy()),
-        positive(
+        Objects.requireNonNullElse(pool.strategy(), defaults.strategy()),
+        requirePositive(
             "[pool] replication_factor",
-            Objects.requireNonNullElse(pool.replicationFactor(), usual.replicationFactor())),
+            Objects.requireNonNullElse(pool.replicationFactor(), defaults.replicationFactor())),
         interval,
-        Objects.requireNonNullElse(pool.autoFailover(), usual.autoFailover()),
-        positive(
+        Objects.requireNonNullElse(pool.autoFailover(), defaults.autoFailover()),
+        requirePositive(
             "[pool] min_healthy_backends",
-            Objects.requireNonNullElse(pool.minHealthyBackends(), usual.minHealthyBackends())));
+            Objects.requireNonNullElse(pool.minHealthyBackends(), defaults.minHealthyBackends())));
   }
 
   static @Nullable Long checkTimeoutMillis(TomlConfig file) {
     var health = file.health();
     return health == null || health.timeoutMs() == null
         ? null
-        : Long.valueOf(positive("[health] timeout_ms", health.timeoutMs()));
+        : Long.valueOf(requirePositive("[health] timeout_ms", health.timeoutMs()));
   }
 
   /// Returns the configured failure thresholds by origin kind. The global threshold does not apply
@@ -167,31 +173,36 @@ final class OriginConfigParser {
     if (health == null) {
       return thresholds;
     }
-    var all = health.unhealthyThreshold();
-    if (all != null) {
-      positive("[health] unhealthy_threshold", all);
+    var globalThreshold = health.unhealthyThreshold();
+    if (globalThreshold != null) {
+      requirePositive("[health] unhealthy_threshold", globalThreshold);
       for (var kind : OriginKind.values()) {
         if (kind != OriginKind.LOCAL) {
-          thresholds.put(kind.word(), all);
+          thresholds.put(kind.label(), globalThreshold);
         }
       }
     }
-    var each = Objects.requireNonNullElse(health.perOriginThresholds(), Map.<String, Integer>of());
-    each.forEach((word, threshold) -> {
-      var where = "[health.per_origin_thresholds] ";
+    var thresholdsByKind =
+        Objects.requireNonNullElse(health.perOriginThresholds(), Map.<String, Integer>of());
+    thresholdsByKind.forEach((kindName, threshold) -> {
+      var errorPrefix = "[health.per_origin_thresholds] ";
       var kind =
-          OriginKind.of(word)
+          OriginKind.parse(kindName)
               .orElseThrow(() ->
                   new StartupException(
-                      where + "unknown kind '" + word + "'; expected one of: " + OriginKind.words()));
-      thresholds.put(kind.word(), positive(where + word, threshold));
+                      errorPrefix
+                          + "unknown kind '"
+                          + kindName
+                          + "'; expected one of: "
+                          + OriginKind.labels()));
+      thresholds.put(kind.label(), requirePositive(errorPrefix + kindName, threshold));
     });
     return thresholds;
   }
 
-  private static int positive(String what, int value) {
+  private static int requirePositive(String key, int value) {
     if (value < 1) {
-      throw new StartupException(what + " must be positive: " + value);
+      throw new StartupException(key + " must be positive: " + value);
     }
     return value;
   }

@@ -25,11 +25,11 @@ public final class SecretFile {
     }
   }
 
-  public static boolean isOpenToOthers(Path file) {
+  public static boolean isReadableByOthers(Path file) {
     try {
-      var rights = Files.getPosixFilePermissions(file);
-      return rights.contains(PosixFilePermission.GROUP_READ)
-          || rights.contains(PosixFilePermission.OTHERS_READ);
+      var permissions = Files.getPosixFilePermissions(file);
+      return permissions.contains(PosixFilePermission.GROUP_READ)
+          || permissions.contains(PosixFilePermission.OTHERS_READ);
     } catch (IOException _) {
       return false;
     }

@@ -75,7 +75,7 @@ record TomlConfig(
   ///
   /// @param content off, remote or all
   /// @param metadataCacheMb size of the cache that serves federated bucket metadata during an
-  ///     outage
+  ///   outage
   record Cache(
       @Nullable String content,
       @JsonProperty("metadata_cache_mb") @Nullable Integer metadataCacheMb,
@@ -127,7 +127,8 @@ record TomlConfig(
     }
 
     private static boolean isSecret(String name) {
-      return Arrays.stream(OriginKind.values()).anyMatch(kind -> kind.secrets().contains(name));
+      return Arrays.stream(OriginKind.values())
+          .anyMatch(kind -> kind.credentialNames().contains(name));
     }
 
     Map<String, String> settings() {
@@ -140,50 +141,55 @@ record TomlConfig(
 
   /// Loads the file given by the flag, else by KINTSUGI_CONFIG, else `./kintsugi.toml` if it
   /// exists.
-  static TomlConfig find(@Nullable String flag, Map<String, String> env) {
-    var named = flag != null ? flag : env.get("KINTSUGI_CONFIG");
-    if (named != null && !named.isEmpty()) {
-      return read(Path.of(named));
+  static TomlConfig load(@Nullable String flag, Map<String, String> env) {
+    var configuredPath = flag != null ? flag : env.get("KINTSUGI_CONFIG");
+    if (configuredPath != null && !configuredPath.isEmpty()) {
+      return read(Path.of(configuredPath));
     }
-    var usual = Path.of("kintsugi.toml");
-    return Files.exists(usual) ? read(usual) : EMPTY;
+    var defaultPath = Path.of("kintsugi.toml");
+    return Files.exists(defaultPath) ? read(defaultPath) : EMPTY;
   }
 
   static TomlConfig read(Path file) {
-    var text = text(file);
+    var text = readText(file);
     try {
       return MAPPER.readValue(text, TomlConfig.class);
     } catch (UnrecognizedPropertyException e) {
       throw new StartupException(
           "%s: unknown key '%s'; expected one of: %s"
-              .formatted(place(file, text, e), e.getPropertyName(), e.getKnownPropertyIds()),
+              .formatted(
+                  describeLocation(file, text, e), e.getPropertyName(), e.getKnownPropertyIds()),
           e);
     } catch (JsonMappingException e) {
-      throw new StartupException(place(file, text, e) + ": " + objection(e), e);
+      throw new StartupException(describeLocation(file, text, e) + ": " + describeError(e), e);
     } catch (JsonProcessingException e) {
-      var at = e.getLocation();
+      var location = e.getLocation();
       throw new StartupException(
           "%s line %d column %d: %s"
-              .formatted(file, at.getLineNr(), at.getColumnNr(), e.getOriginalMessage()),
+              .formatted(
+                  file, location.getLineNr(), location.getColumnNr(), e.getOriginalMessage()),
           e);
     }
   }
 
-  private static String objection(JsonMappingException e) {
+  private static String describeError(JsonMappingException e) {
     if (e.getCause() instanceof IllegalArgumentException cause && cause.getMessage() != null) {
       return cause.getMessage();
     }
-    var steps = e.getPath();
-    if (!(e instanceof MismatchedInputException wrong) || steps.isEmpty()) {
+    var keyPath = e.getPath();
+    if (!(e instanceof MismatchedInputException mismatch) || keyPath.isEmpty()) {
       return e.getOriginalMessage();
     }
-    var name = steps.getLast().getFieldName();
-    var given =
+    var name = keyPath.getLast().getFieldName();
+    var actualValue =
         e instanceof InvalidFormatException format ? ", not '" + format.getValue() + "'" : "";
-    return (name == null ? "value" : name) + " must be " + wanted(wrong.getTargetType()) + given;
+    return (name == null ? "value" : name)
+        + " must be "
+        + describeType(mismatch.getTargetType())
+        + actualValue;
   }
 
-  private static String wanted(@Nullable Class<?> type) {
+  private static String describeType(@Nullable Class<?> type) {
     if (type == Integer.class || type == Long.class) {
       return "an integer";
     }
@@ -199,7 +205,7 @@ record TomlConfig(
     return type != null && List.class.isAssignableFrom(type) ? "a list" : "a table";
   }
 
-  private static String text(Path file) {
+  private static String readText(Path file) {
     try {
       return Files.readString(file);
     } catch (NoSuchFileException e) {
@@ -211,29 +217,34 @@ record TomlConfig(
 
   /// Jackson reports no line numbers for TOML mapping errors, so the line is found by searching the
   /// text for the error's key path.
-  private static String place(Path file, String text, JsonMappingException e) {
-    int line = line(text.lines().toList(), e.getPath());
+  private static String describeLocation(Path file, String text, JsonMappingException e) {
+    int line = findLine(text.lines().toList(), e.getPath());
     return line == 0 ? file.toString() : file + " line " + line;
   }
 
-  private static int line(List<String> lines, List<JsonMappingException.Reference> path) {
-    int at = 0;
-    for (var step : path) {
-      int wanted = step.getFieldName() == null ? step.getIndex() : 1;
-      for (int i = at; i < lines.size() && wanted > 0; i++) {
-        if (names(lines.get(i), step, path)) {
-          at = i + 1;
-          wanted--;
+  private static int findLine(List<String> lines, List<JsonMappingException.Reference> path) {
+    int lineNumber = 0;
+    for (var reference : path) {
+      int remainingMatches = reference.getFieldName() == null ? reference.getIndex() : 1;
+      for (int i = lineNumber; i < lines.size() && remainingMatches > 0; i++) {
+        if (matchesKey(lines.get(i), reference, path)) {
+          lineNumber = i + 1;
+          remainingMatches--;
         }
       }
     }
-    return at;
+    return lineNumber;
   }
 
   /// Returns whether the line contains the key or, for an array index, starts an array element.
-  private static boolean names(
-      String line, JsonMappingException.Reference step, List<JsonMappingException.Reference> path) {
-    var key = step.getFieldName() == null ? path.getFirst().getFieldName() : step.getFieldName();
+  private static boolean matchesKey(
+      String line,
+      JsonMappingException.Reference reference,
+      List<JsonMappingException.Reference> path) {
+    var key =
+        reference.getFieldName() == null
+            ? path.getFirst().getFieldName()
+            : reference.getFieldName();
     return key != null
         && line.matches("\\s*(\\[.*\\b|[\\w.\"]*\\b|)" + Pattern.quote(key) + "\\b.*");
   }

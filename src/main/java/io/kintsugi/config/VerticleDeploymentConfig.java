@@ -33,9 +33,9 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
       ThreadingModel threading,
       Map<String, Object> config) {}
 
-  private record Document(@Nullable LinkedHashMap<String, Verticle> verticles) {}
+  private record Document(@Nullable LinkedHashMap<String, VerticleJson> verticles) {}
 
-  private record Verticle(
+  private record VerticleJson(
       @JsonProperty("class") @Nullable String type,
       @Nullable Boolean required,
       @Nullable Integer instances,
@@ -50,7 +50,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
 
   /// Verticles with in-memory state. The bus distributes requests round-robin, so a second instance
   /// would respond from incomplete state.
-  private static final Set<String> ALONE =
+  private static final Set<String> SINGLETONS =
       Set.of(
           "catalog", "origin", "journal", "collect", "policy", "member", "cache", "scan", "heal",
           "metrics", "tree");
@@ -61,7 +61,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
 
   public static VerticleDeploymentConfig read(Path file) {
     try {
-      return of(file, MAPPER.readValue(Files.readString(file), Document.class));
+      return fromDocument(file, MAPPER.readValue(Files.readString(file), Document.class));
     } catch (UnrecognizedPropertyException e) {
       throw new StartupException(
           "%s: unknown key '%s'; expected one of: %s"
@@ -74,51 +74,56 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
     }
   }
 
-  private static VerticleDeploymentConfig of(Path file, @Nullable Document document) {
+  private static VerticleDeploymentConfig fromDocument(Path file, @Nullable Document document) {
     var verticles = document == null ? null : document.verticles();
     if (verticles == null || verticles.isEmpty()) {
       throw new StartupException(file + ": 'verticles' is missing or empty");
     }
     var entries = new ArrayList<Entry>();
-    verticles.forEach((name, verticle) -> entries.add(entry(file + ": " + name, name, verticle)));
+    verticles.forEach(
+        (name, verticle) -> entries.add(parseEntry(file + ": " + name, name, verticle)));
     return new VerticleDeploymentConfig(entries);
   }
 
-  private static Entry entry(String where, String name, @Nullable Verticle verticle) {
+  private static Entry parseEntry(
+      String errorPrefix, String name, @Nullable VerticleJson verticle) {
     if (verticle == null) {
-      throw new StartupException(where + ": expected a JSON object");
+      throw new StartupException(errorPrefix + ": expected a JSON object");
     }
     int instances = verticle.instances() == null ? 1 : verticle.instances();
     if (instances < 1 || instances > 64) {
-      throw new StartupException(where + ": instances must be 1 to 64, not " + instances);
+      throw new StartupException(errorPrefix + ": instances must be 1 to 64, not " + instances);
     }
-    if (instances > 1 && ALONE.contains(name)) {
+    if (instances > 1 && SINGLETONS.contains(name)) {
       throw new StartupException(
-          where + ": only one instance is allowed, not " + instances + "; only object, rest and s3 support several");
+          errorPrefix
+              + ": only one instance is allowed, not "
+              + instances
+              + "; only object, rest and s3 support several");
     }
     return new Entry(
         name,
-        type(where, verticle.type()),
+        loadClass(errorPrefix, verticle.type()),
         verticle.required() == null || verticle.required(),
         instances,
-        threading(where, verticle.threading()),
+        parseThreadingModel(errorPrefix, verticle.threading()),
         verticle.config() == null ? Map.of() : Map.copyOf(verticle.config()));
   }
 
-  private static Class<? extends Deployable> type(String where, @Nullable String name) {
+  private static Class<? extends Deployable> loadClass(String errorPrefix, @Nullable String name) {
     if (name == null) {
-      throw new StartupException(where + ": 'class' is missing");
+      throw new StartupException(errorPrefix + ": 'class' is missing");
     }
     try {
       return Class.forName(name).asSubclass(Deployable.class);
     } catch (ClassNotFoundException e) {
-      throw new StartupException(where + ": class not found: " + name, e);
+      throw new StartupException(errorPrefix + ": class not found: " + name, e);
     } catch (ClassCastException e) {
-      throw new StartupException(where + ": " + name + " is not a verticle", e);
+      throw new StartupException(errorPrefix + ": " + name + " is not a verticle", e);
     }
   }
 
-  private static ThreadingModel threading(String where, @Nullable String name) {
+  private static ThreadingModel parseThreadingModel(String errorPrefix, @Nullable String name) {
     if (name == null) {
       return ThreadingModel.EVENT_LOOP;
     }
@@ -126,7 +131,10 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
       return ThreadingModel.valueOf(name);
     } catch (IllegalArgumentException e) {
       throw new StartupException(
-          where + ": threadingModel must be EVENT_LOOP, WORKER or VIRTUAL_THREAD, not " + name, e);
+          errorPrefix
+              + ": threadingModel must be EVENT_LOOP, WORKER or VIRTUAL_THREAD, not "
+              + name,
+          e);
     }
   }
 }

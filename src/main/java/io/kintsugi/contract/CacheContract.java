@@ -12,8 +12,8 @@ import java.time.Instant;
 /// copy can be corrupt but never stale.
 public final class CacheContract {
   /// Returns whether the cache would accept a copy of this version.
-  public static final RpcMethod<WantCopy, Wanted> WANT_COPY =
-      new RpcMethod<>("cache.call.want-copy.v1", WantCopy.class, Wanted.class);
+  public static final RpcMethod<CheckAdmission, AdmissionResult> CHECK_ADMISSION =
+      new RpcMethod<>("cache.call.want-copy.v1", CheckAdmission.class, AdmissionResult.class);
 
   /// Stores a copy. Send it with `requestWithBody`. Fails with `CONFLICT` if the version is not
   /// admitted. An aborted stream leaves no copy.
@@ -33,17 +33,18 @@ public final class CacheContract {
   ///
   /// @param versionId 32 hex digits
   /// @param remote whether any of its shards is on a remote origin
-  public record WantCopy(String versionId, long sizeBytes, boolean remote) {}
+  public record CheckAdmission(String versionId, long sizeBytes, boolean remote) {}
 
   /// The admission decision and its reason. The reasons `off` and `local` apply until the node
   /// restarts.
-  public record Wanted(boolean wanted, String reason) {}
+  public record AdmissionResult(boolean admitted, String reason) {}
 
   public record StoreCopy(String versionId, long sizeBytes, StreamOffer body) {}
 
-  public record ReadCopy(String versionId, long offset, long lengthBytes, StreamTicket into) {}
+  public record ReadCopy(
+      String versionId, long offset, long lengthBytes, StreamTicket destination) {}
 
-  public record CopyOpened(Instant stored) {}
+  public record CopyOpened(Instant storedAt) {}
 
   public record GetCache() {}
 

@@ -2,9 +2,9 @@ package io.kintsugi.contract;
 
 import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
-import io.kintsugi.contract.catalog.CatalogHealContract.HealRequests;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
-import io.kintsugi.contract.catalog.CatalogHealContract.ListActive;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.bus.RpcMethod;
@@ -27,19 +27,23 @@ public final class HealContract {
   /// loaded.
   public static final RpcMethod<RequestHeal, HealRequest> REQUEST_HEAL =
       new RpcMethod<>("heal.call.request-heal.v1", RequestHeal.class, HealRequest.class);
+
   public static final RpcMethod<HealId, HealRequest> GET_HEAL =
       new RpcMethod<>("heal.call.get-heal.v1", HealId.class, HealRequest.class);
+
   /// Lists heal requests. Fails with INVALID_REQUEST unless `max` is between 1 and 1,000.
-  public static final RpcMethod<ListHeals, HealRequests> LIST_HEALS =
-      new RpcMethod<>("heal.call.list-heals.v1", ListHeals.class, HealRequests.class);
+  public static final RpcMethod<ListHeals, HealRequestPage> LIST_HEALS =
+      new RpcMethod<>("heal.call.list-heals.v1", ListHeals.class, HealRequestPage.class);
+
   public static final RpcMethod<HealId, HealRequest> CANCEL_HEAL =
       new RpcMethod<>("heal.call.cancel-heal.v1", HealId.class, HealRequest.class);
-  public static final RpcMethod<ListActive, ActiveHeals> LIST_ACTIVE =
-      new RpcMethod<>("heal.call.list-active-heals.v1", ListActive.class, ActiveHeals.class);
-  public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
-      new RpcMethod<>("heal.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
-  public static final RpcMethod<GetHealing, Healing> GET_HEALING =
-      new RpcMethod<>("heal.call.get-healing.v1", GetHealing.class, Healing.class);
+  public static final RpcMethod<ListActiveHeals, ActiveHeals> LIST_ACTIVE =
+      new RpcMethod<>("heal.call.list-active-heals.v1", ListActiveHeals.class, ActiveHeals.class);
+  public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
+      new RpcMethod<>(
+          "heal.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
+  public static final RpcMethod<GetHealStats, HealStats> GET_HEAL_STATS =
+      new RpcMethod<>("heal.call.get-healing.v1", GetHealStats.class, HealStats.class);
 
   /// Published after the outcome of a heal attempt has been stored in the catalog.
   public record HealEnded(
@@ -70,13 +74,13 @@ public final class HealContract {
 
   public record ListHeals(@Nullable String status, @Nullable String after, int max) {}
 
-  public record GetHealing() {}
+  public record GetHealStats() {}
 
   /// Heal task counts by state, and this node's repair totals.
   ///
   /// @param shardsRepaired shards repaired since this node started
   /// @param bytesRepaired bytes written by heals since this node started
-  public record Healing(
+  public record HealStats(
       long queued,
       long waiting,
       long running,

@@ -10,13 +10,14 @@ import org.jspecify.annotations.Nullable;
 /// Event-bus API of the journal, which replicates every catalog change to the origins so that the
 /// catalog can be rebuilt from them.
 public final class JournalContract {
-  public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
-      new RpcMethod<>("journal.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
+  public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
+      new RpcMethod<>(
+          "journal.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
 
   /// Responds once every change committed before the request is durable on enough origins.
   /// Idempotent; fails with TIMEOUT after 10 seconds.
-  public static final RpcMethod<Reach, Reached> REACH =
-      new RpcMethod<>("journal.call.reach.v1", Reach.class, Reached.class, 10_000);
+  public static final RpcMethod<SyncJournal, JournalSynced> SYNC =
+      new RpcMethod<>("journal.call.reach.v1", SyncJournal.class, JournalSynced.class, 10_000);
 
   public static final RpcMethod<GetJournal, JournalView> GET_JOURNAL =
       new RpcMethod<>("journal.call.get-journal.v1", GetJournal.class, JournalView.class);
@@ -26,10 +27,10 @@ public final class JournalContract {
   public static final RpcMethod<StartRebuild, JournalView> START_REBUILD =
       new RpcMethod<>("journal.call.start-rebuild.v1", StartRebuild.class, JournalView.class);
 
-  public record Reach() {}
+  public record SyncJournal() {}
 
   /// Sequence number of the last change that is durable on enough origins.
-  public record Reached(long seq) {}
+  public record JournalSynced(long seq) {}
 
   public record GetJournal() {}
 
@@ -43,7 +44,7 @@ public final class JournalContract {
   public record JournalView(
       String state,
       @Nullable String reason,
-      long reachedSeq,
+      long durableSeq,
       int copies,
       List<String> origins,
       @Nullable String warning,

@@ -7,8 +7,8 @@ import java.util.Map;
 
 /// Bus API for the local node's deployment state and log levels. All calls are idempotent.
 public final class MemberContract {
-  public static final RpcMethod<GetNode, Node> GET_NODE =
-      new RpcMethod<>("member.call.get-node.v1", GetNode.class, Node.class);
+  public static final RpcMethod<GetNode, NodeInfo> GET_NODE =
+      new RpcMethod<>("member.call.get-node.v1", GetNode.class, NodeInfo.class);
   public static final RpcMethod<SetLogLevel, LogLevels> SET_LOG_LEVEL =
       new RpcMethod<>("member.call.set-log-level.v1", SetLogLevel.class, LogLevels.class);
   public static final RpcMethod<GetLogLevels, LogLevels> GET_LOG_LEVELS =
@@ -20,14 +20,14 @@ public final class MemberContract {
   ///
   /// @param ready true once every required verticle is deployed
   /// @param ports listening port by gateway (`rest`, `s3`)
-  public record Node(
+  public record NodeInfo(
       String node,
       String version,
-      Instant started,
+      Instant startedAt,
       boolean ready,
       List<VerticleState> verticles,
       Map<String, Integer> ports) {
-    public Node {
+    public NodeInfo {
       verticles = List.copyOf(verticles);
       ports = Map.copyOf(ports);
     }

@@ -13,27 +13,28 @@ public final class MetricsContract {
   public static final Topic<Usage> USAGE =
       new Topic<>("metrics.event.usage-counted.v1", Usage.class);
 
-  public static final RpcMethod<Scrape, Scraped> SCRAPE =
-      new RpcMethod<>("metrics.call.scrape.v1", Scrape.class, Scraped.class);
+  public static final RpcMethod<Scrape, ScrapeResult> SCRAPE =
+      new RpcMethod<>("metrics.call.scrape.v1", Scrape.class, ScrapeResult.class);
   public static final RpcMethod<QueryMetrics, MetricValues> QUERY_METRICS =
       new RpcMethod<>("metrics.call.query-metrics.v1", QueryMetrics.class, MetricValues.class);
-  public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
-      new RpcMethod<>("metrics.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
+  public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
+      new RpcMethod<>(
+          "metrics.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
 
   /// Counter increments since the previous event from the same source.
   ///
   /// @param source s3, rest, object, origin or tree
   /// @param increments keyed by series, such as `requests_total{method="GET",status="200"}`
-  public record Usage(String source, Map<String, Long> counts) {
+  public record Usage(String source, Map<String, Long> increments) {
     public Usage {
-      counts = Map.copyOf(counts);
+      increments = Map.copyOf(increments);
     }
   }
 
   public record Scrape() {}
 
   /// All metrics in Prometheus text format 0.0.4.
-  public record Scraped(String text) {}
+  public record ScrapeResult(String text) {}
 
   /// Queries metrics over a period that ends now. Fails with VALIDATION_ERROR for an unknown name
   /// or a period outside 1 ms to 24 h.

@@ -22,12 +22,12 @@ public final class ObjectContract {
 
   /// Signals that the client no longer waits for a PUT. The PUT should not commit, because it could
   /// overwrite a newer write by the same client.
-  public static final Topic<PutForsaken> PUT_FORSAKEN =
-      new Topic<>("object.event.put-forsaken.v1", PutForsaken.class);
+  public static final Topic<PutAbandoned> PUT_ABANDONED =
+      new Topic<>("object.event.put-forsaken.v1", PutAbandoned.class);
 
   /// The equivalent of [#PUT_ABANDONED] for copies.
-  public static final Topic<CopyForsaken> COPY_FORSAKEN =
-      new Topic<>("object.event.copy-forsaken.v1", CopyForsaken.class);
+  public static final Topic<CopyAbandoned> COPY_ABANDONED =
+      new Topic<>("object.event.copy-forsaken.v1", CopyAbandoned.class);
 
   /// Stores an object and responds after the commit. Send it with `requestWithBody`. Not
   /// idempotent: each request writes a new version.
@@ -35,40 +35,42 @@ public final class ObjectContract {
   /// Fails with `NOT_FOUND` (bucket), `INVALID_REQUEST` (wrong body size), `PRECONDITION_FAILED`,
   /// `STORAGE_ERROR` (origins full), `UNAVAILABLE` (too few origins or overload) or `TIMEOUT`
   /// (commit outcome unknown).
-  public static final RpcMethod<PutObject, Stored> PUT_OBJECT =
-      new RpcMethod<>("object.call.put-object.v1", PutObject.class, Stored.class);
+  public static final RpcMethod<PutObject, ObjectStored> PUT_OBJECT =
+      new RpcMethod<>("object.call.put-object.v1", PutObject.class, ObjectStored.class);
 
   /// Responds with the metadata once the first stripe is verified, then streams the data.
   ///
   /// Fails with `NOT_FOUND`, `INVALID_RANGE`, `UNAVAILABLE` (too few reachable shards or overload)
   /// or `CORRUPT` (too few intact shards). Later failures abort the stream.
-  public static final RpcMethod<GetObject, Reading> GET_OBJECT =
-      new RpcMethod<>("object.call.get-object.v1", GetObject.class, Reading.class);
+  public static final RpcMethod<GetObject, ObjectOpened> GET_OBJECT =
+      new RpcMethod<>("object.call.get-object.v1", GetObject.class, ObjectOpened.class);
 
   /// Stores a part like [#PUT_OBJECT]. Fails with `NOT_FOUND` if the upload does not exist.
   public static final RpcMethod<PutPart, PartStored> PUT_PART =
       new RpcMethod<>("object.call.put-part.v1", PutPart.class, PartStored.class);
 
-  public static final RpcMethod<CopyObject, Stored> COPY_OBJECT =
-      new RpcMethod<>("object.call.copy-object.v1", CopyObject.class, Stored.class, 3_600_000);
+  public static final RpcMethod<CopyObject, ObjectStored> COPY_OBJECT =
+      new RpcMethod<>(
+          "object.call.copy-object.v1", CopyObject.class, ObjectStored.class, 3_600_000);
   public static final RpcMethod<CopyPart, PartStored> COPY_PART =
       new RpcMethod<>("object.call.copy-part.v1", CopyPart.class, PartStored.class, 3_600_000);
 
   /// Rewrites a segment with its bucket's layout and swaps it in the catalog. Fails with
   /// `UNAVAILABLE` if too few origins are writable, or `CORRUPT` if the data does not match its
   /// MD5.
-  public static final RpcMethod<RelaySegment, Relaid> RELAY_SEGMENT =
-      new RpcMethod<>("object.call.relay-segment.v1", RelaySegment.class, Relaid.class, 3_600_000);
+  public static final RpcMethod<RestripeSegment, RestripeResult> RESTRIPE_SEGMENT =
+      new RpcMethod<>(
+          "object.call.relay-segment.v1", RestripeSegment.class, RestripeResult.class, 3_600_000);
 
   /// A segment to restripe. `taskId` and `attempt` identify the claim on its heal task.
-  public record RelaySegment(
+  public record RestripeSegment(
       String bucket, String key, String versionId, Segment segment, long taskId, int attempt) {}
 
   /// The result of a restripe.
   ///
   /// @param outcome restriped, gone (deleted concurrently) or unneeded (already wide enough)
-  public record Relaid(String outcome) {
-    public static final String RELAID = "relaid";
+  public record RestripeResult(String outcome) {
+    public static final String RESTRIPED = "relaid";
     public static final String GONE = "gone";
     public static final String UNNEEDED = "unneeded";
   }
@@ -92,16 +94,16 @@ public final class ObjectContract {
   }
 
   /// Identifies the PUT of an object, part or tree file by its body stream.
-  public record PutForsaken(StreamOffer body) {}
+  public record PutAbandoned(StreamOffer body) {}
 
   /// Identifies an object or part copy by its request id.
-  public record CopyForsaken(String requestId) {}
+  public record CopyAbandoned(String requestId) {}
 
   /// A committed object version.
   ///
   /// @param publicId the S3 version id, or null if the bucket was never versioned
   /// @param sourcePublicId the S3 version id of the copy source, if any
-  public record Stored(
+  public record ObjectStored(
       String versionId,
       ObjectInfo info,
       @Nullable String publicId,
@@ -117,23 +119,23 @@ public final class ObjectContract {
       @Nullable Long first,
       @Nullable Long last,
       @Nullable Long suffixBytes,
-      StreamTicket into) {}
+      StreamTicket destination) {}
 
   /// Describes the data that follows on the stream.
   ///
   /// @param offset the object offset of the first streamed byte
   /// @param publicId the S3 version id, or null if the bucket was never versioned
   /// @param cachedAt when the cache entry that serves this read was stored, or null if it is served
-  ///     from shards
-  public record Reading(
+  ///   from shards
+  public record ObjectOpened(
       String versionId,
       ObjectInfo info,
       long offset,
       long lengthBytes,
       @Nullable String publicId,
-      @Nullable Instant copied) {
+      @Nullable Instant cachedAt) {
     /// Describes a read that is served from shards.
-    public Reading(
+    public ObjectOpened(
         String versionId,
         ObjectInfo info,
         long offset,

@@ -9,41 +9,41 @@ import org.jspecify.annotations.Nullable;
 /// Event-bus API for origin outages and the backfill that rebuilds their shards elsewhere.
 public final class OutageContract {
   /// Published when an origin's outage state or the reason backfill is blocked changes.
-  public static final Topic<AbsenceReport> ABSENCES_CHANGED =
-      new Topic<>("heal.event.absences-changed.v1", AbsenceReport.class);
+  public static final Topic<OutageReport> OUTAGES_CHANGED =
+      new Topic<>("heal.event.absences-changed.v1", OutageReport.class);
 
-  public static final RpcMethod<GetAbsences, AbsenceReport> GET_ABSENCES =
-      new RpcMethod<>("heal.call.get-absences.v1", GetAbsences.class, AbsenceReport.class);
+  public static final RpcMethod<GetOutages, OutageReport> GET_OUTAGES =
+      new RpcMethod<>("heal.call.get-absences.v1", GetOutages.class, OutageReport.class);
 
   /// Marks a down origin as lost without waiting for `rebuild_after`, or clears the mark.
   /// Idempotent. Fails with CONFLICT when marking an origin that is up, and with NOT_FOUND for an
   /// unknown origin.
-  public static final RpcMethod<SetLost, AbsenceReport> SET_LOST =
-      new RpcMethod<>("heal.call.set-origin-lost.v1", SetLost.class, AbsenceReport.class);
+  public static final RpcMethod<SetLost, OutageReport> SET_LOST =
+      new RpcMethod<>("heal.call.set-origin-lost.v1", SetLost.class, OutageReport.class);
 
-  public record GetAbsences() {}
+  public record GetOutages() {}
 
   public record SetLost(String originId, boolean lost) {}
 
   /// An ongoing outage.
   ///
   /// @param state `away` (down), `absent` (out: down for longer than `rebuild_after`), `lost`
-  ///     (marked by an operator) or `returning` (up, but not yet stable)
+  ///   (marked by an operator) or `returning` (up, but not yet stable)
   /// @param since when the origin was first found down
-  public record AbsentOrigin(String originId, String state, Instant since) {}
+  public record OriginOutage(String originId, String state, Instant since) {}
 
   /// All ongoing outages and the state of their backfill.
   ///
   /// @param code NO_SPARE_DOMAIN or TOO_MANY_ABSENT if backfill is blocked, otherwise null
   /// @param segments the number of blocked segments
   /// @param message a description of the block for operators, or null
-  public record AbsenceReport(
-      List<AbsentOrigin> origins,
+  public record OutageReport(
+      List<OriginOutage> origins,
       @Nullable String code,
       long segments,
       @Nullable String message,
       Instant at) {
-    public AbsenceReport {
+    public OutageReport {
       origins = List.copyOf(origins);
     }
   }

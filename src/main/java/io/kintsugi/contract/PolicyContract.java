@@ -38,7 +38,7 @@ public final class PolicyContract {
   /// @param defaultScanIntervalMillis time between scheduled scans
   /// @param deepScanProbability probability (0 to 1) that a scheduled scan is a deep scan
   /// @param bandwidthLimitMbps megabytes (10^6 bytes) per second for all scanners of a node; 0
-  ///     means unlimited
+  ///   means unlimited
   /// @param priorityBuckets buckets that are scanned first
   public record ScanPolicy(
       long version,
@@ -59,9 +59,9 @@ public final class PolicyContract {
   /// @param maxWorkers set by [StartSystem]; the smaller of this and `maxConcurrentHeals` applies
   /// @param queueCapacity maximum number of open heal requests from clients
   /// @param priorityMapping priority for `critical_buckets`, `important_buckets` and
-  ///     `standard_buckets`
+  ///   `standard_buckets`
   /// @param rebuildAfterMillis how long an origin may be down before its shards are rebuilt
-  ///     elsewhere, or [#NEVER]; null means 30 minutes
+  ///   elsewhere, or [#NEVER]; null means 30 minutes
   public record HealPolicy(
       long version,
       int maxConcurrentHeals,
@@ -75,7 +75,7 @@ public final class PolicyContract {
     /// Value of `rebuildAfterMillis` that disables automatic rebuilding.
     public static final long NEVER = 0;
 
-    private static final long REBUILD_AFTER_MILLIS = 1_800_000;
+    private static final long DEFAULT_REBUILD_AFTER_MILLIS = 1_800_000;
 
     public HealPolicy {
       priorityMapping = Map.copyOf(priorityMapping);
@@ -104,8 +104,8 @@ public final class PolicyContract {
     }
 
     /// Returns the configured or default rebuild delay, or [#NEVER].
-    public long rebuildAfter() {
-      return rebuildAfterMillis == null ? REBUILD_AFTER_MILLIS : rebuildAfterMillis;
+    public long effectiveRebuildAfterMillis() {
+      return rebuildAfterMillis == null ? DEFAULT_REBUILD_AFTER_MILLIS : rebuildAfterMillis;
     }
   }
 
@@ -123,9 +123,9 @@ public final class PolicyContract {
   /// Updates the scan policy. Null fields keep their value.
   ///
   /// @param expectedVersion if set, the call fails with PRECONDITION_FAILED unless this is the
-  ///     current version
+  ///   current version
   public record ChangeScanPolicy(
-      @Nullable Long ifVersion,
+      @Nullable Long expectedVersion,
       @Nullable String defaultScanMode,
       @Nullable Long defaultScanIntervalMillis,
       @Nullable Double deepScanProbability,
@@ -136,7 +136,7 @@ public final class PolicyContract {
 
   /// Updates the heal policy, with the same semantics as [ChangeScanPolicy].
   public record ChangeHealPolicy(
-      @Nullable Long ifVersion,
+      @Nullable Long expectedVersion,
       @Nullable Integer maxConcurrentHeals,
       @Nullable Long emergencyHealTimeoutMillis,
       @Nullable Boolean autoHealEnabled,
@@ -145,14 +145,14 @@ public final class PolicyContract {
       @Nullable Long rebuildAfterMillis) {
     /// Creates a change that keeps the rebuild delay.
     public ChangeHealPolicy(
-        @Nullable Long ifVersion,
+        @Nullable Long expectedVersion,
         @Nullable Integer maxConcurrentHeals,
         @Nullable Long emergencyHealTimeoutMillis,
         @Nullable Boolean autoHealEnabled,
         @Nullable Boolean healVerificationRequired,
         @Nullable Map<String, Priority> priorityMapping) {
       this(
-          ifVersion,
+          expectedVersion,
           maxConcurrentHeals,
           emergencyHealTimeoutMillis,
           autoHealEnabled,

@@ -25,6 +25,7 @@ public final class ScanContract {
   /// and with NOT_FOUND for an unknown bucket.
   public static final RpcMethod<StartScan, ScanStarted> START_SCAN =
       new RpcMethod<>("scan.call.start-scan.v1", StartScan.class, ScanStarted.class);
+
   public static final RpcMethod<ScanId, ScanStatus> GET_SCAN =
       new RpcMethod<>("scan.call.get-scan.v1", ScanId.class, ScanStatus.class);
   public static final RpcMethod<ListScans, ScanList> LIST_SCANS =
@@ -35,8 +36,9 @@ public final class ScanContract {
       new RpcMethod<>("scan.call.resume-scan.v1", ScanId.class, ScanStatus.class);
   public static final RpcMethod<ScanId, ScanStatus> CANCEL_SCAN =
       new RpcMethod<>("scan.call.cancel-scan.v1", ScanId.class, ScanStatus.class);
-  public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
-      new RpcMethod<>("scan.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
+  public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
+      new RpcMethod<>(
+          "scan.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
 
   public record IssueFound(String scanId, Issue issue) {}
 

@@ -1,8 +1,9 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.contract.TreeMaintenanceContract.Care;
+import com.fasterxml.jackson.annotation.JsonProperty;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.stream.StreamTicket;
@@ -60,8 +61,8 @@ public final class TreeContract {
   /// The definition of a federated bucket.
   ///
   /// @param conflicts which replica is served when replicas differ: `priority` (the preferred
-  ///     source), `newest`, or `keep_both` (the preferred source, plus the others as `<key> (from
-  ///     <origin>)`)
+  ///   source), `newest`, or `keep_both` (the preferred source, plus the others as `<key> (from
+  ///   <origin>)`)
   /// @param version incremented on every change of the definition
   /// @param writes whether clients may write and delete files
   /// @param replicationFactor replicas that must be durable before a write is acknowledged
@@ -74,7 +75,7 @@ public final class TreeContract {
       long version,
       boolean writes,
       int replicationFactor,
-      @Nullable Care care) {
+      @JsonProperty("care") @Nullable MaintenancePolicy maintenance) {
     public Tree {
       sources = List.copyOf(sources);
     }
@@ -97,8 +98,8 @@ public final class TreeContract {
       this(name, sources, conflicts, created, version, false, Math.min(2, sources.size()), null);
     }
 
-    public Care cared() {
-      return care == null ? Care.usual(writes) : care;
+    public MaintenancePolicy effectiveMaintenance() {
+      return maintenance == null ? MaintenancePolicy.defaults(writes) : maintenance;
     }
   }
 
@@ -106,7 +107,7 @@ public final class TreeContract {
   ///
   /// @param ifVersion the expected current version, or null for an unconditional write
   /// @param replicationFactor from 1 to the number of origins; null means 2, or 1 for a single
-  ///     origin
+  ///   origin
   /// @param maintenance null for the default policy
   public record PutTree(
       String name,
@@ -115,7 +116,7 @@ public final class TreeContract {
       @Nullable Long ifVersion,
       boolean writes,
       @Nullable Integer replicationFactor,
-      @Nullable Care care) {
+      @Nullable MaintenancePolicy maintenance) {
     public PutTree {
       sources = List.copyOf(sources);
     }
@@ -161,18 +162,18 @@ public final class TreeContract {
   /// @param next the `after` value for the next page, or null on the last page
   /// @param complete whether every origin responded
   /// @param asOf for a page served from the cache, when its oldest entry was observed; otherwise
-  ///     null
+  ///   null
   public record EntryPage(
       List<Entry> entries,
       List<String> commonPrefixes,
       @Nullable String next,
       boolean complete,
-      List<Silent> silent,
+      List<UnreachableOrigin> unreachable,
       @Nullable Instant asOf) {
     public EntryPage {
       entries = List.copyOf(entries);
       commonPrefixes = List.copyOf(commonPrefixes);
-      silent = List.copyOf(silent);
+      unreachable = List.copyOf(unreachable);
     }
 
     public EntryPage(
@@ -180,13 +181,13 @@ public final class TreeContract {
         List<String> commonPrefixes,
         @Nullable String next,
         boolean complete,
-        List<Silent> silent) {
-      this(entries, commonPrefixes, next, complete, silent, null);
+        List<UnreachableOrigin> unreachable) {
+      this(entries, commonPrefixes, next, complete, unreachable, null);
     }
   }
 
   /// An origin that could not serve a request.
-  public record Silent(String originId, String reason) {}
+  public record UnreachableOrigin(String originId, String reason) {}
 
   /// A key and all replicas found for it.
   ///
@@ -196,7 +197,7 @@ public final class TreeContract {
   /// @param conflictOf the original key if this entry is a conflict alias, otherwise null
   public record Entry(
       String key,
-      FileStamp stamp,
+      Fingerprint stamp,
       String etag,
       String originId,
       @Nullable String conflictOf,
@@ -209,14 +210,14 @@ public final class TreeContract {
   /// One replica of a key.
   ///
   /// @param relation how it compares to the primary replica: `chosen` (it is the primary), `same`
-  ///     (equal hashes), `unverified` (equal sizes, but a hash is missing), `differs`, or
-  ///     [#CORRUPT] (the content changed while size and modification time did not; never served)
+  ///   (equal hashes), `unverified` (equal sizes, but a hash is missing), `differs`, or [#CORRUPT]
+  ///   (the content changed while size and modification time did not; never served)
   /// @param sha256 hexadecimal, or null if unknown
   /// @param verified when the content was last hashed
   public record Copy(
       String originId,
       String path,
-      FileStamp stamp,
+      Fingerprint stamp,
       String relation,
       @Nullable String sha256,
       @Nullable Instant verified) {
@@ -224,7 +225,7 @@ public final class TreeContract {
     public static final String SAME = "same";
     public static final String UNVERIFIED = "unverified";
     public static final String DIFFERS = "differs";
-    public static final String ROTTEN = "rotten";
+    public static final String CORRUPT = "rotten";
   }
 
   public record FindEntry(String bucket, String key) {}
@@ -234,13 +235,13 @@ public final class TreeContract {
   /// @param complete whether every origin responded
   /// @param asOf for a result served from the cache, when it was observed; otherwise null
   public record FoundEntry(
-      Entry entry, boolean complete, List<Silent> silent, @Nullable Instant asOf) {
+      Entry entry, boolean complete, List<UnreachableOrigin> unreachable, @Nullable Instant asOf) {
     public FoundEntry {
-      silent = List.copyOf(silent);
+      unreachable = List.copyOf(unreachable);
     }
 
-    public FoundEntry(Entry entry, boolean complete, List<Silent> silent) {
-      this(entry, complete, silent, null);
+    public FoundEntry(Entry entry, boolean complete, List<UnreachableOrigin> unreachable) {
+      this(entry, complete, unreachable, null);
     }
   }
 
@@ -265,12 +266,12 @@ public final class TreeContract {
       long lengthBytes,
       String servedFrom,
       boolean complete,
-      List<Silent> silent,
+      List<UnreachableOrigin> unreachable,
       @Nullable Instant asOf) {
     public static final String CACHE = "cache";
 
     public OpenedEntry {
-      silent = List.copyOf(silent);
+      unreachable = List.copyOf(unreachable);
     }
 
     public OpenedEntry(
@@ -279,8 +280,8 @@ public final class TreeContract {
         long lengthBytes,
         String servedFrom,
         boolean complete,
-        List<Silent> silent) {
-      this(entry, offset, lengthBytes, servedFrom, complete, silent, null);
+        List<UnreachableOrigin> unreachable) {
+      this(entry, offset, lengthBytes, servedFrom, complete, unreachable, null);
     }
   }
 

@@ -1,8 +1,9 @@
 package io.kintsugi.contract;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.model.SubsystemStatus;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
-import io.kintsugi.contract.origin.OriginFileReadContract.UnreadPath;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -12,92 +13,95 @@ import org.jspecify.annotations.Nullable;
 /// Bus API for background maintenance of federated buckets: periodic verification, healing of
 /// corrupt replicas and mirroring, as enabled by each tree's [MaintenancePolicy].
 public final class TreeMaintenanceContract {
-  public static final Topic<RotFound> ROT_FOUND =
-      new Topic<>("tree.event.rot-found.v1", RotFound.class);
-  public static final Topic<CopyMended> COPY_MENDED =
-      new Topic<>("tree.event.copy-mended.v1", CopyMended.class);
+  public static final Topic<CorruptionFound> CORRUPTION_FOUND =
+      new Topic<>("tree.event.rot-found.v1", CorruptionFound.class);
+  public static final Topic<ReplicaRepaired> REPLICA_REPAIRED =
+      new Topic<>("tree.event.copy-mended.v1", ReplicaRepaired.class);
   public static final Topic<Verification> TREE_VERIFIED =
       new Topic<>("tree.event.tree-verified.v1", Verification.class);
 
   /// Starts verifying a tree now, and starts a mirror pass if its policy enables mirroring. A
   /// running verification continues. Responds without waiting for completion.
-  public static final RpcMethod<VerifyTree, TreeCare> VERIFY_TREE =
-      new RpcMethod<>("tree.call.verify-tree.v1", VerifyTree.class, TreeCare.class);
+  public static final RpcMethod<VerifyTree, MaintenanceStatus> VERIFY_TREE =
+      new RpcMethod<>("tree.call.verify-tree.v1", VerifyTree.class, MaintenanceStatus.class);
 
-  public static final RpcMethod<GetTreeCare, TreeCare> GET_TREE_CARE =
-      new RpcMethod<>("tree.call.get-tree-care.v1", GetTreeCare.class, TreeCare.class);
-  public static final RpcMethod<SubsystemStatus.Ask, SubsystemStatus> STATUS =
-      new RpcMethod<>("tree.call.status.v1", SubsystemStatus.Ask.class, SubsystemStatus.class);
+  public static final RpcMethod<GetMaintenanceStatus, MaintenanceStatus> GET_MAINTENANCE_STATUS =
+      new RpcMethod<>(
+          "tree.call.get-tree-care.v1", GetMaintenanceStatus.class, MaintenanceStatus.class);
+  public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
+      new RpcMethod<>(
+          "tree.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
 
   /// The background maintenance settings of a tree.
   ///
   /// @param mirror `off` (only report corruption), `heal` (also repair it from another replica), or
-  ///     `equal` (also synchronize missing and differing replicas with the primary)
+  ///   `equal` (also synchronize missing and differing replicas with the primary)
   /// @param verifyEveryMillis time from the end of one verification to the next, or [#NEVER]
   /// @param bytesPerSecond per-origin rate limit for reading and copying; 0 means unlimited
-  public record Care(String mirror, long verifyEveryMillis, long bytesPerSecond) {
+  public record MaintenancePolicy(String mirror, long verifyEveryMillis, long bytesPerSecond) {
     public static final String OFF = "off";
     public static final String HEAL = "heal";
     public static final String EQUAL = "equal";
     public static final long NEVER = 0;
 
-    private static final long USUAL_MILLIS = 30L * 86_400_000;
-    private static final long USUAL_BYTES = 50_000_000;
+    private static final long DEFAULT_VERIFY_INTERVAL_MILLIS = 30L * 86_400_000;
+    private static final long DEFAULT_BYTES_PER_SECOND = 50_000_000;
 
     /// Returns the default policy: verify every 30 days at 50 MB/s, and heal if the tree is
     /// writable.
-    public static Care usual(boolean writes) {
-      return new Care(writes ? HEAL : OFF, USUAL_MILLIS, USUAL_BYTES);
+    public static MaintenancePolicy defaults(boolean writes) {
+      return new MaintenancePolicy(
+          writes ? HEAL : OFF, DEFAULT_VERIFY_INTERVAL_MILLIS, DEFAULT_BYTES_PER_SECOND);
     }
 
-    public boolean mends() {
+    public boolean healsCorruption() {
       return !mirror.equals(OFF);
     }
   }
 
   /// Event: a file's content changed although its size and modification time did not.
-  public record RotFound(
-      String originId, String path, String sha256, String rotSha256, Instant found) {}
+  public record CorruptionFound(
+      String originId, String path, String sha256, String corruptSha256, Instant foundAt) {}
 
   /// Event: a replica was written from another replica.
   ///
   /// @param action [#HEALED] (it was corrupt), [#COPIED] (it was missing) or [#UPDATED] (it
-  ///     differed)
+  ///   differed)
   /// @param sentBytes bytes written to the target origin
   /// @param movedBytes all bytes transferred to and from both origins
   /// @param backupPath where the previous content is preserved on the origin, or null
-  public record CopyMended(
+  public record ReplicaRepaired(
       String bucket,
       String key,
       String originId,
       String path,
-      String how,
+      String action,
       String fromOriginId,
       long sizeBytes,
       long sentBytes,
       long movedBytes,
-      @Nullable String keptAs) {
-    public static final String MENDED = "mended";
+      @Nullable String backupPath) {
+    public static final String HEALED = "mended";
     public static final String COPIED = "copied";
     public static final String UPDATED = "updated";
   }
 
   public record VerifyTree(String bucket) {}
 
-  public record GetTreeCare(String bucket) {}
+  public record GetMaintenanceStatus(String bucket) {}
 
   /// The current maintenance state of a tree.
   ///
   /// @param verification the running or most recent verification, or null
   /// @param nextVerification null if none is scheduled
   /// @param mirroring the latest mirror pass since the node started, or null
-  public record TreeCare(
+  public record MaintenanceStatus(
       @Nullable Verification verification,
-      @Nullable Instant due,
-      List<Damage> damages,
-      @Nullable Mirroring mirroring) {
-    public TreeCare {
-      damages = List.copyOf(damages);
+      @Nullable Instant nextVerification,
+      List<CorruptReplica> corruptReplicas,
+      @Nullable MirrorProgress mirroring) {
+    public MaintenanceStatus {
+      corruptReplicas = List.copyOf(corruptReplicas);
     }
   }
 
@@ -105,7 +109,7 @@ public final class TreeMaintenanceContract {
   ///
   /// @param ended null while it is running
   public record Verification(
-      String bucket, Instant started, @Nullable Instant ended, List<SourceVerified> sources) {
+      String bucket, Instant started, @Nullable Instant ended, List<SourceProgress> sources) {
     public Verification {
       sources = List.copyOf(sources);
     }
@@ -121,7 +125,7 @@ public final class TreeMaintenanceContract {
   /// @param corrupt corrupt files found
   /// @param error why verification is stalled, or null
   /// @param unreadPaths the first few unreadable paths, or null
-  public record SourceVerified(
+  public record SourceProgress(
       String originId,
       String path,
       String after,
@@ -129,15 +133,15 @@ public final class TreeMaintenanceContract {
       long files,
       long bytes,
       long readBytes,
-      long unread,
-      long rotten,
+      @JsonProperty("unread") long unreadable,
+      @JsonProperty("rotten") long corrupt,
       @Nullable String error,
-      @Nullable List<UnreadPath> unreadPaths) {
-    public SourceVerified {
+      @Nullable List<UnreadablePath> unreadPaths) {
+    public SourceProgress {
       unreadPaths = unreadPaths == null ? null : List.copyOf(unreadPaths);
     }
 
-    public SourceVerified(
+    public SourceProgress(
         String originId,
         String path,
         String after,
@@ -145,13 +149,13 @@ public final class TreeMaintenanceContract {
         long files,
         long bytes,
         long readBytes,
-        long unread,
-        long rotten,
+        long unreadable,
+        long corrupt,
         @Nullable String error) {
-      this(originId, path, after, ended, files, bytes, readBytes, unread, rotten, error, null);
+      this(originId, path, after, ended, files, bytes, readBytes, unreadable, corrupt, error, null);
     }
 
-    public List<UnreadPath> named() {
+    public List<UnreadablePath> unreadableSamples() {
       return unreadPaths == null ? List.of() : unreadPaths;
     }
   }
@@ -160,20 +164,20 @@ public final class TreeMaintenanceContract {
   ///
   /// @param sha256 the expected hash, in hexadecimal
   /// @param state [#FOUND], [#HEALING], [#WAITING] (for an origin or a pending write),
-  ///     [#UNRECOVERABLE] (no intact replica exists) or [#FAILED]
+  ///   [#UNRECOVERABLE] (no intact replica exists) or [#FAILED]
   /// @param reason a human-readable explanation of the state, or null
-  public record Damage(
+  public record CorruptReplica(
       String originId,
       String path,
-      FileStamp stamp,
+      Fingerprint stamp,
       String sha256,
-      String rotSha256,
+      String corruptSha256,
       String state,
       @Nullable String reason) {
     public static final String FOUND = "found";
-    public static final String MENDING = "mending";
+    public static final String HEALING = "mending";
     public static final String WAITING = "waiting";
-    public static final String UNMENDABLE = "unmendable";
+    public static final String UNRECOVERABLE = "unmendable";
     public static final String FAILED = "failed";
   }
 
@@ -187,15 +191,15 @@ public final class TreeMaintenanceContract {
   /// @param movedBytes all bytes transferred to and from origins
   /// @param failed replicas that could not be synchronized
   /// @param reason the most recent error, or null
-  public record Mirroring(
+  public record MirrorProgress(
       Instant started,
       @Nullable Instant ended,
       long keys,
-      long brought,
+      long synced,
       long sizeBytes,
       long sentBytes,
       long movedBytes,
-      long left,
+      long failed,
       @Nullable String reason) {}
 
   private TreeMaintenanceContract() {}

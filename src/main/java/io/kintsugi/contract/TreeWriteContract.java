@@ -1,9 +1,9 @@
 package io.kintsugi.contract;
 
 import io.kintsugi.contract.TreeContract.Entry;
-import io.kintsugi.contract.TreeContract.Silent;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deeds;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListDeeds;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntentList;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -32,15 +32,15 @@ public final class TreeWriteContract {
           "tree.call.delete-entries.v1", DeleteEntries.class, DeletedEntries.class, 600_000);
 
   /// Lists the writes and deletes that have not reached every origin yet.
-  public static final RpcMethod<ListDeeds, Deeds> LIST_PENDING =
-      new RpcMethod<>("tree.call.list-pending.v1", ListDeeds.class, Deeds.class);
+  public static final RpcMethod<ListWriteIntents, WriteIntentList> LIST_PENDING =
+      new RpcMethod<>("tree.call.list-pending.v1", ListWriteIntents.class, WriteIntentList.class);
 
   /// Event: a key changed.
   ///
   /// @param change `written`, `deleted`, or [#REPLICATED] when the change has reached the last
-  ///     origin
+  ///   origin
   public record EntryChanged(String bucket, String key, String change) {
-    public static final String SETTLED = "settled";
+    public static final String REPLICATED = "settled";
   }
 
   /// Request to write a file.
@@ -54,7 +54,8 @@ public final class TreeWriteContract {
   /// @param copies the number of origins that store the file
   /// @param created whether no previous file was found
   /// @param pending the origins that do not store it yet
-  public record StoredEntry(Entry entry, int copies, boolean created, List<Silent> pending) {
+  public record StoredEntry(
+      Entry entry, int copies, boolean created, List<UnreachableOrigin> pending) {
     public StoredEntry {
       pending = List.copyOf(pending);
     }
@@ -82,9 +83,9 @@ public final class TreeWriteContract {
   public record DeletedEntry(
       String key,
       boolean existed,
-      @Nullable String failedCode,
-      @Nullable String failedText,
-      @Nullable String failedWhat) {}
+      @Nullable String errorCode,
+      @Nullable String errorMessage,
+      @Nullable String errorReason) {}
 
   private TreeWriteContract() {}
 }

@@ -31,7 +31,7 @@ public final class JsonCodec {
     }
   }
 
-  public static String text(Record value) {
+  public static String encodeToString(Record value) {
     try {
       return MAPPER.writeValueAsString(value);
     } catch (JsonProcessingException e) {
@@ -41,34 +41,35 @@ public final class JsonCodec {
 
   public static <T> T decode(byte[] json, Class<T> type) {
     try {
-      return something(MAPPER.readValue(json, type), type);
+      return requireValue(MAPPER.readValue(json, type), type);
     } catch (IOException e) {
-      throw unreadable(e, type);
+      throw decodingError(e, type);
     }
   }
 
   public static <T> T decode(String json, Class<T> type) {
     try {
-      return something(MAPPER.readValue(json, type), type);
+      return requireValue(MAPPER.readValue(json, type), type);
     } catch (JsonProcessingException e) {
-      throw unreadable(e, type);
+      throw decodingError(e, type);
     }
   }
 
-  private static <T> T something(@Nullable T value, Class<T> type) {
+  private static <T> T requireValue(@Nullable T value, Class<T> type) {
     if (value == null) {
-      throw new IllegalArgumentException("Cannot decode " + type.getSimpleName() + ": the JSON value is null");
+      throw new IllegalArgumentException(
+          "Cannot decode " + type.getSimpleName() + ": the JSON value is null");
     }
     return value;
   }
 
-  private static IllegalArgumentException unreadable(IOException cause, Class<?> type) {
+  private static IllegalArgumentException decodingError(IOException cause, Class<?> type) {
     return new IllegalArgumentException(
         "Cannot decode " + type.getSimpleName() + ": " + cause.getMessage(), cause);
   }
 
   /// Converts a record to a JSON tree, for gateways that rename or omit fields.
-  public static JsonNode tree(Record value) {
+  public static JsonNode toTree(Record value) {
     return MAPPER.valueToTree(value);
   }
 }

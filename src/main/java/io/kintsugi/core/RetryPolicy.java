@@ -17,28 +17,29 @@ public final class RetryPolicy {
 
   /// Returns whether the failure is transient. Missing, rejected or corrupt data and full disks are
   /// not.
-  public static boolean isWorthwhile(KintsugiException failure) {
+  public static boolean isRetryable(KintsugiException failure) {
     return failure.is(FailureCode.UNAVAILABLE) || failure.is(FailureCode.TIMEOUT);
   }
 
   /// Runs the operation and retries it once per entry of `delays` while it fails transiently.
   public static <T> Future<T> run(
-      RuntimeEnvironment env, List<Duration> delays, Supplier<Future<T>> work) {
-    return attempt(work)
+      RuntimeEnvironment env, List<Duration> delays, Supplier<Future<T>> operation) {
+    return attempt(operation)
         .recover(cause -> {
-          if (delays.isEmpty() || !isWorthwhile(KintsugiException.from(cause))) {
+          if (delays.isEmpty() || !isRetryable(KintsugiException.from(cause))) {
             return Future.failedFuture(cause);
           }
-          Promise<T> later = Promise.promise();
-          var rest = delays.subList(1, delays.size());
-          env.after(delays.getFirst(), () -> run(env, rest, work).onComplete(later));
-          return later.future();
+          Promise<T> retried = Promise.promise();
+          var remainingDelays = delays.subList(1, delays.size());
+          env.after(
+              delays.getFirst(), () -> run(env, remainingDelays, operation).onComplete(retried));
+          return retried.future();
         });
   }
 
-  private static <T> Future<T> attempt(Supplier<Future<T>> work) {
+  private static <T> Future<T> attempt(Supplier<Future<T>> operation) {
     try {
-      return work.get();
+      return operation.get();
     } catch (KintsugiException e) {
       return Future.failedFuture(e);
     }

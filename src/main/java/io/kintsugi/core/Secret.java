@@ -8,7 +8,7 @@ import java.security.MessageDigest;
 /// A password or key that only [#reveal] exposes. Its string and JSON forms are redacted, its hash
 /// code is constant, and comparison takes constant time.
 public final class Secret {
-  private static final String HIDDEN = "***";
+  private static final String REDACTED = "***";
 
   private final String value;
 
@@ -34,6 +34,6 @@ public final class Secret {
   @JsonValue
   @Override
   public String toString() {
-    return HIDDEN;
+    return REDACTED;
   }
 }

@@ -23,22 +23,22 @@ public final class VertxEnvironment implements RuntimeEnvironment {
 
   private final Vertx vertx;
   private final MessageBus bus;
-  private final StreamTransport blobs;
+  private final StreamTransport streams;
   private final String node;
-  private final @Nullable String life;
-  private final WorkerExecutor compute;
+  private final @Nullable String processId;
+  private final WorkerExecutor computePool;
   private final RandomGenerator random = RandomGenerator.of("L64X128MixRandom");
 
-  private VertxEnvironment(Vertx vertx, String node, @Nullable String life) {
+  private VertxEnvironment(Vertx vertx, String node, @Nullable String processId) {
     this.vertx = vertx;
     this.node = node;
-    this.life = life;
-    var events = new VertxMessageBus(vertx);
-    var hub = new StreamMultiplexer(vertx, node);
-    events.awaitAlso(hub.registered());
-    bus = events;
-    blobs = hub;
-    compute =
+    this.processId = processId;
+    var messageBus = new VertxMessageBus(vertx);
+    var multiplexer = new StreamMultiplexer(vertx, node);
+    messageBus.addRegistration(multiplexer.registered());
+    bus = messageBus;
+    streams = multiplexer;
+    computePool =
         vertx.createSharedWorkerExecutor(
             "compute", Runtime.getRuntime().availableProcessors(), 1, TimeUnit.HOURS);
   }
@@ -58,7 +58,7 @@ public final class VertxEnvironment implements RuntimeEnvironment {
 
   @Override
   public StreamTransport streams() {
-    return blobs;
+    return streams;
   }
 
   @Override
@@ -83,7 +83,7 @@ public final class VertxEnvironment implements RuntimeEnvironment {
 
   @Override
   public @Nullable String processId() {
-    return life;
+    return processId;
   }
 
   @Override
@@ -100,7 +100,7 @@ public final class VertxEnvironment implements RuntimeEnvironment {
 
   @Override
   public <T> Future<T> compute(Callable<T> work) {
-    return compute
+    return computePool
         .executeBlocking(() -> new Result<>(work.call()), false)
         .map(result -> requireNonNull(result).value());
   }

@@ -7,7 +7,7 @@ import java.security.NoSuchAlgorithmException;
 final class ChunkHash {
   private ChunkHash() {}
 
-  static MessageDigest fresh() {
+  static MessageDigest newDigest() {
     try {
       return MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {

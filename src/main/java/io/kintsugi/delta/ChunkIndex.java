@@ -10,7 +10,7 @@ public final class ChunkIndex {
   private final ChunkSizes sizes;
   private final int[] lengths;
   private final byte[] hashes;
-  private final long[] ends;
+  private final long[] endOffsets;
 
   /// @param hashes the concatenated hashes of all chunks
   ChunkIndex(ChunkSizes sizes, int[] lengths, byte[] hashes) {
@@ -21,11 +21,11 @@ public final class ChunkIndex {
     this.sizes = sizes;
     this.lengths = lengths;
     this.hashes = hashes;
-    ends = new long[lengths.length];
+    endOffsets = new long[lengths.length];
     long end = 0;
     for (int i = 0; i < lengths.length; i++) {
       end += lengths[i];
-      ends[i] = end;
+      endOffsets[i] = end;
     }
   }
 
@@ -41,7 +41,7 @@ public final class ChunkIndex {
   }
 
   public long sizeBytes() {
-    return ends.length == 0 ? 0 : ends[ends.length - 1];
+    return endOffsets.length == 0 ? 0 : endOffsets[endOffsets.length - 1];
   }
 
   public int lengthBytes(int chunk) {
@@ -49,23 +49,23 @@ public final class ChunkIndex {
   }
 
   public long offset(int chunk) {
-    return ends[chunk] - lengths[chunk];
+    return endOffsets[chunk] - lengths[chunk];
   }
 
   /// Returns the number of the chunk that contains the given file position.
   public int chunkAt(long position) {
-    int found = Arrays.binarySearch(ends, position + 1);
+    int found = Arrays.binarySearch(endOffsets, position + 1);
     return found >= 0 ? found : -found - 1;
   }
 
   public boolean hasHash(int chunk, byte[] hash) {
-    int at = chunk * HASH_BYTES;
-    return Arrays.equals(hashes, at, at + HASH_BYTES, hash, 0, hash.length);
+    int pos = chunk * HASH_BYTES;
+    return Arrays.equals(hashes, pos, pos + HASH_BYTES, hash, 0, hash.length);
   }
 
   Key key(int chunk) {
-    var at = ByteBuffer.wrap(hashes, chunk * HASH_BYTES, HASH_BYTES);
-    return new Key(at.getLong(), at.getLong(), at.getLong(), at.getLong());
+    var buffer = ByteBuffer.wrap(hashes, chunk * HASH_BYTES, HASH_BYTES);
+    return new Key(buffer.getLong(), buffer.getLong(), buffer.getLong(), buffer.getLong());
   }
 
   ByteBuffer hash(int chunk) {
@@ -73,7 +73,7 @@ public final class ChunkIndex {
   }
 
   /// Returns whether both indexes describe the same content with the same chunk sizes.
-  public boolean isOfTheSameFile(ChunkIndex other) {
+  public boolean contentEquals(ChunkIndex other) {
     return sizes.equals(other.sizes)
         && Arrays.equals(lengths, other.lengths)
         && Arrays.equals(hashes, other.hashes);

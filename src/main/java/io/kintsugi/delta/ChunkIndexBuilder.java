@@ -6,35 +6,35 @@ import java.util.Arrays;
 
 /// Builds a [ChunkIndex] from the sequentially supplied content of a file.
 public final class ChunkIndexBuilder {
-  private static final int COUNT_FIRST = 64;
+  private static final int INITIAL_CAPACITY = 64;
 
   private final ChunkSizes sizes;
-  private final FastCdcChunker cutter;
-  private final MessageDigest digest = ChunkHash.fresh();
-  private int[] lengths = new int[COUNT_FIRST];
-  private byte[] hashes = new byte[COUNT_FIRST * ChunkIndex.HASH_BYTES];
+  private final FastCdcChunker chunker;
+  private final MessageDigest digest = ChunkHash.newDigest();
+  private int[] lengths = new int[INITIAL_CAPACITY];
+  private byte[] hashes = new byte[INITIAL_CAPACITY * ChunkIndex.HASH_BYTES];
   private int count;
   private int pendingBytes;
 
   public ChunkIndexBuilder(ChunkSizes sizes) {
     this.sizes = sizes;
-    cutter = new FastCdcChunker(sizes);
+    chunker = new FastCdcChunker(sizes);
   }
 
   /// Consumes the buffer's remaining bytes.
-  public void take(ByteBuffer bytes) {
+  public void update(ByteBuffer bytes) {
     while (bytes.hasRemaining()) {
       int from = bytes.position();
-      boolean border = cutter.next(bytes);
+      boolean boundary = chunker.findBoundary(bytes);
       digest.update(bytes.duplicate().flip().position(from));
       pendingBytes += bytes.position() - from;
-      if (border) {
-        add();
+      if (boundary) {
+        finishChunk();
       }
     }
   }
 
-  private void add() {
+  private void finishChunk() {
     if (count == lengths.length) {
       lengths = Arrays.copyOf(lengths, count * 2);
       hashes = Arrays.copyOf(hashes, hashes.length * 2);
@@ -47,9 +47,9 @@ public final class ChunkIndexBuilder {
   }
 
   /// Finishes the last chunk and returns the index.
-  public ChunkIndex end() {
+  public ChunkIndex build() {
     if (pendingBytes > 0) {
-      add();
+      finishChunk();
     }
     return new ChunkIndex(
         sizes, Arrays.copyOf(lengths, count), Arrays.copyOf(hashes, count * ChunkIndex.HASH_BYTES));

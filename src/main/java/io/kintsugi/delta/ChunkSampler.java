@@ -9,12 +9,12 @@ import java.util.random.RandomGenerator;
 /// Selects the chunks to read back when verifying a file assembled from a delta.
 public final class ChunkSampler {
   /// Files up to this size are read back completely.
-  public static final long WHOLE_BYTES = 1 << 20;
+  public static final long MAX_FULL_VERIFY_BYTES = 1 << 20;
 
-  private static final long LEAST_BYTES = 256 << 10;
-  private static final long MOST_BYTES = 4 << 20;
+  private static final long MIN_SAMPLE_BYTES = 256 << 10;
+  private static final long MAX_SAMPLE_BYTES = 4 << 20;
 
-  private static final int SHARE = 100;
+  private static final int SAMPLE_DIVISOR = 100;
 
   private ChunkSampler() {}
 
@@ -22,29 +22,32 @@ public final class ChunkSampler {
   /// boundary, where assembly errors would show, and then random ones.
   ///
   /// @return chunk numbers in ascending order
-  public static List<Integer> of(ChunkIndex recipe, List<Piece> pieces, RandomGenerator random) {
+  public static List<Integer> sample(ChunkIndex index, List<Piece> pieces, RandomGenerator random) {
     var chosen = new TreeSet<Integer>();
-    if (recipe.sizeBytes() <= WHOLE_BYTES) {
-      for (int i = 0; i < recipe.count(); i++) {
+    if (index.sizeBytes() <= MAX_FULL_VERIFY_BYTES) {
+      for (int i = 0; i < index.count(); i++) {
         chosen.add(i);
       }
       return List.copyOf(chosen);
     }
-    long left = Math.clamp(recipe.sizeBytes() / SHARE, LEAST_BYTES, MOST_BYTES);
-    left = choose(chosen, recipe, 0, left);
-    left = choose(chosen, recipe, recipe.count() - 1, left);
+    long budgetBytes =
+        Math.clamp(index.sizeBytes() / SAMPLE_DIVISOR, MIN_SAMPLE_BYTES, MAX_SAMPLE_BYTES);
+    budgetBytes = addWithinBudget(chosen, index, 0, budgetBytes);
+    budgetBytes = addWithinBudget(chosen, index, index.count() - 1, budgetBytes);
     for (var piece : pieces) {
-      left = choose(chosen, recipe, piece.firstChunk(), left);
-      left = choose(chosen, recipe, Math.max(0, piece.firstChunk() - 1), left);
+      budgetBytes = addWithinBudget(chosen, index, piece.firstChunk(), budgetBytes);
+      budgetBytes =
+          addWithinBudget(chosen, index, Math.max(0, piece.firstChunk() - 1), budgetBytes);
     }
-    for (int i = 0; i < recipe.count() && left > 0; i++) {
-      left = choose(chosen, recipe, random.nextInt(recipe.count()), left);
+    for (int i = 0; i < index.count() && budgetBytes > 0; i++) {
+      budgetBytes = addWithinBudget(chosen, index, random.nextInt(index.count()), budgetBytes);
     }
     return List.copyOf(chosen);
   }
 
-  private static long choose(Set<Integer> chosen, ChunkIndex recipe, int chunk, long leftBytes) {
-    int length = recipe.lengthBytes(chunk);
-    return length <= leftBytes && chosen.add(chunk) ? leftBytes - length : leftBytes;
+  private static long addWithinBudget(
+      Set<Integer> chosen, ChunkIndex index, int chunk, long budgetBytes) {
+    int length = index.lengthBytes(chunk);
+    return length <= budgetBytes && chosen.add(chunk) ? budgetBytes - length : budgetBytes;
   }
 }

@@ -4,26 +4,26 @@ package io.kintsugi.delta;
 ///
 /// @param normalBytes the typical chunk length
 public record ChunkSizes(int minBytes, int normalBytes, int maxBytes) {
-  private static final int FIRST_NORMAL_BYTES = 64 << 10;
-  private static final int LAST_NORMAL_BYTES = 64 << 20;
+  private static final int MIN_NORMAL_BYTES = 64 << 10;
+  private static final int MAX_NORMAL_BYTES = 64 << 20;
 
   /// The ratio of normal to minimum size, and of maximum to normal size.
   private static final int SPREAD = 4;
 
   /// The chunk size doubles when a file would have more chunks than this.
-  private static final long COUNT_USUAL = 1 << 17;
+  private static final long TARGET_CHUNK_COUNT = 1 << 17;
 
   /// Existing parameters remain usable while within this factor of the ideal ones.
   private static final int TOLERANCE = 4;
 
   public ChunkSizes {
-    boolean holds =
+    boolean valid =
         minBytes >= 64
             && normalBytes > minBytes
             && maxBytes > normalBytes
-            && maxBytes <= LAST_NORMAL_BYTES * SPREAD
+            && maxBytes <= MAX_NORMAL_BYTES * SPREAD
             && Integer.bitCount(normalBytes) == 1;
-    if (!holds) {
+    if (!valid) {
       throw new IllegalArgumentException(
           "Invalid chunk sizes: " + minBytes + ", " + normalBytes + ", " + maxBytes);
     }
@@ -35,20 +35,20 @@ public record ChunkSizes(int minBytes, int normalBytes, int maxBytes) {
   }
 
   /// Chooses larger chunks for larger files, so that the index stays small.
-  public static ChunkSizes of(long sizeBytes) {
-    int normal = FIRST_NORMAL_BYTES;
-    while (normal < LAST_NORMAL_BYTES && sizeBytes / normal > COUNT_USUAL) {
+  public static ChunkSizes forFileSize(long sizeBytes) {
+    int normal = MIN_NORMAL_BYTES;
+    while (normal < MAX_NORMAL_BYTES && sizeBytes / normal > TARGET_CHUNK_COUNT) {
       normal *= 2;
     }
     return around(normal);
   }
 
-  public boolean suit(long sizeBytes) {
-    int best = of(sizeBytes).normalBytes;
+  public boolean isSuitableFor(long sizeBytes) {
+    int best = forFileSize(sizeBytes).normalBytes;
     return normalBytes <= best * (long) TOLERANCE && best <= normalBytes * (long) TOLERANCE;
   }
 
-  long countMax(long sizeBytes) {
+  long maxChunkCount(long sizeBytes) {
     return sizeBytes / minBytes + 1;
   }
 }

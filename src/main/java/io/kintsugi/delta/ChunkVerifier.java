@@ -5,30 +5,30 @@ import java.security.MessageDigest;
 
 /// Verifies sequentially supplied bytes against the hashes in a [ChunkIndex].
 public final class ChunkVerifier {
-  private final ChunkIndex recipe;
-  private final MessageDigest digest = ChunkHash.fresh();
+  private final ChunkIndex index;
+  private final MessageDigest digest = ChunkHash.newDigest();
   private int chunk;
   private int seenBytes;
 
   /// @param chunk the chunk at which the input starts
-  public ChunkVerifier(ChunkIndex recipe, int chunk) {
-    this.recipe = recipe;
+  public ChunkVerifier(ChunkIndex index, int chunk) {
+    this.index = index;
     this.chunk = chunk;
   }
 
   /// Consumes the buffer's remaining bytes. Returns false if a completed chunk has the wrong hash
   /// or the input extends past the last chunk.
-  public boolean take(ByteBuffer bytes) {
+  public boolean update(ByteBuffer bytes) {
     while (bytes.hasRemaining()) {
-      if (chunk == recipe.count()) {
+      if (chunk == index.count()) {
         return false;
       }
-      int length = Math.min(recipe.lengthBytes(chunk) - seenBytes, bytes.remaining());
+      int length = Math.min(index.lengthBytes(chunk) - seenBytes, bytes.remaining());
       digest.update(bytes.slice(bytes.position(), length));
       bytes.position(bytes.position() + length);
       seenBytes += length;
-      if (seenBytes == recipe.lengthBytes(chunk)) {
-        if (!recipe.hasHash(chunk, digest.digest())) {
+      if (seenBytes == index.lengthBytes(chunk)) {
+        if (!index.hasHash(chunk, digest.digest())) {
           return false;
         }
         chunk++;
@@ -39,11 +39,11 @@ public final class ChunkVerifier {
   }
 
   /// Returns the chunk that the next byte belongs to. Only earlier chunks have been verified.
-  public int chunk() {
+  public int currentChunk() {
     return chunk;
   }
 
-  public boolean isBetweenChunks() {
+  public boolean isAtBoundary() {
     return seenBytes == 0;
   }
 }

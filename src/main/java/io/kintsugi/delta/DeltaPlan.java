@@ -10,23 +10,23 @@ import org.jspecify.annotations.Nullable;
 /// transferring as little as possible.
 public sealed interface DeltaPlan {
   /// The base already equals the target.
-  record Same() implements DeltaPlan {}
+  record Unchanged() implements DeltaPlan {}
 
   /// The target is assembled from contiguous pieces, in order.
   ///
   /// @param literalBytes bytes that must be transferred
   /// @param reusedBytes bytes that the backend copies from the base
-  record Pieced(List<Piece> pieces, long freshBytes, long oldBytes) implements DeltaPlan {
-    public Pieced {
+  record Patch(List<Piece> pieces, long literalBytes, long reusedBytes) implements DeltaPlan {
+    public Patch {
       pieces = List.copyOf(pieces);
     }
   }
 
   /// The entire file is transferred.
-  record Whole(Why why) implements DeltaPlan {}
+  record FullCopy(FullCopyReason reason) implements DeltaPlan {}
 
   /// Why the base is not reused.
-  enum Why {
+  enum FullCopyReason {
     /// There is no base.
     NOTHING_THERE,
     /// The file is so small that computing a delta costs more than it saves.
@@ -54,20 +54,20 @@ public sealed interface DeltaPlan {
     long lengthBytes();
 
     /// Chunks that are copied from the base, starting at byte offset `basePosition`.
-    record Old(int firstChunk, long position, long lengthBytes, long oldPosition)
+    record Reused(int firstChunk, long position, long lengthBytes, long basePosition)
         implements Piece {}
 
     /// Chunks that must be transferred.
-    record Fresh(int firstChunk, long position, long lengthBytes) implements Piece {}
+    record Literal(int firstChunk, long position, long lengthBytes) implements Piece {}
   }
 
   /// The backend's constraints on assembly.
   ///
   /// @param minPieceBytes minimum size of every piece except the last
-  record Limits(long leastBytes, int piecesMax) {}
+  record Limits(long minPieceBytes, int maxPieces) {}
 
   /// Smaller files are always copied in full.
-  long SHORT_BYTES = 256 << 10;
+  long MIN_FILE_BYTES = 256 << 10;
 
   /// The overhead of one piece in equivalent transferred bytes, so that a heavily fragmented patch
   /// loses to a full copy.
@@ -77,116 +77,122 @@ public sealed interface DeltaPlan {
   ///
   /// @param base null if no existing copy is known
   /// @param limits null if the backend cannot copy ranges
-  static DeltaPlan of(ChunkIndex wanted, @Nullable ChunkIndex old, @Nullable Limits limits) {
-    if (old == null) {
-      return new Whole(Why.NOTHING_THERE);
+  static DeltaPlan compute(ChunkIndex target, @Nullable ChunkIndex base, @Nullable Limits limits) {
+    if (base == null) {
+      return new FullCopy(FullCopyReason.NOTHING_THERE);
     }
-    if (wanted.isOfTheSameFile(old)) {
-      return new Same();
+    if (target.contentEquals(base)) {
+      return new Unchanged();
     }
-    if (wanted.sizeBytes() < SHORT_BYTES) {
-      return new Whole(Why.SHORT);
+    if (target.sizeBytes() < MIN_FILE_BYTES) {
+      return new FullCopy(FullCopyReason.SHORT);
     }
     if (limits == null) {
-      return new Whole(Why.NO_COPYING);
+      return new FullCopy(FullCopyReason.NO_COPYING);
     }
-    if (!wanted.sizes().equals(old.sizes())) {
-      return new Whole(Why.OTHER_SIZES);
+    if (!target.sizes().equals(base.sizes())) {
+      return new FullCopy(FullCopyReason.OTHER_SIZES);
     }
-    return judged(widened(runs(wanted, old), wanted, limits.leastBytes()), wanted, limits);
+    return patchOrFullCopy(
+        enforceMinPieceSize(matchChunks(target, base), target, limits.minPieceBytes()),
+        target,
+        limits);
   }
 
-  private static DeltaPlan judged(List<Piece> pieces, ChunkIndex wanted, Limits limits) {
-    long fresh = 0;
+  private static DeltaPlan patchOrFullCopy(List<Piece> pieces, ChunkIndex target, Limits limits) {
+    long literalBytes = 0;
     for (var piece : pieces) {
-      if (piece instanceof Piece.Fresh) {
-        fresh += piece.lengthBytes();
+      if (piece instanceof Piece.Literal) {
+        literalBytes += piece.lengthBytes();
       }
     }
-    if (pieces.size() > limits.piecesMax()) {
-      return new Whole(Why.TOO_MANY_PIECES);
+    if (pieces.size() > limits.maxPieces()) {
+      return new FullCopy(FullCopyReason.TOO_MANY_PIECES);
     }
-    if (fresh + pieces.size() * PIECE_COST_BYTES >= wanted.sizeBytes()) {
-      return new Whole(Why.LITTLE_IN_COMMON);
+    if (literalBytes + pieces.size() * PIECE_COST_BYTES >= target.sizeBytes()) {
+      return new FullCopy(FullCopyReason.LITTLE_IN_COMMON);
     }
-    return new Pieced(pieces, fresh, wanted.sizeBytes() - fresh);
+    return new Patch(pieces, literalBytes, target.sizeBytes() - literalBytes);
   }
 
   /// Matches target chunks to base chunks and merges adjacent matches into maximal pieces.
-  private static List<Piece> runs(ChunkIndex wanted, ChunkIndex old) {
-    var places = places(old);
+  private static List<Piece> matchChunks(ChunkIndex target, ChunkIndex base) {
+    var chunksByHash = indexByHash(base);
     var runs = new ArrayList<Piece>();
     int next = -1;
-    for (int i = 0; i < wanted.count(); i++) {
-      var key = wanted.key(i);
+    for (int i = 0; i < target.count(); i++) {
+      var key = target.key(i);
       // Among identical chunks, prefer the one that continues the current run.
       Integer found =
-          next >= 0 && next < old.count() && old.key(next).equals(key)
+          next >= 0 && next < base.count() && base.key(next).equals(key)
               ? Integer.valueOf(next)
-              : places.get(key);
-      append(runs, found == null ? fresh(wanted, i, i + 1) : oldPiece(wanted, i, old, found));
+              : chunksByHash.get(key);
+      append(
+          runs,
+          found == null ? literalPiece(target, i, i + 1) : reusedPiece(target, i, base, found));
       next = found == null ? -1 : found + 1;
     }
     return runs;
   }
 
-  private static Map<ChunkIndex.Key, Integer> places(ChunkIndex old) {
-    var places = new HashMap<ChunkIndex.Key, Integer>(old.count() * 2);
-    for (int i = 0; i < old.count(); i++) {
-      places.putIfAbsent(old.key(i), i);
+  private static Map<ChunkIndex.Key, Integer> indexByHash(ChunkIndex base) {
+    var chunksByHash = new HashMap<ChunkIndex.Key, Integer>(base.count() * 2);
+    for (int i = 0; i < base.count(); i++) {
+      chunksByHash.putIfAbsent(base.key(i), i);
     }
-    return places;
+    return chunksByHash;
   }
 
-  private static Piece oldPiece(ChunkIndex wanted, int chunk, ChunkIndex old, int oldChunk) {
-    return new Piece.Old(
-        chunk, wanted.offset(chunk), wanted.lengthBytes(chunk), old.offset(oldChunk));
+  private static Piece reusedPiece(ChunkIndex target, int chunk, ChunkIndex base, int baseChunk) {
+    return new Piece.Reused(
+        chunk, target.offset(chunk), target.lengthBytes(chunk), base.offset(baseChunk));
   }
 
-  private static Piece fresh(ChunkIndex wanted, int first, int end) {
-    long from = wanted.offset(first);
-    return new Piece.Fresh(
-        first, from, wanted.offset(end - 1) + wanted.lengthBytes(end - 1) - from);
+  private static Piece literalPiece(ChunkIndex target, int first, int end) {
+    long from = target.offset(first);
+    return new Piece.Literal(
+        first, from, target.offset(end - 1) + target.lengthBytes(end - 1) - from);
   }
 
   private static void append(List<Piece> pieces, Piece piece) {
     var last = pieces.isEmpty() ? null : pieces.getLast();
-    var joined = last == null ? null : joined(last, piece);
-    if (joined == null) {
+    var merged = last == null ? null : merge(last, piece);
+    if (merged == null) {
       pieces.add(piece);
     } else {
-      pieces.set(pieces.size() - 1, joined);
+      pieces.set(pieces.size() - 1, merged);
     }
   }
 
   /// Returns null unless both pieces are contiguous in the same source.
-  private static @Nullable Piece joined(Piece first, Piece second) {
+  private static @Nullable Piece merge(Piece first, Piece second) {
     long length = first.lengthBytes() + second.lengthBytes();
     return switch (first) {
-      case Piece.Old a
-          when second instanceof Piece.Old b
-              && b.oldPosition() == a.oldPosition() + a.lengthBytes() ->
-          new Piece.Old(a.firstChunk(), a.position(), length, a.oldPosition());
-      case Piece.Fresh a when second instanceof Piece.Fresh ->
-          new Piece.Fresh(a.firstChunk(), a.position(), length);
+      case Piece.Reused a
+          when second instanceof Piece.Reused b
+              && b.basePosition() == a.basePosition() + a.lengthBytes() ->
+          new Piece.Reused(a.firstChunk(), a.position(), length, a.basePosition());
+      case Piece.Literal a when second instanceof Piece.Literal ->
+          new Piece.Literal(a.firstChunk(), a.position(), length);
       default -> null;
     };
   }
 
   /// Converts reused bytes to literal bytes where a piece would otherwise be too small.
-  private static List<Piece> widened(List<Piece> runs, ChunkIndex wanted, long leastBytes) {
+  private static List<Piece> enforceMinPieceSize(
+      List<Piece> runs, ChunkIndex target, long minPieceBytes) {
     var pieces = new ArrayList<Piece>();
     for (int i = 0; i < runs.size(); i++) {
       var run = runs.get(i);
       boolean last = i == runs.size() - 1;
       if (!pieces.isEmpty()
-          && pieces.getLast() instanceof Piece.Fresh open
-          && open.lengthBytes() < leastBytes) {
-        run = lend(pieces, open, run, wanted, leastBytes);
+          && pieces.getLast() instanceof Piece.Literal literal
+          && literal.lengthBytes() < minPieceBytes) {
+        run = extendLiteral(pieces, literal, run, target, minPieceBytes);
       }
       if (run != null) {
-        boolean tooShort = run.lengthBytes() < leastBytes && !last;
-        append(pieces, tooShort ? asFresh(run) : run);
+        boolean tooShort = run.lengthBytes() < minPieceBytes && !last;
+        append(pieces, tooShort ? asLiteral(run) : run);
       }
     }
     return pieces;
@@ -195,25 +201,29 @@ public sealed interface DeltaPlan {
   /// Extends an undersized literal piece with the leading chunks of the following run.
   ///
   /// @return the remainder of the run, or null if all of it was consumed
-  private static @Nullable Piece lend(
-      List<Piece> pieces, Piece.Fresh open, Piece run, ChunkIndex wanted, long leastBytes) {
-    if (!(run instanceof Piece.Old old)) {
+  private static @Nullable Piece extendLiteral(
+      List<Piece> pieces, Piece.Literal literal, Piece run, ChunkIndex target, long minPieceBytes) {
+    if (!(run instanceof Piece.Reused reused)) {
       return run;
     }
     int chunk = run.firstChunk();
     long end = run.position() + run.lengthBytes();
-    long lent = 0;
-    while (open.lengthBytes() + lent < leastBytes && run.position() + lent < end) {
-      lent += wanted.lengthBytes(chunk++);
+    long movedBytes = 0;
+    while (literal.lengthBytes() + movedBytes < minPieceBytes
+        && run.position() + movedBytes < end) {
+      movedBytes += target.lengthBytes(chunk++);
     }
-    append(pieces, new Piece.Fresh(run.firstChunk(), run.position(), lent));
-    return lent == run.lengthBytes()
+    append(pieces, new Piece.Literal(run.firstChunk(), run.position(), movedBytes));
+    return movedBytes == run.lengthBytes()
         ? null
-        : new Piece.Old(
-            chunk, run.position() + lent, run.lengthBytes() - lent, old.oldPosition() + lent);
+        : new Piece.Reused(
+            chunk,
+            run.position() + movedBytes,
+            run.lengthBytes() - movedBytes,
+            reused.basePosition() + movedBytes);
   }
 
-  private static Piece asFresh(Piece piece) {
-    return new Piece.Fresh(piece.firstChunk(), piece.position(), piece.lengthBytes());
+  private static Piece asLiteral(Piece piece) {
+    return new Piece.Literal(piece.firstChunk(), piece.position(), piece.lengthBytes());
   }
 }

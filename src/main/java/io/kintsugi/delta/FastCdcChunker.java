@@ -8,23 +8,23 @@ import java.nio.ByteBuffer;
 /// deletion moves only nearby boundaries. The input is not copied, and the result does not depend
 /// on how it is split into buffers.
 public final class FastCdcChunker {
-  private static final long[] GEAR = GearTable.table();
+  private static final long[] GEAR = GearTable.generate();
 
   /// Mask bits added before the normal size and removed after it, to concentrate chunk lengths
   /// there.
-  private static final int NORMALISATION_BITS = 2;
+  private static final int NORMALIZATION_BITS = 2;
 
   private final ChunkSizes sizes;
-  private final long earlyMask;
-  private final long lateMask;
-  private long print;
+  private final long strictMask;
+  private final long looseMask;
+  private long rollingHash;
   private int lengthBytes;
 
   public FastCdcChunker(ChunkSizes sizes) {
     this.sizes = sizes;
     int bits = Integer.numberOfTrailingZeros(sizes.normalBytes());
-    earlyMask = mask(bits + NORMALISATION_BITS);
-    lateMask = mask(bits - NORMALISATION_BITS);
+    strictMask = mask(bits + NORMALIZATION_BITS);
+    looseMask = mask(bits - NORMALIZATION_BITS);
   }
 
   /// Uses the high bits, which depend on all of the last 64 bytes.
@@ -40,53 +40,53 @@ public final class FastCdcChunker {
   /// Advances the buffer to the next boundary, or to its limit if there is none.
   ///
   /// @return whether a boundary was found
-  public boolean next(ByteBuffer bytes) {
+  public boolean findBoundary(ByteBuffer bytes) {
     if (bytes.hasArray()) {
       int base = bytes.arrayOffset();
-      int end = next(bytes.array(), base + bytes.position(), base + bytes.limit());
+      int end = findBoundary(bytes.array(), base + bytes.position(), base + bytes.limit());
       bytes.position(end < 0 ? bytes.limit() : end - base);
       return end >= 0;
     }
-    int at = skip(bytes.position(), bytes.limit());
-    int early = until(at, bytes.limit(), sizes.normalBytes());
-    int end = scan(bytes, at, early, earlyMask);
+    int pos = skipMinimum(bytes.position(), bytes.limit());
+    int normalEnd = scanLimit(pos, bytes.limit(), sizes.normalBytes());
+    int end = scan(bytes, pos, normalEnd, strictMask);
     if (end < 0) {
-      lengthBytes += early - at;
-      int late = until(early, bytes.limit(), sizes.maxBytes());
-      end = behind(scan(bytes, early, late, lateMask), early, late);
+      lengthBytes += normalEnd - pos;
+      int maxEnd = scanLimit(normalEnd, bytes.limit(), sizes.maxBytes());
+      end = applyMaxSize(scan(bytes, normalEnd, maxEnd, looseMask), normalEnd, maxEnd);
     }
     bytes.position(end < 0 ? bytes.limit() : end);
-    return cut(end) >= 0;
+    return resetAtBoundary(end) >= 0;
   }
 
   /// Scans `[from, to)` for the next boundary.
   ///
   /// @return the exclusive end of the chunk, or -1 if no boundary was found
-  public int next(byte[] bytes, int from, int to) {
-    int at = skip(from, to);
-    int early = until(at, to, sizes.normalBytes());
-    int end = scan(bytes, at, early, earlyMask);
+  public int findBoundary(byte[] bytes, int from, int to) {
+    int pos = skipMinimum(from, to);
+    int normalEnd = scanLimit(pos, to, sizes.normalBytes());
+    int end = scan(bytes, pos, normalEnd, strictMask);
     if (end < 0) {
-      lengthBytes += early - at;
-      int late = until(early, to, sizes.maxBytes());
-      end = behind(scan(bytes, early, late, lateMask), early, late);
+      lengthBytes += normalEnd - pos;
+      int maxEnd = scanLimit(normalEnd, to, sizes.maxBytes());
+      end = applyMaxSize(scan(bytes, normalEnd, maxEnd, looseMask), normalEnd, maxEnd);
     }
-    return cut(end);
+    return resetAtBoundary(end);
   }
 
   /// Skips the bytes below the minimum chunk size, where no boundary is allowed.
-  private int skip(int from, int to) {
+  private int skipMinimum(int from, int to) {
     int length = Math.clamp(sizes.minBytes() - lengthBytes, 0, to - from);
     lengthBytes += length;
     return from + length;
   }
 
-  private int until(int from, int to, int chunkBytes) {
+  private int scanLimit(int from, int to, int chunkBytes) {
     return from + Math.clamp(chunkBytes - lengthBytes, 0, to - from);
   }
 
   /// Forces a boundary at the maximum chunk size if none was found.
-  private int behind(int found, int from, int to) {
+  private int applyMaxSize(int found, int from, int to) {
     if (found >= 0) {
       return found;
     }
@@ -94,35 +94,35 @@ public final class FastCdcChunker {
     return lengthBytes == sizes.maxBytes() ? to : -1;
   }
 
-  private int cut(int end) {
+  private int resetAtBoundary(int end) {
     if (end >= 0) {
       lengthBytes = 0;
-      print = 0;
+      rollingHash = 0;
     }
     return end;
   }
 
   private int scan(byte[] bytes, int from, int to, long mask) {
-    long now = print;
+    long hash = rollingHash;
     for (int i = from; i < to; i++) {
-      now = (now << 1) + GEAR[bytes[i] & 0xff];
-      if ((now & mask) == 0) {
+      hash = (hash << 1) + GEAR[bytes[i] & 0xff];
+      if ((hash & mask) == 0) {
         return i + 1;
       }
     }
-    print = now;
+    rollingHash = hash;
     return -1;
   }
 
   private int scan(ByteBuffer bytes, int from, int to, long mask) {
-    long now = print;
+    long hash = rollingHash;
     for (int i = from; i < to; i++) {
-      now = (now << 1) + GEAR[bytes.get(i) & 0xff];
-      if ((now & mask) == 0) {
+      hash = (hash << 1) + GEAR[bytes.get(i) & 0xff];
+      if ((hash & mask) == 0) {
         return i + 1;
       }
     }
-    print = now;
+    rollingHash = hash;
     return -1;
   }
 }

@@ -10,7 +10,7 @@ final class GearTable {
 
   private GearTable() {}
 
-  static long[] table() {
+  static long[] generate() {
     var table = new long[256];
     long state = SEED;
     for (int i = 0; i < table.length; i++) {

@@ -19,31 +19,31 @@ public final class DirectoryWalker {
   private static final int PAGE_ENTRIES = 4096;
 
   /// Bounds memory: deeper levels discard their page on descent and list it again on return.
-  private static final int LEVELS_KEPT = 16;
+  private static final int MAX_BUFFERED_LEVELS = 16;
 
   /// A visited entry.
   ///
   /// @param cursor its path, usable for resuming the walk after it
-  public record Found(String cursor, Entry entry) {
+  public record WalkEntry(String cursor, Entry entry) {
     /// Returns the path relative to the backend root, without a trailing slash.
     public String path() {
-      return entry.kind() == Kind.FOLDER ? cursor.substring(0, cursor.length() - 1) : cursor;
+      return entry.kind() == Kind.DIRECTORY ? cursor.substring(0, cursor.length() - 1) : cursor;
     }
   }
 
   /// A path that could not be inspected. Nothing is known about it or its descendants.
   ///
   /// @param path ends in `/` for a directory
-  public record Unread(String path, DriverError fault) {}
+  public record UnreadablePath(String path, DriverError error) {}
 
   /// One batch of results.
   ///
   /// @param unreadable the paths skipped while collecting the entries
   /// @param end true if the walk is complete
-  public record Batch(List<Found> found, List<Unread> unread, boolean end) {
+  public record Batch(List<WalkEntry> entries, List<UnreadablePath> unreadable, boolean end) {
     public Batch {
-      found = List.copyOf(found);
-      unread = List.copyOf(unread);
+      entries = List.copyOf(entries);
+      unreadable = List.copyOf(unreadable);
     }
   }
 
@@ -55,34 +55,34 @@ public final class DirectoryWalker {
     private final Deque<Entry> page = new ArrayDeque<>();
 
     /// The last key returned to the caller.
-    private String given;
+    private String lastKey;
 
     /// The key after which the next page starts, or null after the last page.
-    private @Nullable String next;
+    private @Nullable String nextCursor;
 
-    Level(String prefix, String given) {
+    Level(String prefix, String lastKey) {
       this.prefix = prefix;
-      this.given = given;
-      next = given;
+      this.lastKey = lastKey;
+      nextCursor = lastKey;
     }
 
     String directory() {
       return prefix.isEmpty() ? "" : prefix.substring(0, prefix.length() - 1);
     }
 
-    void drop() {
+    void discardPage() {
       page.clear();
-      next = given;
+      nextCursor = lastKey;
     }
   }
 
   private final StorageDriver driver;
   private final int pageEntries;
   private final Deque<Level> levels = new ArrayDeque<>();
-  private final String top;
-  private final boolean patient;
-  private final List<Unread> unread = new ArrayList<>();
-  private @Nullable Identity root;
+  private final String startPrefix;
+  private final boolean skipUnreadable;
+  private final List<UnreadablePath> unreadable = new ArrayList<>();
+  private @Nullable Identity rootIdentity;
 
   /// @param directory the directory to walk; `""` for the root
   /// @param after the last [WalkEntry#cursor] of an earlier walk; `""` to start at the beginning
@@ -95,81 +95,86 @@ public final class DirectoryWalker {
   }
 
   /// Creates a walker that reports unreadable subdirectories and continues instead of failing.
-  public static DirectoryWalker patient(StorageDriver driver, String directory, String after) {
+  public static DirectoryWalker skippingUnreadable(
+      StorageDriver driver, String directory, String after) {
     return new DirectoryWalker(driver, directory, after, PAGE_ENTRIES, true);
   }
 
   private DirectoryWalker(
-      StorageDriver driver, String directory, String after, int pageEntries, boolean patient) {
+      StorageDriver driver,
+      String directory,
+      String after,
+      int pageEntries,
+      boolean skipUnreadable) {
     this.driver = driver;
     this.pageEntries = pageEntries;
-    this.patient = patient;
-    top = directory.isEmpty() ? "" : directory + "/";
-    descend(after.isEmpty() || after.equals(top) ? "" : within(after));
+    this.skipUnreadable = skipUnreadable;
+    startPrefix = directory.isEmpty() ? "" : directory + "/";
+    seek(after.isEmpty() || after.equals(startPrefix) ? "" : relativize(after));
   }
 
-  private String within(String after) {
-    if (!after.startsWith(top)) {
-      throw new IllegalArgumentException("Cursor is not below " + top + ": " + after);
+  private String relativize(String after) {
+    if (!after.startsWith(startPrefix)) {
+      throw new IllegalArgumentException("Cursor is not below " + startPrefix + ": " + after);
     }
-    return after.substring(top.length());
+    return after.substring(startPrefix.length());
   }
 
   /// Rebuilds the level stack from a cursor, with one level per path segment.
-  private void descend(String after) {
-    var prefix = top;
-    var rest = after;
+  private void seek(String after) {
+    var prefix = startPrefix;
+    var remaining = after;
     while (true) {
-      int slash = rest.indexOf('/');
+      int slash = remaining.indexOf('/');
       if (slash < 0) {
-        levels.push(new Level(prefix, rest));
+        levels.push(new Level(prefix, remaining));
         return;
       }
-      levels.push(new Level(prefix, rest.substring(0, slash + 1)));
-      prefix += rest.substring(0, slash + 1);
-      rest = rest.substring(slash + 1);
+      levels.push(new Level(prefix, remaining.substring(0, slash + 1)));
+      prefix += remaining.substring(0, slash + 1);
+      remaining = remaining.substring(slash + 1);
     }
   }
 
   /// Returns up to `limit` entries. A batch is shorter only at the end or before an error.
   public Batch next(int limit) throws DriverException {
-    if (root == null) {
-      root = driver.identity();
+    if (rootIdentity == null) {
+      rootIdentity = driver.identity();
     }
-    var found = new ArrayList<Found>();
+    var entries = new ArrayList<WalkEntry>();
     try {
-      while (found.size() < limit && !levels.isEmpty()) {
+      while (entries.size() < limit && !levels.isEmpty()) {
         var level = levels.element();
-        if (level.page.isEmpty() && !fill(level)) {
+        if (level.page.isEmpty() && !fetchPage(level)) {
           ascend();
         }
-        take(level, limit, found);
+        drainPage(level, limit, entries);
       }
     } catch (DriverException e) {
-      if (found.isEmpty()) {
+      if (entries.isEmpty()) {
         throw e;
       }
       // Return the entries collected so far. The next call retries the failed operation.
     }
-    var passed = List.copyOf(unread);
-    unread.clear();
-    return new Batch(found, passed, levels.isEmpty());
+    var skipped = List.copyOf(unreadable);
+    unreadable.clear();
+    return new Batch(entries, skipped, levels.isEmpty());
   }
 
-  private void take(Level level, int limit, List<Found> found) {
-    while (found.size() < limit && !level.page.isEmpty()) {
+  private void drainPage(Level level, int limit, List<WalkEntry> entries) {
+    while (entries.size() < limit && !level.page.isEmpty()) {
       var entry = level.page.remove();
-      level.given = entry.key();
-      found.add(new Found(level.prefix + entry.key(), entry));
-      if (entry.kind() == Kind.UNTOLD) {
-        unread.add(
-            new Unread(
+      level.lastKey = entry.key();
+      entries.add(new WalkEntry(level.prefix + entry.key(), entry));
+      if (entry.kind() == Kind.UNREADABLE) {
+        unreadable.add(
+            new UnreadablePath(
                 level.prefix + entry.key(),
                 new DriverError.Io(level.prefix + entry.key(), "cannot read file attributes")));
       }
-      if (entry.kind() == Kind.FOLDER) {
-        if (levels.size() >= LEVELS_KEPT) {
-          level.drop();
+      if (entry.kind() == Kind.DIRECTORY) {
+        if (levels.size() >= MAX_BUFFERED_LEVELS) {
+          level.discardPage();
         }
         levels.push(new Level(level.prefix + entry.key(), ""));
         return;
@@ -178,37 +183,38 @@ public final class DirectoryWalker {
   }
 
   /// Returns false if the directory has no more entries.
-  private boolean fill(Level level) throws DriverException {
-    while (level.page.isEmpty() && level.next != null) {
+  private boolean fetchPage(Level level) throws DriverException {
+    while (level.page.isEmpty() && level.nextCursor != null) {
       try {
-        var page = driver.list(level.directory(), level.next, pageEntries);
+        var page = driver.list(level.directory(), level.nextCursor, pageEntries);
         level.page.addAll(page.entries());
-        level.next = page.next();
+        level.nextCursor = page.next();
       } catch (DriverException e) {
-        boolean gone = e.fault() instanceof DriverError.NotFound;
-        if (level.prefix.equals(top) || !(gone || (patient && isOfOne(e.fault())))) {
+        boolean missing = e.error() instanceof DriverError.NotFound;
+        if (level.prefix.equals(startPrefix)
+            || !(missing || (skipUnreadable && isPathSpecific(e.error())))) {
           throw e;
         }
         // The directory was deleted or is unreadable. A wider failure will surface at a parent
         // level.
-        if (!gone) {
-          unread.add(new Unread(level.prefix, e.fault()));
+        if (!missing) {
+          unreadable.add(new UnreadablePath(level.prefix, e.error()));
         }
-        level.next = null;
+        level.nextCursor = null;
       }
     }
     return !level.page.isEmpty();
   }
 
   /// Returns whether the error concerns a single path rather than the whole backend.
-  public static boolean isOfOne(DriverError fault) {
-    return fault instanceof DriverError.Denied
-        || fault instanceof DriverError.Io
-        || fault instanceof DriverError.Unsayable;
+  public static boolean isPathSpecific(DriverError error) {
+    return error instanceof DriverError.AccessDenied
+        || error instanceof DriverError.Io
+        || error instanceof DriverError.InvalidName;
   }
 
   private void ascend() throws DriverException {
-    if (levels.size() == 1 && !driver.identity().equals(root)) {
+    if (levels.size() == 1 && !driver.identity().equals(rootIdentity)) {
       throw new DriverException(
           new DriverError.Disconnected("", "the root directory was replaced during the walk"));
     }

@@ -5,24 +5,24 @@ public sealed interface DriverError {
   /// The file or one of its parent directories does not exist.
   record NotFound(String name) implements DriverError {}
 
-  record Exists(String name) implements DriverError {}
+  record AlreadyExists(String name) implements DriverError {}
 
   /// The name collides with the existing name `other` on a case-insensitive backend.
-  record Alike(String name, String other) implements DriverError {}
+  record CaseConflict(String name, String other) implements DriverError {}
 
   /// The backend cannot store this name: it is too long or contains a reserved character.
-  record Unsayable(String name, String message) implements DriverError {}
+  record InvalidName(String name, String message) implements DriverError {}
 
   /// Disk space, quota or inodes are exhausted.
-  record Full(String name) implements DriverError {}
+  record NoSpace(String name) implements DriverError {}
 
   /// The entire backend rejects writes.
   record ReadOnly(String name) implements DriverError {}
 
-  record Denied(String name) implements DriverError {}
+  record AccessDenied(String name) implements DriverError {}
 
   /// This process has run out of file descriptors. The backend may be healthy.
-  record TooManyFiles(String name) implements DriverError {}
+  record TooManyOpenFiles(String name) implements DriverError {}
 
   /// The backend did not respond in time. The operation may have taken effect, or may still do so.
   record Timeout(String name) implements DriverError {}
@@ -45,26 +45,26 @@ public sealed interface DriverError {
   String name();
 
   /// Returns a human-readable message.
-  default String text() {
+  default String describe() {
     return switch (this) {
       case NotFound(var name) -> "not found: " + name;
-      case Exists(var name) -> "already exists: " + name;
-      case Alike(var name, var other) ->
+      case AlreadyExists(var name) -> "already exists: " + name;
+      case CaseConflict(var name, var other) ->
           "name conflict: " + name + " collides with " + other + " on a case-insensitive backend";
-      case Unsayable(var name, var message) -> "invalid name: " + at(name) + message;
-      case Full(var name) -> "no space left: " + name;
+      case InvalidName(var name, var message) -> "invalid name: " + prefix(name) + message;
+      case NoSpace(var name) -> "no space left: " + name;
       case ReadOnly(var name) -> "read-only: " + name;
-      case Denied(var name) -> "permission denied: " + name;
-      case TooManyFiles(var name) -> "too many open files: " + name;
+      case AccessDenied(var name) -> "permission denied: " + name;
+      case TooManyOpenFiles(var name) -> "too many open files: " + name;
       case Timeout(var name) -> "timed out: " + name;
-      case Disconnected(var name, var message) -> "not connected: " + at(name) + message;
+      case Disconnected(var name, var message) -> "not connected: " + prefix(name) + message;
       case Throttled(var name) -> "throttled: " + name;
-      case Misconfigured(var name, var message) -> "misconfigured: " + at(name) + message;
-      case Io(var name, var message) -> "I/O error: " + at(name) + message;
+      case Misconfigured(var name, var message) -> "misconfigured: " + prefix(name) + message;
+      case Io(var name, var message) -> "I/O error: " + prefix(name) + message;
     };
   }
 
-  private static String at(String name) {
+  private static String prefix(String name) {
     return name.isEmpty() ? "" : name + ": ";
   }
 }

@@ -2,19 +2,19 @@ package io.kintsugi.driver;
 
 /// Thrown when a [StorageDriver] operation fails. [#error] classifies the failure.
 public final class DriverException extends Exception {
-  private final transient DriverError fault;
+  private final transient DriverError error;
 
-  public DriverException(DriverError fault) {
-    super(fault.text());
-    this.fault = fault;
+  public DriverException(DriverError error) {
+    super(error.describe());
+    this.error = error;
   }
 
-  public DriverException(DriverError fault, Throwable cause) {
-    super(fault.text(), cause);
-    this.fault = fault;
+  public DriverException(DriverError error, Throwable cause) {
+    super(error.describe(), cause);
+    this.error = error;
   }
 
-  public DriverError fault() {
-    return fault;
+  public DriverError error() {
+    return error;
   }
 }

@@ -26,17 +26,17 @@ public interface StorageDriver extends AutoCloseable {
   /// @param freeInodes the number of files that can still be created; -1 if unlimited or unknown
   record Space(long totalBytes, long freeBytes, long freeInodes) {
     /// The backend is unlimited or does not report its capacity.
-    public static final Space UNTOLD = new Space(Long.MAX_VALUE, Long.MAX_VALUE, -1);
+    public static final Space UNKNOWN = new Space(Long.MAX_VALUE, Long.MAX_VALUE, -1);
   }
 
   /// The type of a directory entry.
   enum Kind {
     FILE,
-    FOLDER,
+    DIRECTORY,
     /// A symbolic link (never followed), a device, or a name that this API cannot represent.
     OTHER,
     /// The entry's attributes could not be read, so only its name is known.
-    UNTOLD
+    UNREADABLE
   }
 
   /// The metadata of a directory entry.
@@ -45,12 +45,12 @@ public interface StorageDriver extends AutoCloseable {
   /// @param sizeBytes 0 unless it is a file
   /// @param modified the epoch if unknown
   /// @param tag an opaque value that changes with every write through the backend; null if the
-  ///     backend provides none
+  ///   backend provides none
   record Entry(String name, Kind kind, long sizeBytes, Instant modified, @Nullable String tag) {
     /// Returns the sort key. Directories get a trailing `/`, so that their contents follow them
     /// directly in full-path order.
     public String key() {
-      return kind == Kind.FOLDER ? name + "/" : name;
+      return kind == Kind.DIRECTORY ? name + "/" : name;
     }
   }
 
@@ -66,32 +66,32 @@ public interface StorageDriver extends AutoCloseable {
   /// An event from a watched directory. Paths are relative to the backend root.
   sealed interface Change {
     /// A file or directory was created or modified.
-    record Appeared(String path, boolean directory) implements Change {}
+    record Updated(String path, boolean directory) implements Change {}
 
-    record Vanished(String path) implements Change {}
+    record Deleted(String path) implements Change {}
 
     /// Events below this directory were lost, so it must be rescanned.
     record Overflowed(String directory) implements Change {}
 
     /// The watch has stopped. The caller must start a new one to receive further events.
-    record Ended(DriverError fault) implements Change {}
+    record WatchFailed(DriverError error) implements Change {}
   }
 
   /// Whether the backend can copy byte ranges between files.
-  sealed interface Copying {
+  sealed interface RangeCopySupport {
     /// Ranges are copied without passing through this process.
     ///
     /// @param minPieceBytes minimum size of each copied range and of the data written between two
-    ///     ranges, except for the last piece
+    ///   ranges, except for the last piece
     /// @param maxPieces maximum number of pieces per file
-    record Within(long leastBytes, int piecesMax) implements Copying {}
+    record ServerSide(long minPieceBytes, int maxPieces) implements RangeCopySupport {}
 
     /// Copying requires reading the data and writing it back.
-    record Never(String why) implements Copying {}
+    record Unsupported(String reason) implements RangeCopySupport {}
   }
 
   /// An active directory watch.
-  interface Watching extends AutoCloseable {
+  interface WatchHandle extends AutoCloseable {
     /// Stops the watch and releases its thread and descriptor. No event is delivered afterwards. If
     /// called by the listener, the current event is the last.
     @Override
@@ -102,7 +102,7 @@ public interface StorageDriver extends AutoCloseable {
   Identity identity() throws DriverException;
 
   /// Returns whether earlier releases would have identified the current root by this key.
-  default boolean wasToldAs(String key) throws DriverException {
+  default boolean matchesLegacyIdentity(String key) throws DriverException {
     return false;
   }
 
@@ -135,10 +135,10 @@ public interface StorageDriver extends AutoCloseable {
   /// root is not silently recreated.
   ///
   /// @param sizeBytes the number of bytes that will be written, or -1 if unknown
-  Writing createNew(String name, long sizeBytes) throws DriverException;
+  WriteHandle createNew(String name, long sizeBytes) throws DriverException;
 
   /// Like [#createNew(String, long)] with an unknown size.
-  default Writing createNew(String name) throws DriverException {
+  default WriteHandle createNew(String name) throws DriverException {
     return createNew(name, -1);
   }
 
@@ -147,23 +147,24 @@ public interface StorageDriver extends AutoCloseable {
   /// on publish.
   ///
   /// @param sizeBytes the number of bytes that will be written, or -1 if unknown
-  Publishing createReplacing(String name, long sizeBytes) throws DriverException;
+  ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException;
 
-  default Copying copying() throws DriverException {
-    return new Copying.Never("this origin type does not support range copies");
+  default RangeCopySupport rangeCopySupport() throws DriverException {
+    return new RangeCopySupport.Unsupported("this origin type does not support range copies");
   }
 
   /// Like [#createReplacing], but ranges may be copied from an existing file.
   ///
   /// @param base the file to copy from, often the one being replaced; null if nothing is copied
-  default Assembling createAssembling(String name, @Nullable String base, long sizeBytes)
+  default AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
-    throw new DriverException(new DriverError.Io(name, "this origin type does not support range copies"));
+    throw new DriverException(
+        new DriverError.Io(name, "this origin type does not support range copies"));
   }
 
   /// Returns the interval within which two writes may get the same modification time. Zero if the
   /// backend provides content tags.
-  default Duration timeGrain() {
+  default Duration timestampGranularity() {
     return Duration.ofSeconds(2);
   }
 
@@ -172,13 +173,13 @@ public interface StorageDriver extends AutoCloseable {
 
   /// Creates a file like [#createNew] that can be extended and flushed repeatedly while it is being
   /// read. Requires [#canAppend].
-  Appending createAppending(String name) throws DriverException;
+  AppendHandle createAppending(String name) throws DriverException;
 
-  Reading openRead(String name) throws DriverException;
+  ReadHandle openRead(String name) throws DriverException;
 
   /// Like [#openRead], but bypasses the page cache where possible. Intended for data that is read
   /// only once.
-  Reading openUncached(String name) throws DriverException;
+  ReadHandle openUncached(String name) throws DriverException;
 
   /// Returns a file's size in bytes without opening it.
   long sizeOf(String name) throws DriverException;
@@ -219,7 +220,7 @@ public interface StorageDriver extends AutoCloseable {
   /// thread and must not block.
   ///
   /// @return null if the backend does not support change notification
-  default @Nullable Watching watch(String directory, Consumer<Change> listener)
+  default @Nullable WatchHandle watch(String directory, Consumer<Change> listener)
       throws DriverException {
     return null;
   }
@@ -228,12 +229,12 @@ public interface StorageDriver extends AutoCloseable {
   /// `before` and their name matches `isOwned`.
   ///
   /// @return the number of aborted uploads
-  default int giveUp(Instant before, Predicate<String> own) throws DriverException {
+  default int abortStaleUploads(Instant before, Predicate<String> isOwned) throws DriverException {
     return 0;
   }
 
   /// Describes, for operators, the guarantees of this interface that the backend cannot provide.
-  default List<String> shortcomings() throws DriverException {
+  default List<String> limitations() throws DriverException {
     return List.of();
   }
 
@@ -243,13 +244,13 @@ public interface StorageDriver extends AutoCloseable {
   void close();
 
   /// An open file that the caller must close.
-  interface Opened extends AutoCloseable {
+  interface Handle extends AutoCloseable {
     @Override
     void close() throws DriverException;
   }
 
   /// Writes a file sequentially. Closing neither flushes nor removes the file. Not thread-safe.
-  interface Writing extends Opened {
+  interface WriteHandle extends Handle {
     /// Appends the buffer's remaining bytes. The caller may reuse the buffer afterwards.
     void write(ByteBuffer bytes) throws DriverException;
 
@@ -263,10 +264,10 @@ public interface StorageDriver extends AutoCloseable {
 
   /// Writes a file that stays invisible until [#publish]. Closing without publishing discards it. A
   /// crash may leave a file that matches [TempFileNames#isTemporary].
-  interface Publishing extends Writing {
+  interface ReplaceHandle extends WriteHandle {
     /// Sets the modification time, to the backend's precision. Call directly before [#publish]. Has
     /// no effect on backends that assign the time themselves, such as S3.
-    default void date(Instant modified) throws DriverException {}
+    default void setModifiedTime(Instant modified) throws DriverException {}
 
     /// Flushes and atomically replaces the target, so readers see either all old or all new
     /// content. Call once, after the last write. The replacement is durable once the directory is
@@ -275,24 +276,24 @@ public interface StorageDriver extends AutoCloseable {
   }
 
   /// Assembles a file sequentially from new bytes and ranges of a base file.
-  interface Assembling extends Publishing {
+  interface AssembleHandle extends ReplaceHandle {
     /// Appends a range of the base file. Concurrent changes to the base may or may not be seen;
     /// compare its entry before and after to detect them.
     void copy(long position, long lengthBytes) throws DriverException;
 
     /// Opens the unpublished content for read-back, or returns null if the backend cannot. Close
     /// the result before this handle.
-    @Nullable Reading written() throws DriverException;
+    @Nullable ReadHandle openStaged() throws DriverException;
 
     /// Returns the published file's entry, or null if it might describe another writer's content.
     /// On backends without tags, this is reliable only if [StorageDriver#timestampGranularity]
     /// elapsed between the last write and publishing.
-    @Nullable Entry published() throws DriverException;
+    @Nullable Entry publishedEntry() throws DriverException;
   }
 
   /// Writes a file at explicit offsets. After a failed write or flush, all unflushed data is in an
   /// unknown state. Closing neither flushes nor removes the file. Not thread-safe.
-  interface Appending extends Opened {
+  interface AppendHandle extends Handle {
     /// Writes the buffer's remaining bytes at `position`.
     void write(ByteBuffer bytes, long position) throws DriverException;
 
@@ -301,7 +302,7 @@ public interface StorageDriver extends AutoCloseable {
   }
 
   /// Reads a file at explicit offsets. Reads may be concurrent; close only after all have finished.
-  interface Reading extends Opened {
+  interface ReadHandle extends Handle {
     long sizeBytes() throws DriverException;
 
     /// Fills the buffer and returns the number of bytes read. A short read means end of file.
@@ -322,22 +323,23 @@ public interface StorageDriver extends AutoCloseable {
     /// Reads into a driver-owned buffer to avoid a copy. A short read means end of file.
     ///
     /// @return null if this is currently not possible; the caller then falls back to `read`
-    default @Nullable Lent lend(long position, int lengthBytes) throws DriverException {
+    default @Nullable BorrowedBuffer readPooled(long position, int lengthBytes)
+        throws DriverException {
       return null;
     }
 
     /// Returns whether large reads have about the same latency as small ones.
-    default boolean favoursLargePieces() {
+    default boolean prefersLargeReads() {
       return false;
     }
 
     /// Hints that `[from, to)` will be read sequentially and is no longer being written, so a
     /// remote driver may prefetch it. Does not block, and replaces any earlier hint.
-    default void expect(long from, long to) {}
+    default void adviseSequentialRead(long from, long to) {}
   }
 
   /// Data in a driver-owned buffer.
   ///
   /// @param release returns the buffer to the driver; run at most once, after the last access
-  record Lent(ByteBuffer bytes, Runnable giveBack) {}
+  record BorrowedBuffer(ByteBuffer bytes, Runnable release) {}
 }

@@ -11,20 +11,20 @@ import org.jspecify.annotations.Nullable;
 /// Removes the temporary files and incomplete uploads that crashed processes left on a backend.
 ///
 /// @param before only older items are removed; by the backend's clock, this must be further in the
-///     past than any write can last
+///   past than any write can last
 /// @param excluded top-level directories to skip because they never contain temporary files
 /// @param isOwned selects the names whose incomplete uploads may be aborted
 public record TempFileCleanup(
-    StorageDriver driver, Instant before, Set<String> apart, Predicate<String> own) {
-  private static final int BATCH = 1000;
+    StorageDriver driver, Instant before, Set<String> excluded, Predicate<String> isOwned) {
+  private static final int BATCH_SIZE = 1000;
 
   /// How many entries are sampled to find a subdirectory before assuming that there is none.
-  private static final int TRIES = 8;
+  private static final int MAX_SAMPLES = 8;
 
-  private static final int STOPS_ONE_IN = 4;
+  private static final int STOP_DESCENT_ONE_IN = 4;
 
   public TempFileCleanup {
-    apart = Set.copyOf(apart);
+    excluded = Set.copyOf(excluded);
   }
 
   /// The outcome of a sweep.
@@ -32,111 +32,113 @@ public record TempFileCleanup(
   /// @param removed the number of files and uploads removed
   /// @param unreadable the number of directories and files skipped because of errors
   /// @param complete true if every directory was visited
-  public record Swept(int count, int unread, boolean whole) {}
+  public record SweepResult(int removed, int unreadable, boolean complete) {}
 
   /// Sweeps without a time limit and returns the number of items removed.
   public static int sweep(
-      StorageDriver driver, Instant before, Set<String> apart, Predicate<String> own)
+      StorageDriver driver, Instant before, Set<String> excluded, Predicate<String> isOwned)
       throws DriverException {
-    var all = new TempFileCleanup(driver, before, apart, own);
-    return all.new Round("", Long.MAX_VALUE).run().count();
+    var cleanup = new TempFileCleanup(driver, before, excluded, isOwned);
+    return cleanup.new SweepPass("", Long.MAX_VALUE).run().removed();
   }
 
   /// Sweeps for at most `limit`. Starting at a random directory ensures that repeated partial
   /// sweeps eventually cover everything.
-  public Swept sweep(Duration limit, RandomGenerator random) throws DriverException {
-    return new Round(somewhere(random), limit.toNanos()).run();
+  public SweepResult sweep(Duration limit, RandomGenerator random) throws DriverException {
+    return new SweepPass(randomStartPrefix(random), limit.toNanos()).run();
   }
 
   /// Returns a random directory with a trailing `/`, or `""` for the root.
-  private String somewhere(RandomGenerator random) throws DriverException {
-    var at = "";
+  private String randomStartPrefix(RandomGenerator random) throws DriverException {
+    var prefix = "";
     while (true) {
-      var child = random.nextInt(STOPS_ONE_IN) == 0 ? null : anyDirectory(at, random);
+      var child =
+          random.nextInt(STOP_DESCENT_ONE_IN) == 0 ? null : randomSubdirectory(prefix, random);
       if (child == null) {
-        return at;
+        return prefix;
       }
-      at = child;
+      prefix = child;
     }
   }
 
-  private @Nullable String anyDirectory(String within, RandomGenerator random)
+  private @Nullable String randomSubdirectory(String parentPrefix, RandomGenerator random)
       throws DriverException {
     try {
-      var names = driver.list(directory(within));
-      for (int i = 0; i < TRIES && !names.isEmpty(); i++) {
-        var path = within + names.get(random.nextInt(names.size()));
-        if (!apart.contains(path) && driver.stat(path).kind() == Kind.FOLDER) {
+      var names = driver.list(toDirectory(parentPrefix));
+      for (int i = 0; i < MAX_SAMPLES && !names.isEmpty(); i++) {
+        var path = parentPrefix + names.get(random.nextInt(names.size()));
+        if (!excluded.contains(path) && driver.stat(path).kind() == Kind.DIRECTORY) {
           return path + "/";
         }
       }
       return null;
     } catch (DriverException e) {
-      if (!within.isEmpty() && passesOver(e.fault())) {
+      if (!parentPrefix.isEmpty() && isSkippable(e.error())) {
         return null;
       }
       throw e;
     }
   }
 
-  private static String directory(String prefix) {
+  private static String toDirectory(String prefix) {
     return prefix.isEmpty() ? "" : prefix.substring(0, prefix.length() - 1);
   }
 
   /// Returns whether the path was concurrently deleted or the error affects only that path.
-  private static boolean passesOver(DriverError fault) {
-    return fault instanceof DriverError.NotFound || DirectoryWalker.isOfOne(fault);
+  private static boolean isSkippable(DriverError error) {
+    return error instanceof DriverError.NotFound || DirectoryWalker.isPathSpecific(error);
   }
 
   /// Walks from the start directory to the end, then wraps around from the root.
-  private final class Round {
-    private final String begin;
-    private final long beganNanos = System.nanoTime();
+  private final class SweepPass {
+    private final String startPrefix;
+    private final long startNanos = System.nanoTime();
     private final long limitNanos;
-    private int count;
-    private int unread;
+    private int removed;
+    private int unreadable;
 
-    Round(String begin, long limitNanos) {
-      this.begin = begin;
+    SweepPass(String startPrefix, long limitNanos) {
+      this.startPrefix = startPrefix;
       this.limitNanos = limitNanos;
     }
 
-    Swept run() throws DriverException {
-      count = driver.giveUp(before, own);
-      sweepDirectory(begin);
-      boolean whole = goOn(begin, null);
-      if (whole && !begin.isEmpty()) {
+    SweepResult run() throws DriverException {
+      removed = driver.abortStaleUploads(before, isOwned);
+      sweepDirectory(startPrefix);
+      boolean complete = sweepRange(startPrefix, null);
+      if (complete && !startPrefix.isEmpty()) {
         sweepDirectory("");
-        whole = goOn("", begin);
+        complete = sweepRange("", startPrefix);
       }
-      return new Swept(count, unread, whole);
+      return new SweepResult(removed, unreadable, complete);
     }
 
     /// Returns false if the time limit was reached.
-    private boolean goOn(String after, @Nullable String end) throws DriverException {
-      var walk = DirectoryWalker.patient(driver, "", after);
+    private boolean sweepRange(String after, @Nullable String end) throws DriverException {
+      var walker = DirectoryWalker.skippingUnreadable(driver, "", after);
       while (true) {
-        var batch = walk.next(BATCH);
-        unread += batch.unread().size();
-        boolean around = false;
-        for (var found : batch.found()) {
-          var cursor = found.cursor();
+        var batch = walker.next(BATCH_SIZE);
+        unreadable += batch.unreadable().size();
+        boolean restarted = false;
+        for (var visited : batch.entries()) {
+          var cursor = visited.cursor();
           if (end != null && Utf8NameOrder.INSTANCE.compare(cursor, end) >= 0) {
             return true;
           }
-          if (System.nanoTime() - beganNanos >= limitNanos) {
+          if (System.nanoTime() - startNanos >= limitNanos) {
             return false;
           }
-          if (apart.contains(found.path())) {
-            walk = DirectoryWalker.patient(driver, "", found.path() + (char) ('/' + 1));
-            around = true;
+          if (excluded.contains(visited.path())) {
+            walker =
+                DirectoryWalker.skippingUnreadable(driver, "", visited.path() + (char) ('/' + 1));
+            restarted = true;
             break;
           }
-          if (found.entry().kind() == Kind.FOLDER) {
+          if (visited.entry().kind() == Kind.DIRECTORY) {
             sweepDirectory(cursor);
           }
         }
-        if (batch.end() && !around) {
+        if (batch.end() && !restarted) {
           return true;
         }
       }
@@ -144,13 +146,13 @@ public record TempFileCleanup(
 
     private void sweepDirectory(String prefix) throws DriverException {
       try {
-        for (var name : driver.list(directory(prefix))) {
-          if (TempFileNames.is(name)) {
+        for (var name : driver.list(toDirectory(prefix))) {
+          if (TempFileNames.isTemporary(name)) {
             sweepFile(prefix + name);
           }
         }
       } catch (DriverException e) {
-        if (prefix.isEmpty() || !passesOver(e.fault())) {
+        if (prefix.isEmpty() || !isSkippable(e.error())) {
           throw e;
         }
       }
@@ -161,13 +163,13 @@ public record TempFileCleanup(
         var entry = driver.stat(path);
         if (entry.kind() == Kind.FILE && entry.modified().isBefore(before)) {
           driver.remove(path);
-          count++;
+          removed++;
         }
       } catch (DriverException e) {
-        if (!passesOver(e.fault())) {
+        if (!isSkippable(e.error())) {
           throw e;
         }
-        unread += DirectoryWalker.isOfOne(e.fault()) ? 1 : 0;
+        unreadable += DirectoryWalker.isPathSpecific(e.error()) ? 1 : 0;
       }
     }
   }

@@ -13,13 +13,13 @@ public final class TempFileNames {
 
   /// Tests the last segment of a path. A matching file may be deleted once it is older than any
   /// write can last.
-  public static boolean is(String segment) {
+  public static boolean isTemporary(String segment) {
     var name = segment.toLowerCase(Locale.ROOT);
     return name.startsWith(PREFIX) && name.endsWith(SUFFIX);
   }
 
   /// Returns a random temporary path in the same directory as `name`.
-  public static String beside(String name) {
+  public static String newSibling(String name) {
     var directory = name.substring(0, name.lastIndexOf('/') + 1);
     return directory
         + PREFIX

@@ -15,8 +15,8 @@ public final class Utf8NameOrder {
       char x = a.charAt(i);
       char y = b.charAt(i);
       if (x != y) {
-        boolean far = Character.isSurrogate(x);
-        return far == Character.isSurrogate(y) ? Character.compare(x, y) : far ? 1 : -1;
+        boolean surrogate = Character.isSurrogate(x);
+        return surrogate == Character.isSurrogate(y) ? Character.compare(x, y) : surrogate ? 1 : -1;
       }
     }
     return Integer.compare(a.length(), b.length());

@@ -23,7 +23,7 @@ final class CodingMatrix {
   /// Returns the matrix that computes the `missing` cells from the `sources`. Inverting the
   /// sources' rows of the generator matrix (identity above parity) yields the data, and a missing
   /// shard is its generator row applied to that data.
-  static byte[][] rebuild(int k, byte[][] parity, int[] sources, int[] missing) {
+  static byte[][] reconstruction(int k, byte[][] parity, int[] sources, int[] missing) {
     var survivors = new byte[k][];
     for (int i = 0; i < k; i++) {
       survivors[i] = generatorRow(k, parity, sources[i]);
@@ -63,34 +63,34 @@ final class CodingMatrix {
   /// Gauss-Jordan elimination on `matrix | identity`. Any k generator rows are invertible.
   private static byte[][] invert(byte[][] matrix) {
     int size = matrix.length;
-    var work = new byte[size][];
+    var augmented = new byte[size][];
     for (int i = 0; i < size; i++) {
-      work[i] = Arrays.copyOf(matrix[i], 2 * size);
-      work[i][size + i] = 1;
+      augmented[i] = Arrays.copyOf(matrix[i], 2 * size);
+      augmented[i][size + i] = 1;
     }
     for (int column = 0; column < size; column++) {
-      bringPivot(work, column);
-      scale(work[column], GaloisField.inverse(work[column][column] & 0xff));
+      swapInPivot(augmented, column);
+      scale(augmented[column], GaloisField.inverse(augmented[column][column] & 0xff));
       for (int i = 0; i < size; i++) {
         if (i != column) {
-          addScaled(work[i], work[column], work[i][column] & 0xff);
+          addScaled(augmented[i], augmented[column], augmented[i][column] & 0xff);
         }
       }
     }
     for (int i = 0; i < size; i++) {
-      work[i] = Arrays.copyOfRange(work[i], size, 2 * size);
+      augmented[i] = Arrays.copyOfRange(augmented[i], size, 2 * size);
     }
-    return work;
+    return augmented;
   }
 
-  private static void bringPivot(byte[][] work, int column) {
+  private static void swapInPivot(byte[][] augmented, int column) {
     int pivot = column;
-    while (work[pivot][column] == 0) {
+    while (augmented[pivot][column] == 0) {
       pivot++;
     }
-    byte[] row = work[pivot];
-    work[pivot] = work[column];
-    work[column] = row;
+    byte[] row = augmented[pivot];
+    augmented[pivot] = augmented[column];
+    augmented[column] = row;
   }
 
   private static void scale(byte[] row, int factor) {

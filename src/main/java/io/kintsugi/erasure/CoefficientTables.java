@@ -8,7 +8,7 @@ package io.kintsugi.erasure;
 /// bits; each has its own for the high bits.
 final class CoefficientTables {
   static final int STRIDE = 192;
-  private static final int LANES_MAX = 64;
+  private static final int MAX_LANES = 64;
 
   final byte[] coefficients;
   final byte[] tables;
@@ -29,22 +29,22 @@ final class CoefficientTables {
   /// widest first.
   static int highOffset(int lanes) {
     return switch (lanes) {
-      case 64 -> LANES_MAX;
-      case 32 -> 2 * LANES_MAX;
-      case 16 -> 2 * LANES_MAX + LANES_MAX / 2;
+      case 64 -> MAX_LANES;
+      case 32 -> 2 * MAX_LANES;
+      case 16 -> 2 * MAX_LANES + MAX_LANES / 2;
       default -> throw new IllegalArgumentException("Unsupported lane count: " + lanes);
     };
   }
 
-  private void fill(int at, int coefficient) {
-    for (int lane = 0; lane < LANES_MAX; lane++) {
-      tables[at + lane] = (byte) GaloisField.multiply(coefficient, lane);
+  private void fill(int offset, int coefficient) {
+    for (int lane = 0; lane < MAX_LANES; lane++) {
+      tables[offset + lane] = (byte) GaloisField.multiply(coefficient, lane);
     }
-    for (int lanes = LANES_MAX; lanes >= LANES_MAX / 4; lanes /= 2) {
+    for (int lanes = MAX_LANES; lanes >= MAX_LANES / 4; lanes /= 2) {
       int lowBits = Integer.numberOfTrailingZeros(lanes);
       for (int lane = 0; lane < lanes; lane++) {
         int high = (lane << lowBits) & 0xff;
-        tables[at + highOffset(lanes) + lane] = (byte) GaloisField.multiply(coefficient, high);
+        tables[offset + highOffset(lanes) + lane] = (byte) GaloisField.multiply(coefficient, high);
       }
     }
   }

@@ -3,7 +3,7 @@ package io.kintsugi.erasure;
 /// Table-based arithmetic in GF(2^8) with the polynomial 0x11d.
 final class GaloisField {
   /// The product of `a` and `b` is at index `a * 256 + b`.
-  static final byte[] PRODUCTS = products();
+  static final byte[] PRODUCTS = buildProductTable();
 
   static final int SIZE = 256;
 
@@ -24,7 +24,7 @@ final class GaloisField {
     throw new ArithmeticException("zero has no inverse");
   }
 
-  private static byte[] products() {
+  private static byte[] buildProductTable() {
     var powers = new int[2 * (SIZE - 1)];
     var logarithms = new int[SIZE];
     int power = 1;

@@ -14,28 +14,28 @@ import java.util.concurrent.atomic.AtomicBoolean;
 /// and is measurably faster.
 public final class KernelSelector {
   private static final AtomicBoolean STARTED = new AtomicBoolean();
-  private static final CountDownLatch WARM = new CountDownLatch(1);
+  private static final CountDownLatch SELECTED = new CountDownLatch(1);
   private static volatile CodingKernel active = ScalarKernel.INSTANCE;
 
   private KernelSelector() {}
 
   /// `vector-512`, `vector-256-6+2`, `vector-256`, `vector-128` or `scalar`.
-  public static String active() {
+  public static String activeName() {
     return active.name();
   }
 
   /// Starts the selection on a background thread. Idempotent.
   public static void warmUp() {
     if (STARTED.compareAndSet(false, true)) {
-      Thread.ofPlatform().daemon().name("erasure-warm-up").start(KernelSelector::choose);
+      Thread.ofPlatform().daemon().name("erasure-warm-up").start(KernelSelector::select);
     }
   }
 
   /// Starts the selection if necessary and waits until it completes or the timeout expires.
-  public static void awaitWarm(Duration limit) {
+  public static void awaitSelection(Duration timeout) {
     warmUp();
     try {
-      boolean _ = WARM.await(limit.toNanos(), TimeUnit.NANOSECONDS);
+      boolean _ = SELECTED.await(timeout.toNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException _) {
       Thread.currentThread().interrupt();
     }
@@ -57,11 +57,11 @@ public final class KernelSelector {
     return kernels;
   }
 
-  private static void choose() {
+  private static void select() {
     try {
-      active = KernelSelfTest.fastest(candidates());
+      active = KernelSelfTest.selectFastest(candidates());
     } finally {
-      WARM.countDown();
+      SELECTED.countDown();
     }
   }
 }

@@ -21,8 +21,8 @@ final class MatrixMultiplier {
     var done = new boolean[rows.length];
     for (int a = 0; a < rows.length; a++) {
       if (!done[a]) {
-        int partner = partner(rows, done, a);
-        passes.add(partner < 0 ? single(rows, a) : pair(rows, a, partner));
+        int partner = findPartnerRow(rows, done, a);
+        passes.add(partner < 0 ? singleRowPass(rows, a) : pairedRowPass(rows, a, partner));
         done[a] = true;
         if (partner >= 0) {
           done[partner] = true;
@@ -41,9 +41,9 @@ final class MatrixMultiplier {
       apply(ScalarKernel.INSTANCE, sources, targets, from, to);
       return;
     }
-    int whole = to - (to - from) % step;
-    run(kernel, sources, targets, from, whole);
-    if (whole < to) {
+    int alignedEnd = to - (to - from) % step;
+    run(kernel, sources, targets, from, alignedEnd);
+    if (alignedEnd < to) {
       run(kernel, sources, targets, to - step, to);
     }
   }
@@ -55,23 +55,23 @@ final class MatrixMultiplier {
   }
 
   /// Returns a row that can share a pass with row `a` (one all ones, one weighted), or -1.
-  private static int partner(byte[][] rows, boolean[] done, int a) {
-    for (int b = a + 1; b < rows.length && copied(rows[a]) < 0; b++) {
-      if (!done[b] && copied(rows[b]) < 0 && isOnes(rows[a]) != isOnes(rows[b])) {
+  private static int findPartnerRow(byte[][] rows, boolean[] done, int a) {
+    for (int b = a + 1; b < rows.length && copySource(rows[a]) < 0; b++) {
+      if (!done[b] && copySource(rows[b]) < 0 && isAllOnes(rows[a]) != isAllOnes(rows[b])) {
         return b;
       }
     }
     return -1;
   }
 
-  private static Pass single(byte[][] rows, int a) {
+  private static Pass singleRowPass(byte[][] rows, int a) {
     byte[] row = rows[a];
-    int source = copied(row);
+    int source = copySource(row);
     if (source >= 0) {
       return (_, sources, targets, from, to) ->
           System.arraycopy(sources[source], from, targets[a], from, to - from);
     }
-    if (isOnes(row)) {
+    if (isAllOnes(row)) {
       return (kernel, sources, targets, from, to) ->
           kernel.sum(row.length, sources, targets[a], from, to);
     }
@@ -80,8 +80,8 @@ final class MatrixMultiplier {
         kernel.weightedSum(weights, sources, targets[a], from, to);
   }
 
-  private static Pass pair(byte[][] rows, int a, int b) {
-    int plain = isOnes(rows[a]) ? a : b;
+  private static Pass pairedRowPass(byte[][] rows, int a, int b) {
+    int plain = isAllOnes(rows[a]) ? a : b;
     int weighted = plain == a ? b : a;
     var weights = new CoefficientTables(rows[weighted]);
     return (kernel, sources, targets, from, to) ->
@@ -89,7 +89,7 @@ final class MatrixMultiplier {
   }
 
   /// Returns the source index if the row merely copies one source, otherwise -1.
-  private static int copied(byte[] row) {
+  private static int copySource(byte[] row) {
     int source = -1;
     for (int j = 0; j < row.length; j++) {
       if (row[j] != 0) {
@@ -102,7 +102,7 @@ final class MatrixMultiplier {
     return source;
   }
 
-  private static boolean isOnes(byte[] row) {
+  private static boolean isAllOnes(byte[] row) {
     for (byte element : row) {
       if (element != 1) {
         return false;

@@ -11,11 +11,11 @@ import java.lang.invoke.MethodType;
 /// inlining for a few nanoseconds per call.
 final class NonInlinedKernel implements CodingKernel {
   private static final MethodType SUM =
-      type(int.class, byte[][].class, byte[].class, int.class, int.class);
+      voidMethod(int.class, byte[][].class, byte[].class, int.class, int.class);
   private static final MethodType WEIGHTED_SUM =
-      type(CoefficientTables.class, byte[][].class, byte[].class, int.class, int.class);
+      voidMethod(CoefficientTables.class, byte[][].class, byte[].class, int.class, int.class);
   private static final MethodType BOTH_SUMS =
-      type(
+      voidMethod(
           CoefficientTables.class,
           byte[][].class,
           byte[].class,
@@ -82,7 +82,7 @@ final class NonInlinedKernel implements CodingKernel {
     }
   }
 
-  private static MethodType type(Class<?>... parameters) {
+  private static MethodType voidMethod(Class<?>... parameters) {
     return MethodType.methodType(void.class, parameters);
   }
 

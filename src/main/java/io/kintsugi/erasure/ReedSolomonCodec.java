@@ -10,12 +10,12 @@ import java.util.concurrent.ConcurrentHashMap;
 /// A cell is the range `[offset, offset + cellBytes)` of an array. No alignment is required, and
 /// bytes outside the range are not accessed. The arrays passed to one call must be distinct.
 public final class ReedSolomonCodec {
-  public static final int K_MAX = 16;
-  public static final int M_MAX = 8;
+  public static final int MAX_K = 16;
+  public static final int MAX_M = 8;
 
   /// The cache is cleared at this size. A node sees few erasure patterns, and recomputing a decoder
   /// costs less than coding one cell.
-  private static final int REBUILDS_MAX = 512;
+  private static final int MAX_CACHED_DECODERS = 512;
 
   private static final ConcurrentHashMap<Integer, ReedSolomonCodec> CODECS =
       new ConcurrentHashMap<>();
@@ -23,25 +23,26 @@ public final class ReedSolomonCodec {
   private final int k;
   private final int m;
   private final byte[][] parity;
-  private final MatrixMultiplier encoding;
-  private final ConcurrentHashMap<Loss, MatrixMultiplier> rebuilds = new ConcurrentHashMap<>();
+  private final MatrixMultiplier encoder;
+  private final ConcurrentHashMap<ErasurePattern, MatrixMultiplier> decoders =
+      new ConcurrentHashMap<>();
 
   /// The source and missing shard indexes as bit sets.
-  private record Loss(int sources, int missing) {}
+  private record ErasurePattern(int sources, int missing) {}
 
   private ReedSolomonCodec(int k, int m) {
     this.k = k;
     this.m = m;
     this.parity = CodingMatrix.parity(k, m);
-    this.encoding = MatrixMultiplier.of(parity);
+    this.encoder = MatrixMultiplier.of(parity);
   }
 
   /// Returns the shared codec for 1 <= k <= 16 and 0 <= m <= 8.
   public static ReedSolomonCodec of(int k, int m) {
-    if (k < 1 || k > K_MAX || m < 0 || m > M_MAX) {
+    if (k < 1 || k > MAX_K || m < 0 || m > MAX_M) {
       throw new IllegalArgumentException("Unsupported geometry: k=" + k + " m=" + m);
     }
-    return CODECS.computeIfAbsent(k * (M_MAX + 1) + m, _ -> new ReedSolomonCodec(k, m));
+    return CODECS.computeIfAbsent(k * (MAX_M + 1) + m, _ -> new ReedSolomonCodec(k, m));
   }
 
   public int k() {
@@ -60,34 +61,34 @@ public final class ReedSolomonCodec {
       Objects.checkFromIndexSize(offset, cellBytes, shard.length);
     }
     byte[][] targets = Arrays.copyOfRange(shards, k, k + m);
-    encoding.apply(KernelSelector.current(), shards, targets, offset, offset + cellBytes);
+    encoder.apply(KernelSelector.current(), shards, targets, offset, offset + cellBytes);
   }
 
   /// Reconstructs the `missing` data or parity cells from exactly k `sources`. Arrays of other
   /// shards are not accessed and may be empty.
   ///
   /// @throws IllegalArgumentException if the index lists are not ascending and disjoint, or more
-  ///     than m shards are missing
+  ///   than m shards are missing
   public void rebuild(byte[][] shards, int[] sources, int[] missing, int offset, int cellBytes) {
     requireShards(shards, cellBytes);
-    var loss = loss(sources, missing);
-    byte[][] from = pick(shards, sources, offset, cellBytes);
-    byte[][] into = pick(shards, missing, offset, cellBytes);
-    rebuild(loss, sources, missing)
-        .apply(KernelSelector.current(), from, into, offset, offset + cellBytes);
+    var pattern = erasurePattern(sources, missing);
+    byte[][] inputs = pick(shards, sources, offset, cellBytes);
+    byte[][] outputs = pick(shards, missing, offset, cellBytes);
+    decoderFor(pattern, sources, missing)
+        .apply(KernelSelector.current(), inputs, outputs, offset, offset + cellBytes);
   }
 
-  private MatrixMultiplier rebuild(Loss loss, int[] sources, int[] missing) {
-    var known = rebuilds.get(loss);
-    if (known != null) {
-      return known;
+  private MatrixMultiplier decoderFor(ErasurePattern pattern, int[] sources, int[] missing) {
+    var cached = decoders.get(pattern);
+    if (cached != null) {
+      return cached;
     }
-    if (rebuilds.size() >= REBUILDS_MAX) {
-      rebuilds.clear();
+    if (decoders.size() >= MAX_CACHED_DECODERS) {
+      decoders.clear();
     }
-    var product = MatrixMultiplier.of(CodingMatrix.rebuild(k, parity, sources, missing));
-    rebuilds.put(loss, product);
-    return product;
+    var decoder = MatrixMultiplier.of(CodingMatrix.reconstruction(k, parity, sources, missing));
+    decoders.put(pattern, decoder);
+    return decoder;
   }
 
   private void requireShards(byte[][] shards, int cellBytes) {
@@ -100,7 +101,7 @@ public final class ReedSolomonCodec {
     }
   }
 
-  private Loss loss(int[] sources, int[] missing) {
+  private ErasurePattern erasurePattern(int[] sources, int[] missing) {
     if (sources.length != k) {
       throw new IllegalArgumentException(
           "Got %d sources, expected %d".formatted(sources.length, k));
@@ -109,20 +110,21 @@ public final class ReedSolomonCodec {
       throw new IllegalArgumentException(
           "%d shards missing, but at most %d can be reconstructed".formatted(missing.length, m));
     }
-    var loss = new Loss(bits(sources), bits(missing));
-    if ((loss.sources() & loss.missing()) != 0) {
+    var pattern = new ErasurePattern(toBitSet(sources), toBitSet(missing));
+    if ((pattern.sources() & pattern.missing()) != 0) {
       throw new IllegalArgumentException("A missing shard cannot also be a source");
     }
-    return loss;
+    return pattern;
   }
 
-  private int bits(int[] shards) {
+  private int toBitSet(int[] shards) {
     int bits = 0;
     int previous = -1;
     for (int shard : shards) {
       if (shard <= previous || shard >= k + m) {
         throw new IllegalArgumentException(
-            "Shard indexes %s must be ascending and below %d".formatted(Arrays.toString(shards), k + m));
+            "Shard indexes %s must be ascending and below %d"
+                .formatted(Arrays.toString(shards), k + m));
       }
       bits |= 1 << shard;
       previous = shard;

@@ -25,38 +25,38 @@ final class SixPlusTwoKernel implements CodingKernel {
   private static final byte[] ROW = {1, (byte) 0xe1, (byte) 0x97, (byte) 0xac, 0x52, (byte) 0xc8};
 
   /// The field polynomial without its x^8 term, applied when a doubling overflows.
-  private static final byte REST = 0x1d;
+  private static final byte REDUCTION = 0x1d;
 
-  private final CodingKernel other;
+  private final CodingKernel delegate;
 
-  SixPlusTwoKernel(CodingKernel other) {
-    this.other = other;
+  SixPlusTwoKernel(CodingKernel delegate) {
+    this.delegate = delegate;
   }
 
   @Override
   public String name() {
-    return other.name() + "-6+2";
+    return delegate.name() + "-6+2";
   }
 
   @Override
   public int stepBytes() {
-    return other.stepBytes();
+    return delegate.stepBytes();
   }
 
   @Override
   public void sum(int count, byte[][] sources, byte[] target, int from, int to) {
-    other.sum(count, sources, target, from, to);
+    delegate.sum(count, sources, target, from, to);
   }
 
   @Override
   public void weightedSum(
       CoefficientTables weights, byte[][] sources, byte[] target, int from, int to) {
     if (!Arrays.equals(weights.coefficients, ROW)) {
-      other.weightedSum(weights, sources, target, from, to);
+      delegate.weightedSum(weights, sources, target, from, to);
       return;
     }
     // The weighted sum is stored last and overwrites the plain sum.
-    parity(sources, target, target, from, to);
+    computeParity(sources, target, target, from, to);
   }
 
   @Override
@@ -68,13 +68,14 @@ final class SixPlusTwoKernel implements CodingKernel {
       int from,
       int to) {
     if (!Arrays.equals(weights.coefficients, ROW)) {
-      other.bothSums(weights, sources, plain, weighted, from, to);
+      delegate.bothSums(weights, sources, plain, weighted, from, to);
       return;
     }
-    parity(sources, plain, weighted, from, to);
+    computeParity(sources, plain, weighted, from, to);
   }
 
-  private static void parity(byte[][] sources, byte[] plain, byte[] weighted, int from, int to) {
+  private static void computeParity(
+      byte[][] sources, byte[] plain, byte[] weighted, int from, int to) {
     byte[] s0 = sources[0];
     byte[] s1 = sources[1];
     byte[] s2 = sources[2];
@@ -82,7 +83,7 @@ final class SixPlusTwoKernel implements CodingKernel {
     byte[] s4 = sources[4];
     byte[] s5 = sources[5];
     var zero = ByteVector.zero(SPECIES);
-    var rest = ByteVector.broadcast(SPECIES, REST);
+    var reduction = ByteVector.broadcast(SPECIES, REDUCTION);
     for (int p = from; p < to; p += LANES) {
       var d1 = fromArray(SPECIES, s1, p);
       var d2 = fromArray(SPECIES, s2, p);
@@ -99,13 +100,13 @@ final class SixPlusTwoKernel implements CodingKernel {
       var d145 = d345.lanewise(XOR, d13);
       d012.lanewise(XOR, d345).intoArray(plain, p);
       var sum = d12.lanewise(XOR, d35);
-      sum = sum.add(sum).lanewise(XOR, d145).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
-      sum = sum.add(sum).lanewise(XOR, d13).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
-      sum = sum.add(sum).lanewise(XOR, d24).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
-      sum = sum.add(sum).lanewise(XOR, d35).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
-      sum = sum.add(sum).lanewise(XOR, d23).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
-      sum = sum.add(sum).lanewise(XOR, d24).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
-      sum = sum.add(sum).lanewise(XOR, d012).lanewise(XOR, zero.blend(rest, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d145).lanewise(XOR, zero.blend(reduction, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d13).lanewise(XOR, zero.blend(reduction, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d24).lanewise(XOR, zero.blend(reduction, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d35).lanewise(XOR, zero.blend(reduction, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d23).lanewise(XOR, zero.blend(reduction, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d24).lanewise(XOR, zero.blend(reduction, sum.lt(zero)));
+      sum = sum.add(sum).lanewise(XOR, d012).lanewise(XOR, zero.blend(reduction, sum.lt(zero)));
       sum.intoArray(weighted, p);
     }
   }

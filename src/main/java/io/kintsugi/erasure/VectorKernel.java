@@ -21,7 +21,7 @@ final class VectorKernel implements CodingKernel {
   private static final int LOW_BITS = Integer.numberOfTrailingZeros(LANES);
   private static final int STEP = 2 * LANES;
   private static final int STRIDE = CoefficientTables.STRIDE;
-  private static final int HIGH = CoefficientTables.highOffset(LANES);
+  private static final int HIGH_OFFSET = CoefficientTables.highOffset(LANES);
 
   @Override
   public String name() {
@@ -59,7 +59,7 @@ final class VectorKernel implements CodingKernel {
       for (int j = 0; j < count; j++) {
         byte[] source = sources[j];
         var low = load(tables, j * STRIDE);
-        var high = load(tables, j * STRIDE + HIGH);
+        var high = load(tables, j * STRIDE + HIGH_OFFSET);
         var data0 = load(source, p);
         var data1 = load(source, p + LANES);
         sum0 = add(add(sum0, data0.selectFrom(low)), highBits(data0).selectFrom(high));
@@ -88,7 +88,7 @@ final class VectorKernel implements CodingKernel {
       for (int j = 0; j < count; j++) {
         byte[] source = sources[j];
         var low = load(tables, j * STRIDE);
-        var high = load(tables, j * STRIDE + HIGH);
+        var high = load(tables, j * STRIDE + HIGH_OFFSET);
         var data0 = load(source, p);
         var data1 = load(source, p + LANES);
         plain0 = add(plain0, data0);

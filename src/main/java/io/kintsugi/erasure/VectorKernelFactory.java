@@ -23,13 +23,13 @@ final class VectorKernelFactory {
   }
 
   private static Stream<CodingKernel> kernels(VectorSpecies<Byte> species) {
-    var kernel = kernel(species);
+    var kernel = defineKernel(species);
     return species.equals(ByteVector.SPECIES_256)
         ? Stream.of(new SixPlusTwoKernel(kernel), kernel)
         : Stream.of(kernel);
   }
 
-  private static CodingKernel kernel(VectorSpecies<Byte> species) {
+  private static CodingKernel defineKernel(VectorSpecies<Byte> species) {
     try (var bytes = VectorKernel.class.getResourceAsStream("VectorKernel.class")) {
       if (bytes == null) {
         throw new NoClassDefFoundError("VectorKernel.class was not found on the class path");
@@ -42,7 +42,8 @@ final class VectorKernelFactory {
               .newInstance();
       return new NonInlinedKernel((CodingKernel) kernel);
     } catch (IOException | ReflectiveOperationException e) {
-      throw new LinkageError("Cannot define the " + species.vectorBitSize() + "-bit vector kernel", e);
+      throw new LinkageError(
+          "Cannot define the " + species.vectorBitSize() + "-bit vector kernel", e);
     }
   }
 }

@@ -41,107 +41,121 @@ import java.time.Duration;
 /// - `metadataBytes`: size of the metadata cache that is used when no origin responds (100 MB)
 public final class FederationVerticle extends VerticleBase {
   private static final long HASH_BYTES_PER_SECOND = 50_000_000;
-  private static final long CARE_TICK_MILLIS = 5_000;
-  private static final long SILENCE_MILLIS = 3_000;
+  private static final long MAINTENANCE_TICK_MILLIS = 5_000;
+  private static final long STALL_TIMEOUT_MILLIS = 3_000;
   private static final long METADATA_BYTES = 100_000_000;
 
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
     var origins = new FileOriginStateCache(env);
-    var forest = new TreeRegistry(env, origins);
-    var rots = new CorruptReplicaRegistry(env);
-    var records = new FileMetadataLoader(env, rots);
-    var proving = new ReplicaVerifier(env, rots);
+    var registry = new TreeRegistry(env, origins);
+    var corruptReplicas = new CorruptReplicaRegistry(env);
+    var metadataLoader = new FileMetadataLoader(env, corruptReplicas);
+    var replicaVerifier = new ReplicaVerifier(env, corruptReplicas);
     var hasher =
         new BackgroundFileHasher(
-            proving, config().getLong("hashBytesPerSecond", HASH_BYTES_PER_SECOND));
-    var deeds = new WriteIntentClient(env, forest);
-    var finder = new FileLocator(env, origins, records, hasher, deeds);
-    var copies = new OfflineCacheClient(env);
-    var silence = Duration.ofMillis(config().getLong("silenceMillis", SILENCE_MILLIS));
-    var reader = new TreeFileReader(env, origins, finder, copies, silence);
-    var recall =
+            replicaVerifier, config().getLong("hashBytesPerSecond", HASH_BYTES_PER_SECOND));
+    var intents = new WriteIntentClient(env, registry);
+    var locator = new FileLocator(env, origins, metadataLoader, hasher, intents);
+    var offlineCache = new OfflineCacheClient(env);
+    var stallTimeout = Duration.ofMillis(config().getLong("silenceMillis", STALL_TIMEOUT_MILLIS));
+    var reader = new TreeFileReader(env, origins, locator, offlineCache, stallTimeout);
+    var metadataCache =
         new TreeMetadataCache(env.clock(), config().getLong("metadataBytes", METADATA_BYTES));
-    var showing =
+    var metadataService =
         new TreeMetadataService(
             (tree, request) ->
-                new TreeLister(env, origins, finder, records, hasher, tree, request).page(),
-            finder,
+                new TreeLister(env, origins, locator, metadataLoader, hasher, tree, request)
+                    .listPage(),
+            locator,
             reader,
-            copies,
-            recall);
-    var trees =
-        new TreeMaintenanceContext(env, forest, origins, finder, proving, new FileSyncClient(env));
-    var turns = new PerKeyTaskQueue();
-    var equalizer = new ReplicaSynchronizer(trees, records, hasher, turns);
-    var verifier = new TreeVerifier(trees, records);
-    var mender = new ReplicaHealer(trees, rots);
-    new TreeMaintenanceHandler(trees, verifier, mender, rots, equalizer).open();
+            offlineCache,
+            metadataCache);
+    var maintenance =
+        new TreeMaintenanceContext(
+            env, registry, origins, locator, replicaVerifier, new FileSyncClient(env));
+    var keyQueue = new PerKeyTaskQueue();
+    var synchronizer = new ReplicaSynchronizer(maintenance, metadataLoader, hasher, keyQueue);
+    var verifier = new TreeVerifier(maintenance, metadataLoader);
+    var healer = new ReplicaHealer(maintenance, corruptReplicas);
+    new TreeMaintenanceHandler(maintenance, verifier, healer, corruptReplicas, synchronizer)
+        .register();
     var bus = env.bus();
-    bus.handle(TreeContract.PUT_TREE, forest::put);
-    bus.handle(TreeContract.GET_TREE, request -> forest.find(request.name()));
-    bus.handle(TreeContract.LIST_TREES, _ -> forest.list());
-    bus.handle(TreeContract.DELETE_TREE, request -> forest.delete(request.name()));
+    bus.handle(TreeContract.PUT_TREE, registry::put);
+    bus.handle(TreeContract.GET_TREE, request -> registry.find(request.name()));
+    bus.handle(TreeContract.LIST_TREES, _ -> registry.list());
+    bus.handle(TreeContract.DELETE_TREE, request -> registry.delete(request.name()));
     bus.handle(
         TreeContract.LIST_ENTRIES,
-        request -> forest.find(request.bucket()).compose(tree -> showing.list(tree, request)));
+        request ->
+            registry.find(request.bucket()).compose(tree -> metadataService.list(tree, request)));
     bus.handle(
         TreeContract.FIND_ENTRY,
         request ->
-            forest.find(request.bucket()).compose(tree -> showing.find(tree, request.key())));
+            registry
+                .find(request.bucket())
+                .compose(tree -> metadataService.find(tree, request.key())));
     bus.handle(
         TreeContract.READ_ENTRY,
-        request -> forest.find(request.bucket()).compose(tree -> showing.read(tree, request)));
-    bus.subscribe(TreeContract.TREE_CHANGED, event -> recall.forget(event.name()));
+        request ->
+            registry.find(request.bucket()).compose(tree -> metadataService.read(tree, request)));
+    bus.subscribe(TreeContract.TREE_CHANGED, event -> metadataCache.evict(event.name()));
     bus.subscribe(
-        TreeWriteContract.ENTRY_CHANGED, event -> recall.changes(event.bucket(), event.key()));
-    answerWrites(trees, deeds, turns, recall);
-    return Future.all(origins.start(), forest.start())
+        TreeWriteContract.ENTRY_CHANGED,
+        event -> metadataCache.invalidateKey(event.bucket(), event.key()));
+    registerWriteHandlers(maintenance, intents, keyQueue, metadataCache);
+    return Future.all(origins.start(), registry.start())
         .compose(_ -> bus.registered())
         .onSuccess(_ -> {
-          long tickMillis = config().getLong("careTickMillis", CARE_TICK_MILLIS);
+          long tickMillis = config().getLong("careTickMillis", MAINTENANCE_TICK_MILLIS);
           verifier.start(tickMillis);
-          mender.start();
-          rots.start(tickMillis);
-          equalizer.start(tickMillis);
+          healer.start();
+          corruptReplicas.start(tickMillis);
+          synchronizer.start(tickMillis);
         });
   }
 
-  private static void answerWrites(
-      TreeMaintenanceContext trees,
-      WriteIntentClient deeds,
-      PerKeyTaskQueue turns,
-      TreeMetadataCache recall) {
-    var env = trees.env();
-    var forest = trees.forest();
-    var finder = trees.finder();
-    var figures = new TreeWriteMetrics(env);
-    var writer = new TreeFileWriter(env, trees.origins(), finder, deeds, turns, figures);
-    var remover = new TreeFileDeleter(env, finder, deeds, turns, figures);
+  private static void registerWriteHandlers(
+      TreeMaintenanceContext maintenance,
+      WriteIntentClient intents,
+      PerKeyTaskQueue keyQueue,
+      TreeMetadataCache metadataCache) {
+    var env = maintenance.env();
+    var registry = maintenance.registry();
+    var locator = maintenance.locator();
+    var metrics = new TreeWriteMetrics(env);
+    var writer =
+        new TreeFileWriter(env, maintenance.origins(), locator, intents, keyQueue, metrics);
+    var deleter = new TreeFileDeleter(env, locator, intents, keyQueue, metrics);
     var bus = env.bus();
     // Invalidate on failure too, because a failed change may have been partly applied.
     bus.handle(
         TreeWriteContract.PUT_ENTRY,
         request ->
-            forest
+            registry
                 .find(request.bucket())
                 .compose(tree -> writer.put(tree, request))
-                .onComplete(_ -> recall.changes(request.bucket(), request.key())));
+                .onComplete(_ -> metadataCache.invalidateKey(request.bucket(), request.key())));
     bus.handle(
         TreeWriteContract.DELETE_ENTRIES,
         request ->
-            forest
+            registry
                 .find(request.bucket())
-                .compose(tree -> remover.delete(tree, request))
+                .compose(tree -> deleter.delete(tree, request))
                 .onComplete(_ ->
-                    request.entries().forEach(one -> recall.changes(request.bucket(), one.key()))));
+                    request
+                        .entries()
+                        .forEach(
+                            entry -> metadataCache.invalidateKey(request.bucket(), entry.key()))));
     bus.handle(
         TreeWriteContract.LIST_PENDING,
         request ->
-            forest
+            registry
                 .find(request.tree())
-                .compose(_ -> bus.request(CatalogWriteIntentContract.LIST_DEEDS, request)));
-    new WriteIntentReplayer(env, forest, trees.origins(), finder, deeds, turns, figures).start();
+                .compose(_ -> bus.request(CatalogWriteIntentContract.LIST_WRITE_INTENTS, request)));
+    new WriteIntentReplayer(
+            env, registry, maintenance.origins(), locator, intents, keyQueue, metrics)
+        .start();
   }
 }

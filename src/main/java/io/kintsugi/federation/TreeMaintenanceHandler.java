@@ -2,8 +2,8 @@ package io.kintsugi.federation;
 
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
-import io.kintsugi.contract.TreeMaintenanceContract.Damage;
-import io.kintsugi.contract.TreeMaintenanceContract.TreeCare;
+import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenanceStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.federation.maintenance.CorruptReplicaRegistry;
 import io.kintsugi.federation.maintenance.ReplicaHealer;
@@ -17,82 +17,92 @@ import org.jspecify.annotations.Nullable;
 
 /// Handles bus requests to start verifying a tree and to report its maintenance status.
 final class TreeMaintenanceHandler {
-  private static final int TOLD_MAX = 3;
+  private static final int MAX_EXAMPLES = 3;
 
-  private final TreeMaintenanceContext trees;
+  private final TreeMaintenanceContext context;
   private final TreeVerifier verifier;
-  private final ReplicaHealer mender;
-  private final CorruptReplicaRegistry rots;
-  private final ReplicaSynchronizer equalizer;
+  private final ReplicaHealer healer;
+  private final CorruptReplicaRegistry corruptReplicas;
+  private final ReplicaSynchronizer synchronizer;
 
   TreeMaintenanceHandler(
-      TreeMaintenanceContext trees,
+      TreeMaintenanceContext context,
       TreeVerifier verifier,
-      ReplicaHealer mender,
-      CorruptReplicaRegistry rots,
-      ReplicaSynchronizer equalizer) {
-    this.trees = trees;
+      ReplicaHealer healer,
+      CorruptReplicaRegistry corruptReplicas,
+      ReplicaSynchronizer synchronizer) {
+    this.context = context;
     this.verifier = verifier;
-    this.mender = mender;
-    this.rots = rots;
-    this.equalizer = equalizer;
+    this.healer = healer;
+    this.corruptReplicas = corruptReplicas;
+    this.synchronizer = synchronizer;
   }
 
-  void open() {
-    var bus = trees.env().bus();
+  void register() {
+    var bus = context.env().bus();
     bus.handle(
         TreeMaintenanceContract.VERIFY_TREE,
         request ->
-            trees
-                .forest()
+            context
+                .registry()
                 .find(request.bucket())
                 .compose(tree ->
                     verifier
                         .verify(tree)
                         .map(_ -> {
-                          mender.hasten();
-                          equalizer.hasten(tree);
-                          return care(tree);
+                          healer.retryNow();
+                          synchronizer.syncNow(tree);
+                          return maintenanceStatus(tree);
                         })));
     bus.handle(
-        TreeMaintenanceContract.GET_TREE_CARE,
-        request -> trees.forest().find(request.bucket()).map(this::care));
+        TreeMaintenanceContract.GET_MAINTENANCE_STATUS,
+        request -> context.registry().find(request.bucket()).map(this::maintenanceStatus));
     bus.handle(TreeMaintenanceContract.STATUS, _ -> Future.succeededFuture(status()));
   }
 
-  private TreeCare care(Tree tree) {
-    return new TreeCare(
-        verifier.told(tree), verifier.due(tree), damages(tree), equalizer.told(tree));
+  private MaintenanceStatus maintenanceStatus(Tree tree) {
+    return new MaintenanceStatus(
+        verifier.progress(tree),
+        verifier.nextVerification(tree),
+        corruptReplicasOf(tree),
+        synchronizer.progress(tree));
   }
 
-  private List<Damage> damages(Tree tree) {
-    return rots.all().stream()
-        .filter(damage ->
-            trees.of(damage.originId(), damage.path()).stream()
-                .anyMatch(place -> place.tree().name().equals(tree.name())))
+  private List<CorruptReplica> corruptReplicasOf(Tree tree) {
+    return corruptReplicas.listPresent().stream()
+        .filter(corrupt ->
+            context.treeKeysOf(corrupt.originId(), corrupt.path()).stream()
+                .anyMatch(location -> location.tree().name().equals(tree.name())))
         .toList();
   }
 
   private SubsystemStatus status() {
-    var word =
-        mender.isBusy() || equalizer.isBusy() ? "Healing" : verifier.isBusy() ? "Scanning" : "Idle";
-    return new SubsystemStatus("trees", word, trees.env().clock().instant(), complaint());
+    var activity =
+        healer.isBusy() || synchronizer.isBusy()
+            ? "Healing"
+            : verifier.isBusy() ? "Scanning" : "Idle";
+    return new SubsystemStatus(
+        "trees", activity, context.env().clock().instant(), corruptionSummary());
   }
 
   /// Summarizes the corrupt replicas that belong to any tree, or returns null if there are none.
-  private @Nullable String complaint() {
-    var shown =
-        rots.all().stream()
-            .filter(damage -> !trees.of(damage.originId(), damage.path()).isEmpty())
+  private @Nullable String corruptionSummary() {
+    var visible =
+        corruptReplicas.listPresent().stream()
+            .filter(corrupt -> !context.treeKeysOf(corrupt.originId(), corrupt.path()).isEmpty())
             .toList();
-    if (shown.isEmpty()) {
+    if (visible.isEmpty()) {
       return null;
     }
-    var some =
-        shown.stream()
-            .limit(TOLD_MAX)
-            .map(damage -> "%s:%s %s".formatted(damage.originId(), damage.path(), damage.state()))
+    var examples =
+        visible.stream()
+            .limit(MAX_EXAMPLES)
+            .map(corrupt ->
+                "%s:%s %s".formatted(corrupt.originId(), corrupt.path(), corrupt.state()))
             .collect(Collectors.joining(", "));
-    return shown.size() + " corrupt replicas: " + some + (shown.size() > TOLD_MAX ? ", ..." : "");
+    return visible.size()
+        + " corrupt replicas: "
+        + examples
+        + (visible.size() > MAX_EXAMPLES ? ", ..." : "");
   }
 }

@@ -15,91 +15,91 @@ import org.jspecify.annotations.Nullable;
 /// again and comparing the bytes.
 final class CanonicalJsonReader {
   private final String text;
-  private int at;
+  private int pos;
 
   /// The input is not valid in this format.
-  static class Malformed extends Exception {
+  static class MalformedJsonException extends Exception {
     private static final long serialVersionUID = 1;
 
-    Malformed(String reason) {
+    MalformedJsonException(String reason) {
       super(reason, null, false, false);
     }
   }
 
   /// The input was written in a newer format version.
-  static final class UnknownFormat extends Malformed {
+  static final class UnknownFormatException extends MalformedJsonException {
     private static final long serialVersionUID = 1;
 
-    UnknownFormat() {
+    UnknownFormatException() {
       super("unsupported format version");
     }
   }
 
-  CanonicalJsonReader(byte[] source, int offset, int length) throws Malformed {
+  CanonicalJsonReader(byte[] source, int offset, int length) throws MalformedJsonException {
     try {
       var bytes = ByteBuffer.wrap(source, offset, length);
       text = StandardCharsets.UTF_8.newDecoder().decode(bytes).toString();
     } catch (CharacterCodingException e) {
-      throw new Malformed("invalid UTF-8");
+      throw new MalformedJsonException("invalid UTF-8");
     }
     expect("{");
   }
 
-  String text(String name) throws Malformed {
-    name(name);
-    return quoted();
+  String readString(String name) throws MalformedJsonException {
+    expectField(name);
+    return parseString();
   }
 
-  @Nullable String nullableText(String name) throws Malformed {
-    name(name);
-    return skip("null") ? null : quoted();
+  @Nullable String readNullableString(String name) throws MalformedJsonException {
+    expectField(name);
+    return tryConsume("null") ? null : parseString();
   }
 
-  long number(String name) throws Malformed {
-    name(name);
-    return digits();
+  long readLong(String name) throws MalformedJsonException {
+    expectField(name);
+    return parseLong();
   }
 
-  @Nullable Long nullableNumber(String name) throws Malformed {
-    name(name);
-    return skip("null") ? null : (Long) digits();
+  @Nullable Long readNullableLong(String name) throws MalformedJsonException {
+    expectField(name);
+    return tryConsume("null") ? null : (Long) parseLong();
   }
 
-  boolean flag(String name) throws Malformed {
-    name(name);
-    if (skip("true")) {
+  boolean readBoolean(String name) throws MalformedJsonException {
+    expectField(name);
+    if (tryConsume("true")) {
       return true;
     }
     expect("false");
     return false;
   }
 
-  SortedMap<String, String> map(String name) throws Malformed {
-    name(name);
+  SortedMap<String, String> readMap(String name) throws MalformedJsonException {
+    expectField(name);
     expect("{");
     var entries = new TreeMap<String, String>(FormatStrings.BYTE_ORDER);
-    while (!skip("}")) {
+    while (!tryConsume("}")) {
       if (!entries.isEmpty()) {
         expect(",");
       }
-      String key = quoted();
+      String key = parseString();
       expect(":");
-      if (entries.put(key, quoted()) != null || entries.size() > PartialManifest.MAX_ENTRIES) {
+      if (entries.put(key, parseString()) != null || entries.size() > PartialManifest.MAX_ENTRIES) {
         throw malformed("duplicate key or too many entries");
       }
     }
     return entries;
   }
 
-  List<String> texts(String name) throws Malformed {
-    name(name);
+  List<String> readStrings(String name) throws MalformedJsonException {
+    expectField(name);
     expect("[");
     var values = new ArrayList<String>();
-    while (!skip("]")) {
+    while (!tryConsume("]")) {
       if (!values.isEmpty()) {
         expect(",");
       }
-      values.add(quoted());
+      values.add(parseString());
       if (values.size() > PartialManifest.MAX_ENTRIES) {
         throw malformed("too many array elements");
       }
@@ -108,78 +108,78 @@ final class CanonicalJsonReader {
   }
 
   /// Consumes the closing brace and checks that only padding follows.
-  void finish() throws Malformed {
+  void finish() throws MalformedJsonException {
     expect("}");
-    if (!text.substring(at).chars().allMatch(c -> c == ' ')) {
+    if (!text.substring(pos).chars().allMatch(c -> c == ' ')) {
       throw malformed("unexpected trailing data");
     }
   }
 
-  Malformed malformed(String reason) {
-    return new Malformed(reason + " at character " + at);
+  MalformedJsonException malformed(String reason) {
+    return new MalformedJsonException(reason + " at character " + pos);
   }
 
-  private void name(String name) throws Malformed {
-    if (at > 1) {
+  private void expectField(String name) throws MalformedJsonException {
+    if (pos > 1) {
       expect(",");
     }
     expect("\"" + name + "\":");
   }
 
-  private boolean skip(String literal) {
-    if (!text.startsWith(literal, at)) {
+  private boolean tryConsume(String literal) {
+    if (!text.startsWith(literal, pos)) {
       return false;
     }
-    at += literal.length();
+    pos += literal.length();
     return true;
   }
 
-  private void expect(String literal) throws Malformed {
-    if (!skip(literal)) {
+  private void expect(String literal) throws MalformedJsonException {
+    if (!tryConsume(literal)) {
       throw malformed("expected " + literal);
     }
   }
 
-  private long digits() throws Malformed {
-    int end = at;
+  private long parseLong() throws MalformedJsonException {
+    int end = pos;
     while (end < text.length() && text.charAt(end) >= '0' && text.charAt(end) <= '9') {
       end++;
     }
-    if (end == at || end - at > SegmentManifest.SIZE_DIGITS) {
+    if (end == pos || end - pos > SegmentManifest.SIZE_DIGITS) {
       throw malformed("expected a number");
     }
     try {
-      long value = Long.parseLong(text, at, end, 10);
-      at = end;
+      long value = Long.parseLong(text, pos, end, 10);
+      pos = end;
       return value;
     } catch (NumberFormatException e) {
       throw malformed("number exceeds 63 bits");
     }
   }
 
-  private String quoted() throws Malformed {
+  private String parseString() throws MalformedJsonException {
     expect("\"");
-    int end = at;
+    int end = pos;
     while (end < text.length() && text.charAt(end) != '"' && text.charAt(end) != '\\') {
       end++;
     }
-    var out = new StringBuilder(text.substring(at, end));
-    at = end;
-    while (!skip("\"")) {
-      if (at >= text.length()) {
+    var out = new StringBuilder(text.substring(pos, end));
+    pos = end;
+    while (!tryConsume("\"")) {
+      if (pos >= text.length()) {
         throw malformed("unterminated string");
       }
-      char c = text.charAt(at++);
-      out.append(c == '\\' ? escaped() : c);
+      char c = text.charAt(pos++);
+      out.append(c == '\\' ? parseEscape() : c);
     }
     return out.toString();
   }
 
-  private char escaped() throws Malformed {
-    if (at >= text.length()) {
+  private char parseEscape() throws MalformedJsonException {
+    if (pos >= text.length()) {
       throw malformed("unterminated string");
     }
-    char c = text.charAt(at++);
+    char c = text.charAt(pos++);
     return switch (c) {
       case '"', '\\' -> c;
       case 'b' -> '\b';
@@ -187,17 +187,17 @@ final class CanonicalJsonReader {
       case 'n' -> '\n';
       case 'f' -> '\f';
       case 'r' -> '\r';
-      case 'u' -> control();
+      case 'u' -> parseUnicodeEscape();
       default -> throw malformed("invalid escape sequence");
     };
   }
 
-  private char control() throws Malformed {
-    if (text.length() - at < 4 || !FormatStrings.isLowerHex(text.substring(at, at + 4), 4)) {
+  private char parseUnicodeEscape() throws MalformedJsonException {
+    if (text.length() - pos < 4 || !FormatStrings.isLowerHex(text.substring(pos, pos + 4), 4)) {
       throw malformed("invalid escape sequence");
     }
-    char c = (char) Integer.parseInt(text, at, at + 4, 16);
-    at += 4;
+    char c = (char) Integer.parseInt(text, pos, pos + 4, 16);
+    pos += 4;
     return c;
   }
 }

@@ -15,62 +15,62 @@ final class CanonicalJsonWriter {
   private static final String NULL = "null";
 
   private final StringBuilder out = new StringBuilder(1024).append('{');
-  private int slack;
+  private int paddingChars;
 
-  CanonicalJsonWriter text(String name, String value) {
-    name(name);
-    quote(value);
+  CanonicalJsonWriter putString(String name, String value) {
+    appendName(name);
+    appendQuoted(value);
     return this;
   }
 
-  CanonicalJsonWriter nullableText(String name, @Nullable String value) {
-    return value == null ? literal(name, NULL) : text(name, value);
+  CanonicalJsonWriter putNullableString(String name, @Nullable String value) {
+    return value == null ? putLiteral(name, NULL) : putString(name, value);
   }
 
   /// Writes a nullable ASCII string that needs no escaping, reserving `maxChars` for it.
-  CanonicalJsonWriter wideText(String name, @Nullable String value, int maxChars) {
+  CanonicalJsonWriter putPaddedString(String name, @Nullable String value, int maxChars) {
     String literal = value == null ? NULL : '"' + value + '"';
-    slack += maxChars + 2 - literal.length();
-    return literal(name, literal);
+    paddingChars += maxChars + 2 - literal.length();
+    return putLiteral(name, literal);
   }
 
   /// Writes a nullable number, reserving `maxDigits` for it.
-  CanonicalJsonWriter wideNumber(String name, @Nullable Long value, int maxDigits) {
+  CanonicalJsonWriter putPaddedLong(String name, @Nullable Long value, int maxDigits) {
     String literal = value == null ? NULL : Long.toString(value);
-    slack += maxDigits - literal.length();
-    return literal(name, literal);
+    paddingChars += maxDigits - literal.length();
+    return putLiteral(name, literal);
   }
 
-  CanonicalJsonWriter wideFlag(String name, boolean value) {
-    slack += value ? 1 : 0;
-    return literal(name, Boolean.toString(value));
+  CanonicalJsonWriter putPaddedBoolean(String name, boolean value) {
+    paddingChars += value ? 1 : 0;
+    return putLiteral(name, Boolean.toString(value));
   }
 
-  CanonicalJsonWriter number(String name, long value) {
-    return literal(name, Long.toString(value));
+  CanonicalJsonWriter putLong(String name, long value) {
+    return putLiteral(name, Long.toString(value));
   }
 
-  CanonicalJsonWriter map(String name, SortedMap<String, String> entries) {
-    name(name);
-    char before = '{';
+  CanonicalJsonWriter putMap(String name, SortedMap<String, String> entries) {
+    appendName(name);
+    char separator = '{';
     for (var entry : entries.entrySet()) {
-      out.append(before);
-      quote(entry.getKey());
+      out.append(separator);
+      appendQuoted(entry.getKey());
       out.append(':');
-      quote(entry.getValue());
-      before = ',';
+      appendQuoted(entry.getValue());
+      separator = ',';
     }
     out.append(entries.isEmpty() ? "{}" : "}");
     return this;
   }
 
-  CanonicalJsonWriter texts(String name, List<String> values) {
-    name(name);
-    char before = '[';
+  CanonicalJsonWriter putStrings(String name, List<String> values) {
+    appendName(name);
+    char separator = '[';
     for (var value : values) {
-      out.append(before);
-      quote(value);
-      before = ',';
+      out.append(separator);
+      appendQuoted(value);
+      separator = ',';
     }
     out.append(values.isEmpty() ? "[]" : "]");
     return this;
@@ -78,29 +78,29 @@ final class CanonicalJsonWriter {
 
   /// Closes the object and adds the padding.
   byte[] finish() {
-    return out.append('}').repeat(' ', slack).toString().getBytes(StandardCharsets.UTF_8);
+    return out.append('}').repeat(' ', paddingChars).toString().getBytes(StandardCharsets.UTF_8);
   }
 
-  private CanonicalJsonWriter literal(String name, String literal) {
-    name(name);
+  private CanonicalJsonWriter putLiteral(String name, String literal) {
+    appendName(name);
     out.append(literal);
     return this;
   }
 
-  private void name(String name) {
+  private void appendName(String name) {
     if (out.length() > 1) {
       out.append(',');
     }
     out.append('"').append(name).append("\":");
   }
 
-  private void quote(String value) {
-    int plain = 0;
-    while (plain < value.length() && needsNoEscape(value.charAt(plain))) {
-      plain++;
+  private void appendQuoted(String value) {
+    int unescapedChars = 0;
+    while (unescapedChars < value.length() && needsNoEscape(value.charAt(unescapedChars))) {
+      unescapedChars++;
     }
-    out.append('"').append(value, 0, plain);
-    for (int i = plain; i < value.length(); i++) {
+    out.append('"').append(value, 0, unescapedChars);
+    for (int i = unescapedChars; i < value.length(); i++) {
       char c = value.charAt(i);
       switch (c) {
         case '"' -> out.append("\\\"");

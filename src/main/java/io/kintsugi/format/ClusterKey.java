@@ -20,13 +20,13 @@ public final class ClusterKey {
   public static final int BYTES = 32;
   public static final int MAC_BYTES = 32;
 
-  private static final String MAC_NAME = "HmacSHA256";
+  private static final String MAC_ALGORITHM = "HmacSHA256";
   private static final Pattern HEX_KEY = Pattern.compile("[0-9A-Fa-f]{64}");
   private static final String ID_INFO = "kintsugi/id/1";
 
   private final byte[] secret;
   private final int keyId;
-  private final Map<Purpose, SecretKeySpec> derived = new EnumMap<>(Purpose.class);
+  private final Map<Purpose, SecretKeySpec> derivedKeys = new EnumMap<>(Purpose.class);
 
   /// Selects a derived key.
   public enum Purpose {
@@ -46,7 +46,7 @@ public final class ClusterKey {
     this.secret = secret;
     keyId = ByteBuffer.wrap(derive(secret, ID_INFO)).getInt();
     for (var purpose : Purpose.values()) {
-      derived.put(purpose, new SecretKeySpec(derive(secret, purpose.info), MAC_NAME));
+      derivedKeys.put(purpose, new SecretKeySpec(derive(secret, purpose.info), MAC_ALGORITHM));
     }
   }
 
@@ -58,7 +58,8 @@ public final class ClusterKey {
 
   /// Parses 64 hexadecimal digits. The error message never includes the input.
   public static ClusterKey parse(String hex) {
-    FormatStrings.require(HEX_KEY.matcher(hex).matches(), "Cluster key must be 64 hexadecimal digits");
+    FormatStrings.require(
+        HEX_KEY.matcher(hex).matches(), "Cluster key must be 64 hexadecimal digits");
     return new ClusterKey(HexFormat.of().parseHex(hex));
   }
 
@@ -75,12 +76,12 @@ public final class ClusterKey {
   /// Computes HMAC-SHA-256 with the key derived for `purpose`.
   public byte[] mac(Purpose purpose, byte[] source, int offset, int length) {
     try {
-      var mac = Mac.getInstance(MAC_NAME);
-      mac.init(derived.get(purpose));
+      var mac = Mac.getInstance(MAC_ALGORITHM);
+      mac.init(derivedKeys.get(purpose));
       mac.update(source, offset, length);
       return mac.doFinal();
     } catch (GeneralSecurityException e) {
-      throw new IllegalStateException(MAC_NAME + " is not available in this JDK", e);
+      throw new IllegalStateException(MAC_ALGORITHM + " is not available in this JDK", e);
     }
   }
 
@@ -94,7 +95,7 @@ public final class ClusterKey {
   }
 
   /// Checks a MAC in constant time.
-  public boolean verifies(Purpose purpose, byte[] source, byte[] mac) {
+  public boolean verifyMac(Purpose purpose, byte[] source, byte[] mac) {
     return MessageDigest.isEqual(mac(purpose, source), mac);
   }
 

@@ -9,7 +9,8 @@ public record ErasureGeometry(int k, int m) {
   public static final int SMALL_SEGMENT_BYTES = 131_072;
 
   public ErasureGeometry {
-    FormatStrings.require(isValid(k, m), "Invalid geometry: k must be 1 to 16 and m must be 0 to 8");
+    FormatStrings.require(
+        isValid(k, m), "Invalid geometry: k must be 1 to 16 and m must be 0 to 8");
   }
 
   static boolean isValid(int k, int m) {

@@ -22,12 +22,12 @@ final class FormatStrings {
       return false;
     }
     // Branch-free, because the digits of a digest defeat branch prediction.
-    int others = 0;
+    int invalidBits = 0;
     for (int i = 0; i < chars; i++) {
       int c = text.charAt(i);
-      others |= ((c - '0') | ('9' - c)) & ((c - 'a') | ('f' - c));
+      invalidBits |= ((c - '0') | ('9' - c)) & ((c - 'a') | ('f' - c));
     }
-    return others >= 0;
+    return invalidBits >= 0;
   }
 
   /// Returns whether the text is a valid version id or upload id.
@@ -49,9 +49,9 @@ final class FormatStrings {
     return text.getBytes(StandardCharsets.UTF_8).length;
   }
 
-  static void require(boolean holds, String otherwise) {
-    if (!holds) {
-      throw new IllegalArgumentException(otherwise);
+  static void require(boolean condition, String message) {
+    if (!condition) {
+      throw new IllegalArgumentException(message);
     }
   }
 }

@@ -10,16 +10,19 @@ import java.util.regex.Pattern;
 /// @param instanceId random id of the process instance that wrote the file
 /// @param number sequence number among that instance's files
 /// @param snapshot true if the file holds a full snapshot rather than changes
-public record JournalFileName(long life, long number, boolean snapshot) {
+public record JournalFileName(long instanceId, long number, boolean snapshot) {
   public static final String DIRECTORY = "journal";
-  private static final String SNAPSHOT = ".snapshot";
+  private static final String SNAPSHOT_SUFFIX = ".snapshot";
   private static final int HEX_CHARS = 16;
   private static final Pattern NAME =
       Pattern.compile("([0-9a-f]{16})-([0-7][0-9a-f]{15})(\\.snapshot)?");
 
   public String fileName() {
     var hex = HexFormat.of();
-    return hex.toHexDigits(life) + "-" + hex.toHexDigits(number) + (snapshot ? SNAPSHOT : "");
+    return hex.toHexDigits(instanceId)
+        + "-"
+        + hex.toHexDigits(number)
+        + (snapshot ? SNAPSHOT_SUFFIX : "");
   }
 
   public String path() {

@@ -14,26 +14,26 @@ import java.util.zip.CRC32C;
 ///
 /// @param instanceId the process instance that wrote it, as in the file name
 /// @param firstSeq sequence number of the first change; for a snapshot, the sequence number it was
-///     taken at
+///   taken at
 /// @param lastSeq sequence number of the last change; for a snapshot, the zero-based part number
 /// @param entries the number of entries in the body
 /// @param body JSON lines
 public record JournalRecord(
-    Kind kind, long life, long firstSeq, long lastSeq, int entries, String body) {
+    Kind kind, long instanceId, long firstSeq, long lastSeq, int entries, String body) {
   public static final int HEADER_BYTES = 64;
   public static final int TRAILER_BYTES = Integer.BYTES + ClusterKey.MAC_BYTES;
-  public static final int BODY_BYTES_MAX = 32 * 1024 * 1024;
+  public static final int MAX_BODY_BYTES = 32 * 1024 * 1024;
   public static final int FORMAT = 1;
 
   private static final long MAGIC = 0x4b54_5347_4a52_4e4cL; // KTSGJRNL
-  private static final int FORMAT_AT = 8;
-  private static final int KIND_AT = 10;
-  private static final int LIFE_AT = 16;
-  private static final int FIRST_AT = 24;
-  private static final int LAST_AT = 32;
-  private static final int ENTRIES_AT = 40;
-  private static final int BODY_AT = 44;
-  private static final int KEY_AT = 48;
+  private static final int FORMAT_OFFSET = 8;
+  private static final int KIND_OFFSET = 10;
+  private static final int INSTANCE_ID_OFFSET = 16;
+  private static final int FIRST_SEQ_OFFSET = 24;
+  private static final int LAST_SEQ_OFFSET = 32;
+  private static final int ENTRIES_OFFSET = 40;
+  private static final int BODY_LENGTH_OFFSET = 44;
+  private static final int KEY_ID_OFFSET = 48;
 
   public enum Kind {
     CHANGES(1),
@@ -62,27 +62,30 @@ public record JournalRecord(
     record Unfinished() implements Decoded {}
 
     /// The record is damaged or forged, so its length cannot be used to locate the next one.
-    record Bad(String reason) implements Decoded {}
+    record Corrupt(String reason) implements Decoded {}
 
     /// The checksum matches, but the key, format version or record kind is unknown.
     record Unknown(String reason) implements Decoded {}
   }
 
   public JournalRecord {
-    FormatStrings.require(FormatStrings.isUnicode(body), "Journal record body must be well-formed Unicode");
     FormatStrings.require(
-        entries >= 0 && firstSeq >= 0 && lastSeq >= 0, "Entry count and sequence numbers must not be negative");
+        FormatStrings.isUnicode(body), "Journal record body must be well-formed Unicode");
     FormatStrings.require(
-        kind != Kind.CHANGES || lastSeq - firstSeq + 1 >= entries, "Entry count exceeds the sequence range");
+        entries >= 0 && firstSeq >= 0 && lastSeq >= 0,
+        "Entry count and sequence numbers must not be negative");
+    FormatStrings.require(
+        kind != Kind.CHANGES || lastSeq - firstSeq + 1 >= entries,
+        "Entry count exceeds the sequence range");
   }
 
   public byte[] encode(ClusterKey key) {
     var text = body.getBytes(StandardCharsets.UTF_8);
-    FormatStrings.require(text.length <= BODY_BYTES_MAX, "Journal record body is too large");
+    FormatStrings.require(text.length <= MAX_BODY_BYTES, "Journal record body is too large");
     var bytes = new byte[HEADER_BYTES + text.length + TRAILER_BYTES];
     var out = ByteBuffer.wrap(bytes).putLong(MAGIC).putShort((short) FORMAT);
-    out.put((byte) kind.code).position(LIFE_AT);
-    out.putLong(life).putLong(firstSeq).putLong(lastSeq);
+    out.put((byte) kind.code).position(INSTANCE_ID_OFFSET);
+    out.putLong(instanceId).putLong(firstSeq).putLong(lastSeq);
     out.putInt(entries).putInt(text.length).putInt(key.keyId());
     out.position(HEADER_BYTES).put(text);
     out.putInt(checksum(bytes, 0, out.position()));
@@ -92,37 +95,37 @@ public record JournalRecord(
 
   /// Decodes the record at `offset`. Only the bytes before `end` are available.
   public static Decoded decode(byte[] source, int offset, int end, KeyRing keys) {
-    int there = end - offset;
-    if (there < HEADER_BYTES) {
-      return new Decoded.Torn(HEADER_BYTES - there);
+    int available = end - offset;
+    if (available < HEADER_BYTES) {
+      return new Decoded.Torn(HEADER_BYTES - available);
     }
     var header = ByteBuffer.wrap(source, offset, HEADER_BYTES).slice();
     if (header.getLong(0) != MAGIC) {
-      return new Decoded.Bad("invalid magic number");
+      return new Decoded.Corrupt("invalid magic number");
     }
-    int bodyBytes = header.getInt(BODY_AT);
-    if (bodyBytes < 0 || bodyBytes > BODY_BYTES_MAX) {
-      return new Decoded.Bad("invalid body length " + bodyBytes);
+    int bodyBytes = header.getInt(BODY_LENGTH_OFFSET);
+    if (bodyBytes < 0 || bodyBytes > MAX_BODY_BYTES) {
+      return new Decoded.Corrupt("invalid body length " + bodyBytes);
     }
     int bytes = HEADER_BYTES + bodyBytes + TRAILER_BYTES;
-    if (there < bytes) {
-      return new Decoded.Torn(bytes - there);
+    if (available < bytes) {
+      return new Decoded.Torn(bytes - available);
     }
-    int sumAt = HEADER_BYTES + bodyBytes;
-    if (isBlank(source, offset + sumAt, offset + bytes)) {
+    int checksumOffset = HEADER_BYTES + bodyBytes;
+    if (isBlank(source, offset + checksumOffset, offset + bytes)) {
       return new Decoded.Unfinished();
     }
-    if (ByteBuffer.wrap(source, offset, bytes).slice().getInt(sumAt)
-        != checksum(source, offset, sumAt)) {
-      return new Decoded.Bad("checksum mismatch");
+    if (ByteBuffer.wrap(source, offset, bytes).slice().getInt(checksumOffset)
+        != checksum(source, offset, checksumOffset)) {
+      return new Decoded.Corrupt("checksum mismatch");
     }
-    return authentic(source, offset, bytes, header, keys);
+    return authenticate(source, offset, bytes, header, keys);
   }
 
   /// Returns whether the range is all zeros, as preallocated space is.
   public static boolean isBlank(byte[] source, int from, int to) {
-    for (int at = from; at < to; at++) {
-      if (source[at] != 0) {
+    for (int pos = from; pos < to; pos++) {
+      if (source[pos] != 0) {
         return false;
       }
     }
@@ -131,34 +134,34 @@ public record JournalRecord(
 
   /// Returns the position of the next magic number, including one truncated by the end of the
   /// array, or the array length if there is none.
-  public static int find(byte[] source, int offset) {
-    for (int at = offset; at < source.length; at++) {
-      int same = 0;
-      while (same < Long.BYTES
-          && at + same < source.length
-          && source[at + same] == (byte) (MAGIC >>> (Long.SIZE - Byte.SIZE * (same + 1)))) {
-        same++;
+  public static int findNextMagic(byte[] source, int offset) {
+    for (int pos = offset; pos < source.length; pos++) {
+      int matched = 0;
+      while (matched < Long.BYTES
+          && pos + matched < source.length
+          && source[pos + matched] == (byte) (MAGIC >>> (Long.SIZE - Byte.SIZE * (matched + 1)))) {
+        matched++;
       }
-      if (same == Long.BYTES || at + same == source.length) {
-        return at;
+      if (matched == Long.BYTES || pos + matched == source.length) {
+        return pos;
       }
     }
     return source.length;
   }
 
-  private static Decoded authentic(
+  private static Decoded authenticate(
       byte[] source, int offset, int bytes, ByteBuffer header, KeyRing keys) {
-    if (header.getShort(FORMAT_AT) != FORMAT) {
-      return new Decoded.Unknown("format " + header.getShort(FORMAT_AT));
+    if (header.getShort(FORMAT_OFFSET) != FORMAT) {
+      return new Decoded.Unknown("format " + header.getShort(FORMAT_OFFSET));
     }
-    var key = keys.find(header.getInt(KEY_AT));
+    var key = keys.find(header.getInt(KEY_ID_OFFSET));
     if (key == null) {
-      return new Decoded.Unknown("key " + Integer.toHexString(header.getInt(KEY_AT)));
+      return new Decoded.Unknown("key " + Integer.toHexString(header.getInt(KEY_ID_OFFSET)));
     }
-    int macAt = bytes - ClusterKey.MAC_BYTES;
-    var mac = Arrays.copyOfRange(source, offset + macAt, offset + bytes);
-    if (!MessageDigest.isEqual(key.mac(Purpose.JOURNAL, source, offset, macAt), mac)) {
-      return new Decoded.Bad("MAC mismatch");
+    int macOffset = bytes - ClusterKey.MAC_BYTES;
+    var mac = Arrays.copyOfRange(source, offset + macOffset, offset + bytes);
+    if (!MessageDigest.isEqual(key.mac(Purpose.JOURNAL, source, offset, macOffset), mac)) {
+      return new Decoded.Corrupt("MAC mismatch");
     }
     return parse(source, offset, bytes, header);
   }
@@ -167,29 +170,29 @@ public record JournalRecord(
     int length = bytes - HEADER_BYTES - TRAILER_BYTES;
     var body = new String(source, offset + HEADER_BYTES, length, StandardCharsets.UTF_8);
     for (var kind : Kind.values()) {
-      if (kind.code == header.get(KIND_AT)) {
+      if (kind.code == header.get(KIND_OFFSET)) {
         try {
           return new Decoded.Ok(
               new JournalRecord(
                   kind,
-                  header.getLong(LIFE_AT),
-                  header.getLong(FIRST_AT),
-                  header.getLong(LAST_AT),
-                  header.getInt(ENTRIES_AT),
+                  header.getLong(INSTANCE_ID_OFFSET),
+                  header.getLong(FIRST_SEQ_OFFSET),
+                  header.getLong(LAST_SEQ_OFFSET),
+                  header.getInt(ENTRIES_OFFSET),
                   body),
               bytes);
         } catch (IllegalArgumentException e) {
-          return new Decoded.Bad(String.valueOf(e.getMessage()));
+          return new Decoded.Corrupt(String.valueOf(e.getMessage()));
         }
       }
     }
-    return new Decoded.Unknown("kind " + header.get(KIND_AT));
+    return new Decoded.Unknown("kind " + header.get(KIND_OFFSET));
   }
 
   private static int checksum(byte[] source, int offset, int length) {
-    var sum = new CRC32C();
-    sum.update(source, offset, length);
-    return (int) sum.getValue();
+    var checksum = new CRC32C();
+    checksum.update(source, offset, length);
+    return (int) checksum.getValue();
   }
 
   @Override

@@ -23,7 +23,7 @@ public record OriginMarker(
   /// The result of decoding a marker file.
   public sealed interface Decoded {
     /// Signed by this cluster. The caller must still compare the origin id and incarnation.
-    record Ours(OriginMarker marker) implements Decoded {}
+    record Authentic(OriginMarker marker) implements Decoded {}
 
     /// Well-formed, but names another cluster, so it cannot be authenticated.
     record Foreign(OriginMarker marker) implements Decoded {}
@@ -35,7 +35,8 @@ public record OriginMarker(
   }
 
   public OriginMarker {
-    FormatStrings.require(isId(clusterId) && isId(originId), "Cluster id and origin id must be 1 to 255 bytes");
+    FormatStrings.require(
+        isId(clusterId) && isId(originId), "Cluster id and origin id must be 1 to 255 bytes");
     FormatStrings.require(
         FormatStrings.isLowerHex(incarnation, INCARNATION_CHARS),
         "Incarnation must be 16 hexadecimal digits");
@@ -44,45 +45,48 @@ public record OriginMarker(
   }
 
   public byte[] encode(ClusterKey key) {
-    var mac = key.mac(Purpose.MARKER, json(key.keyId()).finish());
-    return json(key.keyId()).text("mac", HexFormat.of().formatHex(mac)).finish();
+    var mac = key.mac(Purpose.MARKER, toJsonWriter(key.keyId()).finish());
+    return toJsonWriter(key.keyId()).putString("mac", HexFormat.of().formatHex(mac)).finish();
   }
 
   /// Parses and authenticates a marker file.
-  public static Decoded decode(byte[] source, String ourClusterId, KeyRing keys) {
+  public static Decoded decode(byte[] source, String localClusterId, KeyRing keys) {
     if (source.length > MAX_BYTES) {
       return new Decoded.Unreadable("marker exceeds " + MAX_BYTES + " bytes");
     }
     try {
-      return read(source, ourClusterId, keys);
-    } catch (CanonicalJsonReader.Malformed | IllegalArgumentException | DateTimeException e) {
+      return read(source, localClusterId, keys);
+    } catch (CanonicalJsonReader.MalformedJsonException
+        | IllegalArgumentException
+        | DateTimeException e) {
       return new Decoded.Unreadable(String.valueOf(e.getMessage()));
     }
   }
 
-  private static Decoded read(byte[] source, String ourClusterId, KeyRing keys)
-      throws CanonicalJsonReader.Malformed {
+  private static Decoded read(byte[] source, String localClusterId, KeyRing keys)
+      throws CanonicalJsonReader.MalformedJsonException {
     var json = new CanonicalJsonReader(source, 0, source.length);
-    if (json.number("format") != FORMAT) {
+    if (json.readLong("format") != FORMAT) {
       throw json.malformed("unsupported format version");
     }
     var marker =
         new OriginMarker(
-            json.text("cluster_id"),
-            json.text("origin_id"),
-            json.text("incarnation"),
+            json.readString("cluster_id"),
+            json.readString("origin_id"),
+            json.readString("incarnation"),
             FORMAT,
-            SegmentManifest.readInstant(json.text("created")));
-    int keyId = HexFormat.fromHexDigits(json.text("key_id"));
-    String mac = json.text("mac");
+            SegmentManifest.parseInstant(json.readString("created")));
+    int keyId = HexFormat.fromHexDigits(json.readString("key_id"));
+    String mac = json.readString("mac");
     json.finish();
     FormatStrings.require(
-        FormatStrings.isLowerHex(mac, 2 * ClusterKey.MAC_BYTES), "MAC must be 64 hexadecimal digits");
-    var signed = marker.json(keyId).finish();
-    if (!Arrays.equals(marker.json(keyId).text("mac", mac).finish(), source)) {
+        FormatStrings.isLowerHex(mac, 2 * ClusterKey.MAC_BYTES),
+        "MAC must be 64 hexadecimal digits");
+    var signed = marker.toJsonWriter(keyId).finish();
+    if (!Arrays.equals(marker.toJsonWriter(keyId).putString("mac", mac).finish(), source)) {
       throw json.malformed("non-canonical JSON");
     }
-    if (!marker.clusterId.equals(ourClusterId)) {
+    if (!marker.clusterId.equals(localClusterId)) {
       return new Decoded.Foreign(marker);
     }
     var key = keys.find(keyId);
@@ -90,19 +94,19 @@ public record OriginMarker(
       return new Decoded.WrongKey(marker);
     }
     // The key id matches, so a MAC mismatch means altered content rather than a wrong key.
-    return key.verifies(Purpose.MARKER, signed, HexFormat.of().parseHex(mac))
-        ? new Decoded.Ours(marker)
+    return key.verifyMac(Purpose.MARKER, signed, HexFormat.of().parseHex(mac))
+        ? new Decoded.Authentic(marker)
         : new Decoded.Unreadable("MAC mismatch: the marker is damaged or forged");
   }
 
-  private CanonicalJsonWriter json(int keyId) {
+  private CanonicalJsonWriter toJsonWriter(int keyId) {
     return new CanonicalJsonWriter()
-        .number("format", format)
-        .text("cluster_id", clusterId)
-        .text("origin_id", originId)
-        .text("incarnation", incarnation)
-        .text("created", SegmentManifest.writeInstant(created))
-        .text("key_id", HexFormat.of().toHexDigits(keyId));
+        .putLong("format", format)
+        .putString("cluster_id", clusterId)
+        .putString("origin_id", originId)
+        .putString("incarnation", incarnation)
+        .putString("created", SegmentManifest.formatInstant(created))
+        .putString("key_id", HexFormat.of().toHexDigits(keyId));
   }
 
   private static boolean isId(String text) {

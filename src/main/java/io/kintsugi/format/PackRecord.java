@@ -17,7 +17,7 @@ public final class PackRecord {
 
   private PackRecord() {}
 
-  public static long bytes(ShardHeader header) {
+  public static long recordBytes(ShardHeader header) {
     return header.fileBytes() - GAP_BYTES;
   }
 
@@ -27,18 +27,18 @@ public final class PackRecord {
   }
 
   /// Converts an offset in a shard file, which must be outside the padding, to a record offset.
-  public static long offset(long fileOffset) {
+  public static long toRecordOffset(long fileOffset) {
     boolean inGap = fileOffset >= ShardHeader.BYTES && fileOffset < StripeLayout.FILE_HEADER_BYTES;
     FormatStrings.require(!inGap, "Offset is within the header padding, which packs do not store");
     return fileOffset < ShardHeader.BYTES ? fileOffset : fileOffset - GAP_BYTES;
   }
 
   /// Rounds up to the next offset at which a record may start.
-  public static long aligned(long offset) {
+  public static long alignUp(long offset) {
     return (offset + ALIGN_BYTES - 1) & -ALIGN_BYTES;
   }
 
-  public static boolean isPlace(long offset, long recordBytes) {
+  public static boolean isValidRange(long offset, long recordBytes) {
     return offset >= 0
         && offset <= MAX_BYTES
         && offset % ALIGN_BYTES == 0
@@ -50,11 +50,11 @@ public final class PackRecord {
   ///
   /// @param head the first 128 bytes of the record, or all of it if it is shorter
   /// @return a description of the mismatch, or null if there is none
-  public static @Nullable String objection(
+  public static @Nullable String validate(
       StoragePaths.ShardName name, byte[] head, long recordBytes) {
     return switch (ShardHeader.decode(head, 0)) {
-      case ShardHeader.Decoded.Bad(var problem) ->
-          "invalid header: " + ShardDefect.ofHeader(problem).inWords();
+      case ShardHeader.Decoded.Invalid(var problem) ->
+          "invalid header: " + ShardDefect.ofHeader(problem).description();
       case ShardHeader.Decoded.Ok(var header) -> {
         if (!header.writeId().equals(name.writeId())) {
           yield "header belongs to another write, " + header.writeId();
@@ -62,8 +62,10 @@ public final class PackRecord {
         if (header.index() != name.index()) {
           yield "header has another index, " + header.index();
         }
-        long right = bytes(header);
-        yield right == recordBytes ? null : "record has " + recordBytes + " bytes instead of " + right;
+        long expectedBytes = recordBytes(header);
+        yield expectedBytes == recordBytes
+            ? null
+            : "record has " + recordBytes + " bytes instead of " + expectedBytes;
       }
     };
   }

@@ -35,7 +35,8 @@ public record PartialManifest(
     public static final int MAX_PART = 10_000;
 
     public Upload {
-      FormatStrings.require(FormatStrings.isId(id), "Upload id must be 1 to 36 characters of 0-9 A-Z a-z _ -");
+      FormatStrings.require(
+          FormatStrings.isId(id), "Upload id must be 1 to 36 characters of 0-9 A-Z a-z _ -");
       FormatStrings.require(part >= 1 && part <= MAX_PART, "Part number must be 1 to 10000");
     }
   }
@@ -43,15 +44,18 @@ public record PartialManifest(
   /// The position of a segment within its object or part.
   public record Segment(int ordinal, long offset, long sizeBytes, boolean last) {
     public Segment {
-      FormatStrings.require(ordinal >= 0 && offset >= 0, "Segment ordinal and offset must not be negative");
       FormatStrings.require(
-          ordinal == 0 ? offset == 0 : offset > 0, "Offset must be 0 for the first segment and positive otherwise");
-      FormatStrings.require(StripeLayout.isValid(sizeBytes), "Segment size must be 0 to 2^40 bytes");
+          ordinal >= 0 && offset >= 0, "Segment ordinal and offset must not be negative");
+      FormatStrings.require(
+          ordinal == 0 ? offset == 0 : offset > 0,
+          "Offset must be 0 for the first segment and positive otherwise");
+      FormatStrings.require(
+          StripeLayout.isValid(sizeBytes), "Segment size must be 0 to 2^40 bytes");
       FormatStrings.require(offset <= Long.MAX_VALUE - sizeBytes, "Object size exceeds 63 bits");
     }
 
     /// Returns the segment of a single-segment object.
-    public static Segment only(long sizeBytes) {
+    public static Segment single(long sizeBytes) {
       return new Segment(0, 0, sizeBytes, true);
     }
 
@@ -84,8 +88,7 @@ public record PartialManifest(
     }
 
     private static SortedMap<String, String> sorted(Map<String, String> entries) {
-      FormatStrings.require(
-          entries.size() <= MAX_ENTRIES, "Too many headers or metadata entries");
+      FormatStrings.require(entries.size() <= MAX_ENTRIES, "Too many headers or metadata entries");
       var copy = new TreeMap<String, String>(FormatStrings.BYTE_ORDER);
       entries.forEach((name, value) -> {
         requireUnicode(name);
@@ -99,8 +102,9 @@ public record PartialManifest(
   public PartialManifest {
     requireUnicode(bucket);
     requireUnicode(key);
-    FormatStrings.require(isWithin(bucket, MAX_BUCKET_BYTES), "Bucket name must be 1 to 255 bytes");
-    FormatStrings.require(isWithin(key, MAX_KEY_BYTES), "Key must be 1 to 1024 bytes");
+    FormatStrings.require(
+        hasValidLength(bucket, MAX_BUCKET_BYTES), "Bucket name must be 1 to 255 bytes");
+    FormatStrings.require(hasValidLength(key, MAX_KEY_BYTES), "Key must be 1 to 1024 bytes");
     FormatStrings.require(
         version == null || FormatStrings.isId(version),
         "Version id must be 1 to 36 characters of 0-9 A-Z a-z _ -");
@@ -110,22 +114,24 @@ public record PartialManifest(
         upload == null || !segment.last(), "A multipart segment cannot be marked as last");
     created = created.truncatedTo(ChronoUnit.MILLIS);
     FormatStrings.require(
-        !created.isBefore(YEAR_ZERO) && created.isBefore(YEAR_10000), "Creation year must have four digits");
+        !created.isBefore(YEAR_ZERO) && created.isBefore(YEAR_10000),
+        "Creation year must have four digits");
   }
 
-  public PartialManifest as(ErasureGeometry other) {
+  public PartialManifest withGeometry(ErasureGeometry newGeometry) {
     return new PartialManifest(
-        writeId, bucket, key, version, upload, segment, created, attributes, other);
+        writeId, bucket, key, version, upload, segment, created, attributes, newGeometry);
   }
 
-  public StripeLayout striping() {
+  public StripeLayout layout() {
     return new StripeLayout(geometry, segment.sizeBytes());
   }
 
   /// Returns the footer length, which does not depend on the digest values.
   public int footerBytes() {
     int bytes =
-        SegmentManifest.write(this, null, null, placeholders()).length + ShardFooter.TRAILER_BYTES;
+        SegmentManifest.write(this, null, null, placeholderDigests()).length
+            + ShardFooter.TRAILER_BYTES;
     FormatStrings.require(
         bytes <= ShardFooter.MAX_BYTES, "Key and metadata do not fit in a shard footer");
     return bytes;
@@ -133,7 +139,7 @@ public record PartialManifest(
 
   /// Builds the header of one shard. [ShardHeader#withIndex] derives the others more cheaply.
   public ShardHeader header(int index) {
-    return ShardHeader.of(writeId, index, striping(), footerBytes());
+    return ShardHeader.of(writeId, index, layout(), footerBytes());
   }
 
   /// Completes the manifest. `shardSha256` is ordered by shard index.
@@ -142,11 +148,11 @@ public record PartialManifest(
     return new SegmentManifest(this, etag, partMd5, shardSha256);
   }
 
-  private List<String> placeholders() {
+  private List<String> placeholderDigests() {
     return Collections.nCopies(geometry.n(), "0".repeat(SegmentManifest.SHA256_CHARS));
   }
 
-  private static boolean isWithin(String text, int maxBytes) {
+  private static boolean hasValidLength(String text, int maxBytes) {
     return !text.isEmpty() && FormatStrings.utf8Bytes(text) <= maxBytes;
   }
 

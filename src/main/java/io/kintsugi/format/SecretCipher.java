@@ -15,7 +15,7 @@ import javax.crypto.spec.GCMParameterSpec;
 /// another. The text form is `w1.<key id>.<base64 of nonce and ciphertext>`.
 public final class SecretCipher {
   private static final String CIPHER = "AES/GCM/NoPadding";
-  private static final String START = "w1.";
+  private static final String PREFIX = "w1.";
   private static final int NONCE_BYTES = 12;
   private static final int TAG_BITS = 128;
   private static final int ID_CHARS = 8;
@@ -24,18 +24,18 @@ public final class SecretCipher {
   private SecretCipher() {}
 
   /// Encrypts with the current key.
-  public static String wrap(KeyRing keys, String purpose, byte[] plain) {
+  public static String wrap(KeyRing keys, String purpose, byte[] plaintext) {
     var nonce = new byte[NONCE_BYTES];
     RANDOM.nextBytes(nonce);
     var key = keys.current();
     try {
-      var sealed = cipher(Cipher.ENCRYPT_MODE, key, purpose, nonce).doFinal(plain);
-      var both = Arrays.copyOf(nonce, NONCE_BYTES + sealed.length);
-      System.arraycopy(sealed, 0, both, NONCE_BYTES, sealed.length);
-      return START
+      var ciphertext = newCipher(Cipher.ENCRYPT_MODE, key, purpose, nonce).doFinal(plaintext);
+      var payload = Arrays.copyOf(nonce, NONCE_BYTES + ciphertext.length);
+      System.arraycopy(ciphertext, 0, payload, NONCE_BYTES, ciphertext.length);
+      return PREFIX
           + HexFormat.of().toHexDigits(key.keyId())
           + "."
-          + Base64.getEncoder().encodeToString(both);
+          + Base64.getEncoder().encodeToString(payload);
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(CIPHER + " is not available in this JDK", e);
     }
@@ -44,28 +44,29 @@ public final class SecretCipher {
   /// Decrypts a secret.
   ///
   /// @throws IllegalArgumentException if the text is malformed, its key is unknown or
-  ///     authentication fails; the message never includes the secret
+  ///   authentication fails; the message never includes the secret
   public static byte[] unwrap(KeyRing keys, String purpose, String text) {
-    int dot = START.length() + ID_CHARS;
+    int dot = PREFIX.length() + ID_CHARS;
     FormatStrings.require(
-        text.startsWith(START) && text.length() > dot && text.charAt(dot) == '.',
+        text.startsWith(PREFIX) && text.length() > dot && text.charAt(dot) == '.',
         "Malformed encrypted secret");
-    int keyId = HexFormat.fromHexDigits(text, START.length(), dot);
+    int keyId = HexFormat.fromHexDigits(text, PREFIX.length(), dot);
     var key = keys.find(keyId);
     if (key == null) {
-      throw new IllegalArgumentException("Secret was encrypted with a key that this node does not have");
+      throw new IllegalArgumentException(
+          "Secret was encrypted with a key that this node does not have");
     }
-    var both = Base64.getDecoder().decode(text.substring(dot + 1));
-    FormatStrings.require(both.length > NONCE_BYTES, "Malformed encrypted secret");
+    var payload = Base64.getDecoder().decode(text.substring(dot + 1));
+    FormatStrings.require(payload.length > NONCE_BYTES, "Malformed encrypted secret");
     try {
-      return cipher(Cipher.DECRYPT_MODE, key, purpose, Arrays.copyOf(both, NONCE_BYTES))
-          .doFinal(both, NONCE_BYTES, both.length - NONCE_BYTES);
+      return newCipher(Cipher.DECRYPT_MODE, key, purpose, Arrays.copyOf(payload, NONCE_BYTES))
+          .doFinal(payload, NONCE_BYTES, payload.length - NONCE_BYTES);
     } catch (GeneralSecurityException e) {
       throw new IllegalArgumentException("Cannot decrypt secret: authentication failed", e);
     }
   }
 
-  private static Cipher cipher(int mode, ClusterKey key, String purpose, byte[] nonce)
+  private static Cipher newCipher(int mode, ClusterKey key, String purpose, byte[] nonce)
       throws GeneralSecurityException {
     var cipher = Cipher.getInstance(CIPHER);
     cipher.init(mode, key.wrappingKey(), new GCMParameterSpec(TAG_BITS, nonce));

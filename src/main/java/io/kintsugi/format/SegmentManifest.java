@@ -33,7 +33,7 @@ public record SegmentManifest(
   private static final int PART_DIGITS = 5;
   private static final int ORDINAL_DIGITS = 10;
   private static final Pattern ETAG = Pattern.compile("[0-9a-f]{32}(-[1-9][0-9]{0,4})?");
-  private static final DateTimeFormatter CREATED =
+  private static final DateTimeFormatter TIMESTAMP_FORMAT =
       DateTimeFormatter.ofPattern("uuuu-MM-dd'T'HH:mm:ss.SSS'Z'", Locale.ROOT)
           .withZone(ZoneOffset.UTC);
 
@@ -41,15 +41,19 @@ public record SegmentManifest(
     FormatStrings.require(
         draft.segment().last() == (etag != null), "ETag must be set in the last segment only");
     FormatStrings.require(
-        etag == null || ETAG.matcher(etag).matches(), "ETag must be an MD5 with an optional part count");
+        etag == null || ETAG.matcher(etag).matches(),
+        "ETag must be an MD5 with an optional part count");
     FormatStrings.require(
-        (draft.upload() != null) == (partMd5 != null), "Part MD5 must be set in multipart segments only");
+        (draft.upload() != null) == (partMd5 != null),
+        "Part MD5 must be set in multipart segments only");
     FormatStrings.require(
-        partMd5 == null || FormatStrings.isLowerHex(partMd5, MD5_CHARS), "MD5 must be 32 hexadecimal digits");
+        partMd5 == null || FormatStrings.isLowerHex(partMd5, MD5_CHARS),
+        "MD5 must be 32 hexadecimal digits");
     shardSha256 = List.copyOf(shardSha256);
-    FormatStrings.require(shardSha256.size() == draft.geometry().n(), "Expected one digest per shard");
     FormatStrings.require(
-        shardSha256.stream().allMatch(sum -> FormatStrings.isLowerHex(sum, SHA256_CHARS)),
+        shardSha256.size() == draft.geometry().n(), "Expected one digest per shard");
+    FormatStrings.require(
+        shardSha256.stream().allMatch(digest -> FormatStrings.isLowerHex(digest, SHA256_CHARS)),
         "SHA-256 must be 64 hexadecimal digits");
   }
 
@@ -59,7 +63,7 @@ public record SegmentManifest(
   }
 
   /// Returns whether the header has the same write id, geometry and segment size.
-  public boolean describes(ShardHeader header) {
+  public boolean matches(ShardHeader header) {
     return draft.writeId().equals(header.writeId())
         && draft.geometry().equals(header.geometry())
         && draft.segment().sizeBytes() == header.segmentBytes();
@@ -79,89 +83,93 @@ public record SegmentManifest(
     var segment = draft.segment();
     var attributes = draft.attributes();
     return new CanonicalJsonWriter()
-        .number("format", FORMAT)
-        .text("write_id", draft.writeId().toString())
-        .text("bucket", draft.bucket())
-        .text("key", draft.key())
-        .wideText("version", draft.version(), ID_CHARS)
-        .wideText("upload", upload == null ? null : upload.id(), ID_CHARS)
-        .wideNumber("part", upload == null ? null : (Long) (long) upload.part(), PART_DIGITS)
-        .wideNumber("segment", (long) segment.ordinal(), ORDINAL_DIGITS)
-        .wideNumber("offset", segment.offset(), SIZE_DIGITS)
-        .wideNumber("segment_size", segment.sizeBytes(), SIZE_DIGITS)
-        .wideFlag("last", segment.last())
-        .wideNumber("object_size", segment.objectSizeBytes(), SIZE_DIGITS)
-        .wideText("etag", etag, ETAG_CHARS)
-        .wideText("part_md5", partMd5, MD5_CHARS)
-        .text("created", writeInstant(draft.created()))
-        .nullableText("content_type", attributes.contentType())
-        .map("headers", attributes.headers())
-        .map("metadata", attributes.metadata())
-        .number("k", draft.geometry().k())
-        .number("m", draft.geometry().m())
-        .number("matrix", ShardHeader.MATRIX)
-        .texts("shards", shardSha256)
+        .putLong("format", FORMAT)
+        .putString("write_id", draft.writeId().toString())
+        .putString("bucket", draft.bucket())
+        .putString("key", draft.key())
+        .putPaddedString("version", draft.version(), ID_CHARS)
+        .putPaddedString("upload", upload == null ? null : upload.id(), ID_CHARS)
+        .putPaddedLong("part", upload == null ? null : (Long) (long) upload.part(), PART_DIGITS)
+        .putPaddedLong("segment", (long) segment.ordinal(), ORDINAL_DIGITS)
+        .putPaddedLong("offset", segment.offset(), SIZE_DIGITS)
+        .putPaddedLong("segment_size", segment.sizeBytes(), SIZE_DIGITS)
+        .putPaddedBoolean("last", segment.last())
+        .putPaddedLong("object_size", segment.objectSizeBytes(), SIZE_DIGITS)
+        .putPaddedString("etag", etag, ETAG_CHARS)
+        .putPaddedString("part_md5", partMd5, MD5_CHARS)
+        .putString("created", formatInstant(draft.created()))
+        .putNullableString("content_type", attributes.contentType())
+        .putMap("headers", attributes.headers())
+        .putMap("metadata", attributes.metadata())
+        .putLong("k", draft.geometry().k())
+        .putLong("m", draft.geometry().m())
+        .putLong("matrix", ShardHeader.MATRIX)
+        .putStrings("shards", shardSha256)
         .finish();
   }
 
   /// Parses padded canonical JSON. Input that does not re-encode to the same bytes is malformed.
   static SegmentManifest read(byte[] source, int offset, int length)
-      throws CanonicalJsonReader.Malformed {
+      throws CanonicalJsonReader.MalformedJsonException {
     SegmentManifest manifest;
     try {
       manifest = readFields(new CanonicalJsonReader(source, offset, length));
     } catch (IllegalArgumentException | DateTimeException | ArithmeticException e) {
-      throw new CanonicalJsonReader.Malformed("invalid manifest field: " + e.getMessage());
+      throw new CanonicalJsonReader.MalformedJsonException(
+          "invalid manifest field: " + e.getMessage());
     }
     var canonical = manifest.toCanonicalJson();
     if (!Arrays.equals(source, offset, offset + length, canonical, 0, canonical.length)) {
-      throw new CanonicalJsonReader.Malformed("non-canonical JSON");
+      throw new CanonicalJsonReader.MalformedJsonException("non-canonical JSON");
     }
     return manifest;
   }
 
   private static SegmentManifest readFields(CanonicalJsonReader json)
-      throws CanonicalJsonReader.Malformed {
-    if (json.number("format") != FORMAT) {
-      throw new CanonicalJsonReader.UnknownFormat();
+      throws CanonicalJsonReader.MalformedJsonException {
+    if (json.readLong("format") != FORMAT) {
+      throw new CanonicalJsonReader.UnknownFormatException();
     }
-    var writeId = WriteId.parse(json.text("write_id"));
-    String bucket = json.text("bucket");
-    String key = json.text("key");
-    String version = json.nullableText("version");
+    var writeId = WriteId.parse(json.readString("write_id"));
+    String bucket = json.readString("bucket");
+    String key = json.readString("key");
+    String version = json.readNullableString("version");
     var upload = readUpload(json);
     var segment = readSegment(json);
     requireObjectSize(json, segment);
-    String etag = json.nullableText("etag");
-    String partMd5 = json.nullableText("part_md5");
-    var created = readInstant(json.text("created"));
+    String etag = json.readNullableString("etag");
+    String partMd5 = json.readNullableString("part_md5");
+    var created = parseInstant(json.readString("created"));
     var attributes =
         new Attributes(
-            json.nullableText("content_type"), json.map("headers"), json.map("metadata"));
+            json.readNullableString("content_type"),
+            json.readMap("headers"),
+            json.readMap("metadata"));
     var geometry =
-        new ErasureGeometry(Math.toIntExact(json.number("k")), Math.toIntExact(json.number("m")));
-    if (json.number("matrix") != ShardHeader.MATRIX) {
-      throw new CanonicalJsonReader.UnknownFormat();
+        new ErasureGeometry(
+            Math.toIntExact(json.readLong("k")), Math.toIntExact(json.readLong("m")));
+    if (json.readLong("matrix") != ShardHeader.MATRIX) {
+      throw new CanonicalJsonReader.UnknownFormatException();
     }
-    var shards = json.texts("shards");
+    var shards = json.readStrings("shards");
     json.finish();
     return new PartialManifest(
             writeId, bucket, key, version, upload, segment, created, attributes, geometry)
         .seal(etag, partMd5, shards);
   }
 
-  static String writeInstant(Instant instant) {
-    return CREATED.format(instant);
+  static String formatInstant(Instant instant) {
+    return TIMESTAMP_FORMAT.format(instant);
   }
 
-  static Instant readInstant(String text) {
-    return CREATED.parse(text, Instant::from);
+  static Instant parseInstant(String text) {
+    return TIMESTAMP_FORMAT.parse(text, Instant::from);
   }
 
   private static @Nullable Upload readUpload(CanonicalJsonReader json)
-      throws CanonicalJsonReader.Malformed {
-    String id = json.nullableText("upload");
-    Long part = json.nullableNumber("part");
+      throws CanonicalJsonReader.MalformedJsonException {
+    String id = json.readNullableString("upload");
+    Long part = json.readNullableLong("part");
     if (id == null && part == null) {
       return null;
     }
@@ -172,17 +180,17 @@ public record SegmentManifest(
   }
 
   private static Segment readSegment(CanonicalJsonReader json)
-      throws CanonicalJsonReader.Malformed {
+      throws CanonicalJsonReader.MalformedJsonException {
     return new Segment(
-        Math.toIntExact(json.number("segment")),
-        json.number("offset"),
-        json.number("segment_size"),
-        json.flag("last"));
+        Math.toIntExact(json.readLong("segment")),
+        json.readLong("offset"),
+        json.readLong("segment_size"),
+        json.readBoolean("last"));
   }
 
   private static void requireObjectSize(CanonicalJsonReader json, Segment segment)
-      throws CanonicalJsonReader.Malformed {
-    Long objectSize = json.nullableNumber("object_size");
+      throws CanonicalJsonReader.MalformedJsonException {
+    Long objectSize = json.readNullableLong("object_size");
     if (!Objects.equals(objectSize, segment.objectSizeBytes())) {
       throw json.malformed("object size does not match the segment");
     }

@@ -7,19 +7,19 @@ import java.util.zip.CRC32C;
 /// write, shard and position, followed by the payload. One CRC32C covers both.
 public final class ShardBlock {
   private static final int MAGIC = 0x4B54424B; // KTBK
-  private static final int MAGIC_AT = 4;
-  private static final int NUMBER_AT = 8;
-  private static final int WRITE_ID_AT = 16;
-  private static final int INDEX_AT = 32;
-  private static final int K_AT = 33;
-  private static final int M_AT = 34;
-  private static final int PAYLOAD_BYTES_AT = 36;
-  private static final int UNNAMED_AT = 40;
+  private static final int MAGIC_OFFSET = 4;
+  private static final int NUMBER_OFFSET = 8;
+  private static final int WRITE_ID_OFFSET = 16;
+  private static final int INDEX_OFFSET = 32;
+  private static final int K_OFFSET = 33;
+  private static final int M_OFFSET = 34;
+  private static final int PAYLOAD_LENGTH_OFFSET = 36;
+  private static final int RESERVED_OFFSET = 40;
 
   private ShardBlock() {}
 
   /// The result of verifying a block. Only [#GOOD] blocks may be served.
-  public enum Verdict {
+  public enum BlockStatus {
     GOOD,
     BAD_MAGIC,
     BAD_CHECKSUM,
@@ -28,11 +28,11 @@ public final class ShardBlock {
     WRONG_INDEX,
     WRONG_GEOMETRY,
     WRONG_NUMBER,
-    BAD_UNNAMED
+    BAD_RESERVED
   }
 
   /// Writes the block header at `offset`. The payload must already be at `offset + 64`.
-  public static void encodeHead(
+  public static void encodeHeader(
       byte[] buffer,
       int offset,
       WriteId writeId,
@@ -41,17 +41,18 @@ public final class ShardBlock {
       int m,
       long blockNumber,
       int payloadBytes) {
-    var head = ByteBuffer.wrap(buffer, offset, StripeLayout.HEAD_BYTES);
+    var head = ByteBuffer.wrap(buffer, offset, StripeLayout.BLOCK_HEADER_BYTES);
     putFields(head, writeId, index, k, m, blockNumber, payloadBytes);
     head.putInt(
-        offset, checksum(ByteBuffer.wrap(buffer, offset, StripeLayout.HEAD_BYTES + payloadBytes)));
+        offset,
+        checksum(ByteBuffer.wrap(buffer, offset, StripeLayout.BLOCK_HEADER_BYTES + payloadBytes)));
   }
 
   /// Writes the header of a block whose payload is not available yet.
   ///
   /// @return the running checksum; update it with the payload and pass it to [#seal]
   public static CRC32C begin(byte[] block, ShardHeader header, int blockNumber) {
-    int payloadBytes = header.striping().cellBytes(blockNumber);
+    int payloadBytes = header.layout().cellBytes(blockNumber);
     putFields(
         ByteBuffer.wrap(block),
         header.writeId(),
@@ -60,14 +61,14 @@ public final class ShardBlock {
         header.m(),
         blockNumber,
         payloadBytes);
-    var sum = new CRC32C();
-    sum.update(block, MAGIC_AT, StripeLayout.HEAD_BYTES - MAGIC_AT);
-    return sum;
+    var checksum = new CRC32C();
+    checksum.update(block, MAGIC_OFFSET, StripeLayout.BLOCK_HEADER_BYTES - MAGIC_OFFSET);
+    return checksum;
   }
 
   /// Stores the final checksum in a block started with [#begin].
-  public static void seal(byte[] block, CRC32C sum) {
-    ByteBuffer.wrap(block).putInt((int) sum.getValue());
+  public static void seal(byte[] block, CRC32C checksum) {
+    ByteBuffer.wrap(block).putInt((int) checksum.getValue());
   }
 
   private static void putFields(
@@ -85,7 +86,7 @@ public final class ShardBlock {
   }
 
   /// Verifies a block's checksum and compares its header with the expected values.
-  public static Verdict verify(
+  public static BlockStatus verify(
       byte[] buffer,
       int offset,
       int length,
@@ -99,7 +100,7 @@ public final class ShardBlock {
     return verify(block, writeId, index, k, m, blockNumber, payloadBytes);
   }
 
-  private static Verdict verify(
+  private static BlockStatus verify(
       ByteBuffer block,
       WriteId writeId,
       int index,
@@ -107,58 +108,58 @@ public final class ShardBlock {
       int m,
       long blockNumber,
       int payloadBytes) {
-    if (block.remaining() != StripeLayout.HEAD_BYTES + payloadBytes) {
-      return Verdict.WRONG_LENGTH;
+    if (block.remaining() != StripeLayout.BLOCK_HEADER_BYTES + payloadBytes) {
+      return BlockStatus.WRONG_LENGTH;
     }
     var head = block.slice();
-    if (head.getInt(MAGIC_AT) != MAGIC) {
-      return Verdict.BAD_MAGIC;
+    if (head.getInt(MAGIC_OFFSET) != MAGIC) {
+      return BlockStatus.BAD_MAGIC;
     }
     if (head.getInt(0) != checksum(block)) {
-      return Verdict.BAD_CHECKSUM;
+      return BlockStatus.BAD_CHECKSUM;
     }
-    if (head.getLong(WRITE_ID_AT) != writeId.session()
-        || head.getLong(WRITE_ID_AT + Long.BYTES) != writeId.counter()) {
-      return Verdict.WRONG_WRITE;
+    if (head.getLong(WRITE_ID_OFFSET) != writeId.session()
+        || head.getLong(WRITE_ID_OFFSET + Long.BYTES) != writeId.counter()) {
+      return BlockStatus.WRONG_WRITE;
     }
-    if (head.get(INDEX_AT) != index) {
-      return Verdict.WRONG_INDEX;
+    if (head.get(INDEX_OFFSET) != index) {
+      return BlockStatus.WRONG_INDEX;
     }
-    if (head.get(K_AT) != k || head.get(M_AT) != m) {
-      return Verdict.WRONG_GEOMETRY;
+    if (head.get(K_OFFSET) != k || head.get(M_OFFSET) != m) {
+      return BlockStatus.WRONG_GEOMETRY;
     }
-    if (head.getLong(NUMBER_AT) != blockNumber) {
-      return Verdict.WRONG_NUMBER;
+    if (head.getLong(NUMBER_OFFSET) != blockNumber) {
+      return BlockStatus.WRONG_NUMBER;
     }
-    if (head.getInt(PAYLOAD_BYTES_AT) != payloadBytes) {
-      return Verdict.WRONG_LENGTH;
+    if (head.getInt(PAYLOAD_LENGTH_OFFSET) != payloadBytes) {
+      return BlockStatus.WRONG_LENGTH;
     }
-    return unnamedAreZero(head) ? Verdict.GOOD : Verdict.BAD_UNNAMED;
+    return isReservedZero(head) ? BlockStatus.GOOD : BlockStatus.BAD_RESERVED;
   }
 
   /// Verifies a block of the shard described by `header`.
-  public static Verdict verify(
+  public static BlockStatus verify(
       byte[] buffer, int offset, int length, ShardHeader header, int blockNumber) {
     return verify(ByteBuffer.wrap(buffer, offset, length), header, blockNumber);
   }
 
   /// Verifies the buffer's remaining bytes without changing its position.
-  public static Verdict verify(ByteBuffer block, ShardHeader header, int blockNumber) {
-    int payload = header.striping().cellBytes(blockNumber);
+  public static BlockStatus verify(ByteBuffer block, ShardHeader header, int blockNumber) {
+    int payload = header.layout().cellBytes(blockNumber);
     return verify(
         block, header.writeId(), header.index(), header.k(), header.m(), blockNumber, payload);
   }
 
-  private static boolean unnamedAreZero(ByteBuffer head) {
-    return head.get(M_AT + 1) == 0
-        && head.getLong(UNNAMED_AT) == 0
-        && head.getLong(UNNAMED_AT + 8) == 0
-        && head.getLong(UNNAMED_AT + 16) == 0;
+  private static boolean isReservedZero(ByteBuffer head) {
+    return head.get(M_OFFSET + 1) == 0
+        && head.getLong(RESERVED_OFFSET) == 0
+        && head.getLong(RESERVED_OFFSET + 8) == 0
+        && head.getLong(RESERVED_OFFSET + 16) == 0;
   }
 
   private static int checksum(ByteBuffer block) {
-    var sum = new CRC32C();
-    sum.update(block.slice().position(MAGIC_AT));
-    return (int) sum.getValue();
+    var checksum = new CRC32C();
+    checksum.update(block.slice().position(MAGIC_OFFSET));
+    return (int) checksum.getValue();
   }
 }

@@ -11,46 +11,46 @@ import org.jspecify.annotations.Nullable;
 /// @param footerSha256 digest of the footer as read, for comparison with the catalog
 /// @param shardSha256 digest of header and blocks, if a forensic check reached the end
 /// @param blocksIntact true if every block was read and verified, regardless of header and footer;
-///     false after a normal check of a non-empty shard
+///   false after a normal check of a non-empty shard
 /// @param footerMissing true if the file ends before the footer starts
 public record ShardCheckResult(
-    ShardCheckStatus verdict,
+    ShardCheckStatus status,
     ShardChecker.Depth depth,
-    List<ShardDefect> faults,
-    long faultCount,
+    List<ShardDefect> defects,
+    long defectCount,
     @Nullable ShardHeader header,
     @Nullable SegmentManifest manifest,
     @Nullable String footerSha256,
     @Nullable String shardSha256,
-    boolean blocksSound,
+    boolean blocksIntact,
     boolean footerMissing) {
   public ShardCheckResult {
-    faults = List.copyOf(faults);
+    defects = List.copyOf(defects);
   }
 
   /// Returns whether only the header or footer is damaged, so no block needs reconstruction.
-  public boolean manifestOnly() {
-    return verdict == ShardCheckStatus.CORRUPT
-        && blocksSound
-        && faults.stream().allMatch(fault -> fault.reason().isOfManifest());
+  public boolean isMetadataOnlyDamage() {
+    return status == ShardCheckStatus.CORRUPT
+        && blocksIntact
+        && defects.stream().allMatch(defect -> defect.reason().isMetadataOnly());
   }
 
   /// Describes the first defect, or returns null if there is none.
   public @Nullable String detail() {
-    if (faults.isEmpty()) {
+    if (defects.isEmpty()) {
       return null;
     }
-    var first = faults.getFirst();
-    String where = first.block() == ShardDefect.NO_BLOCK ? "" : " (block " + first.block() + ")";
-    String more = faultCount == 1 ? "" : ", " + (faultCount - 1) + " more";
-    return first.reason().inWords() + " at " + first.offset() + where + more;
+    var first = defects.getFirst();
+    String location = first.block() == ShardDefect.NO_BLOCK ? "" : " (block " + first.block() + ")";
+    String more = defectCount == 1 ? "" : ", " + (defectCount - 1) + " more";
+    return first.reason().description() + " at " + first.offset() + location + more;
   }
 
   /// Returns whether a deeper check might classify this as an intact shard of another write.
   public boolean mayBeStale() {
-    return verdict == ShardCheckStatus.CORRUPT
+    return status == ShardCheckStatus.CORRUPT
         && !depth.readsBlocks()
-        && faults.stream().anyMatch(fault -> fault.reason() == ShardDefect.Reason.OTHER_WRITE)
-        && faults.stream().allMatch(fault -> fault.reason().kind() == ShardDefect.Kind.IDENTITY);
+        && defects.stream().anyMatch(defect -> defect.reason() == ShardDefect.Reason.OTHER_WRITE)
+        && defects.stream().allMatch(defect -> defect.reason().kind() == ShardDefect.Kind.IDENTITY);
   }
 }

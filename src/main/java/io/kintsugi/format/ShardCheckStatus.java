@@ -23,20 +23,21 @@ public enum ShardCheckStatus {
   /// Damage takes precedence because checksums do not depend on the key. Unverifiable content comes
   /// next, then identity. [#STALE] requires that all blocks were read; a shallower check reports
   /// another write's shard as corrupt.
-  public static ShardCheckStatus of(Set<ShardDefect.Reason> reasons, ShardChecker.Depth depth) {
+  public static ShardCheckStatus classify(
+      Set<ShardDefect.Reason> reasons, ShardChecker.Depth depth) {
     boolean damaged = false;
-    boolean unjudged = false;
+    boolean unverifiable = false;
     for (var reason : reasons) {
       switch (reason.kind()) {
         case DAMAGE -> damaged = true;
-        case UNJUDGED -> unjudged = true;
+        case UNVERIFIABLE -> unverifiable = true;
         case IDENTITY -> {}
       }
     }
     if (damaged) {
       return CORRUPT;
     }
-    if (unjudged) {
+    if (unverifiable) {
       return UNKNOWN;
     }
     if (reasons.contains(ShardDefect.Reason.OTHER_WRITE)) {
@@ -47,7 +48,7 @@ public enum ShardCheckStatus {
 
   /// Classifies a file that was not found. Unless the origin's marker was verified afterwards, the
   /// whole disk may be gone, so the shard is only unreachable.
-  public static ShardCheckStatus ofAbsentName(boolean markerVerifiedAfterwards) {
+  public static ShardCheckStatus classifyNotFound(boolean markerVerifiedAfterwards) {
     return markerVerifiedAfterwards ? MISSING : UNREACHABLE;
   }
 }

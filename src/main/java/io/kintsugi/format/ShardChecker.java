@@ -13,24 +13,24 @@ import org.jspecify.annotations.Nullable;
 /// calls [#result]. Ranges ascend and never exceed [#MAX_READ_BYTES], so one buffer suffices. Use
 /// [StreamingShardChecker] if the bytes arrive as a stream.
 public final class ShardChecker {
-  public static final int MAX_WANT_BYTES = StripeLayout.BLOCK_BYTES;
+  public static final int MAX_READ_BYTES = StripeLayout.BLOCK_BYTES;
 
   /// Defects beyond this number are counted but not listed.
-  public static final int MAX_FAULTS = 256;
+  public static final int MAX_DEFECTS = 256;
 
   private final Depth depth;
-  private final Expected expected;
+  private final ExpectedShard expected;
   private final KeyRing keys;
   private final long fileBytes;
 
-  private final List<ShardDefect> faults = new ArrayList<>();
+  private final List<ShardDefect> defects = new ArrayList<>();
   private final Set<ShardDefect.Reason> reasons = EnumSet.noneOf(ShardDefect.Reason.class);
-  private long faultCount;
-  private Step step = Step.HEADER;
+  private long defectCount;
+  private Section section = Section.HEADER;
   private int nextBlock;
-  private boolean blocksSound;
-  private @Nullable ShardHeader found;
-  private @Nullable ShardHeader layout;
+  private boolean blocksIntact;
+  private @Nullable ShardHeader actualHeader;
+  private @Nullable ShardHeader effectiveHeader;
   private @Nullable SegmentManifest manifest;
   private @Nullable String footerSha256;
   private @Nullable ShardDigest digest;
@@ -50,7 +50,7 @@ public final class ShardChecker {
     }
   }
 
-  private enum Step {
+  private enum Section {
     HEADER,
     BLOCKS,
     FOOTER,
@@ -58,16 +58,16 @@ public final class ShardChecker {
   }
 
   /// A range of the file to read. It may extend past the end of the file.
-  public record Want(long offset, int length) {}
+  public record ReadRange(long offset, int length) {}
 
   /// The identity the shard should have and, if known from the catalog, its full header.
-  public record Expected(WriteId writeId, int index, @Nullable ShardHeader header) {
-    public static Expected of(StoragePaths.ShardName name) {
-      return new Expected(name.writeId(), name.index(), null);
+  public record ExpectedShard(WriteId writeId, int index, @Nullable ShardHeader header) {
+    public static ExpectedShard of(StoragePaths.ShardName name) {
+      return new ExpectedShard(name.writeId(), name.index(), null);
     }
 
-    public static Expected of(ShardHeader header) {
-      return new Expected(header.writeId(), header.index(), header);
+    public static ExpectedShard of(ShardHeader header) {
+      return new ExpectedShard(header.writeId(), header.index(), header);
     }
 
     /// Derives the expected header from an intact footer of the same write; otherwise returns this
@@ -75,7 +75,7 @@ public final class ShardChecker {
     ///
     /// This allows checking blocks behind a damaged header without the catalog.
     /// [ShardFooter#lengthFromTrailer] locates the footer.
-    public Expected learn(byte[] footer, KeyRing keys) {
+    public ExpectedShard withHeaderFromFooter(byte[] footer, KeyRing keys) {
       if (ShardFooter.decode(footer, keys) instanceof ShardFooter.Decoded.Ok(var manifest)
           && manifest.draft().writeId().equals(writeId)
           && index < manifest.draft().geometry().n()) {
@@ -85,7 +85,7 @@ public final class ShardChecker {
     }
   }
 
-  public ShardChecker(Depth depth, Expected expected, KeyRing keys, long fileBytes) {
+  public ShardChecker(Depth depth, ExpectedShard expected, KeyRing keys, long fileBytes) {
     this.depth = depth;
     this.expected = expected;
     this.keys = keys;
@@ -93,18 +93,18 @@ public final class ShardChecker {
   }
 
   /// Returns the next range to read, or null if the check is complete. Idempotent.
-  public @Nullable Want next() {
-    var shard = layout;
-    if (step == Step.HEADER) {
-      return new Want(0, StripeLayout.FILE_HEADER_BYTES);
+  public @Nullable ReadRange nextRange() {
+    var header = effectiveHeader;
+    if (section == Section.HEADER) {
+      return new ReadRange(0, StripeLayout.FILE_HEADER_BYTES);
     }
-    if (step == Step.DONE || shard == null) {
+    if (section == Section.DONE || header == null) {
       return null;
     }
-    var striping = shard.striping();
-    return step == Step.BLOCKS
-        ? new Want(striping.blockOffset(nextBlock), striping.blockBytes(nextBlock))
-        : new Want(striping.footerOffset(), shard.footerBytes());
+    var layout = header.layout();
+    return section == Section.BLOCKS
+        ? new ReadRange(layout.blockOffset(nextBlock), layout.blockBytes(nextBlock))
+        : new ReadRange(layout.footerOffset(), header.footerBytes());
   }
 
   /// Checks the bytes of the current range. Passing fewer bytes signals the end of the file.
@@ -115,188 +115,190 @@ public final class ShardChecker {
   /// Checks the buffer's remaining bytes as the current range. Blocks are not copied.
   public void accept(ByteBuffer source) {
     int length = source.remaining();
-    var want = next();
-    if (want == null || length > want.length()) {
+    var range = nextRange();
+    if (range == null || length > range.length()) {
       throw new IllegalStateException("Received more bytes than requested");
     }
-    switch (step) {
+    switch (section) {
       case HEADER -> {
-        var head = inArray(source);
-        judgeHeader(head.array(), head.arrayOffset(), length);
+        var head = toHeapBuffer(source);
+        checkHeader(head.array(), head.arrayOffset(), length);
       }
-      case BLOCKS -> judgeBlock(want, source);
+      case BLOCKS -> checkBlock(range, source);
       case FOOTER -> {
-        var tail = inArray(source);
-        judgeFooter(want, tail.array(), tail.arrayOffset(), length);
+        var tail = toHeapBuffer(source);
+        checkFooter(range, tail.array(), tail.arrayOffset(), length);
       }
       case DONE -> throw new IllegalStateException("Shard check is already complete");
     }
   }
 
-  private static ByteBuffer inArray(ByteBuffer source) {
+  private static ByteBuffer toHeapBuffer(ByteBuffer source) {
     return source.hasArray()
         ? source.slice()
         : ByteBuffer.allocate(source.remaining()).put(source.duplicate()).flip();
   }
 
   /// Returns the result. [#nextRange] must have returned null.
-  public ShardCheckResult report() {
-    if (next() != null) {
+  public ShardCheckResult result() {
+    if (nextRange() != null) {
       throw new IllegalStateException("Shard check is not complete");
     }
     return new ShardCheckResult(
-        ShardCheckStatus.of(reasons, depth),
+        ShardCheckStatus.classify(reasons, depth),
         depth,
-        faults,
-        faultCount,
-        found,
+        defects,
+        defectCount,
+        actualHeader,
         manifest,
         footerSha256,
         shardSha256,
-        blocksSound,
+        blocksIntact,
         footerMissing());
   }
 
   /// Checks a whole file that is in memory.
-  public static ShardCheckResult check(Depth depth, Expected expected, KeyRing keys, byte[] file) {
+  public static ShardCheckResult check(
+      Depth depth, ExpectedShard expected, KeyRing keys, byte[] file) {
     var checker = new ShardChecker(depth, expected, keys, file.length);
-    for (var want = checker.next(); want != null; want = checker.next()) {
-      int offset = (int) Math.min(want.offset(), file.length);
-      checker.accept(file, offset, Math.min(want.length(), file.length - offset));
+    for (var range = checker.nextRange(); range != null; range = checker.nextRange()) {
+      int offset = (int) Math.min(range.offset(), file.length);
+      checker.accept(file, offset, Math.min(range.length(), file.length - offset));
     }
-    return checker.report();
+    return checker.result();
   }
 
-  private void judgeHeader(byte[] source, int offset, int length) {
+  private void checkHeader(byte[] source, int offset, int length) {
     if (length >= ShardHeader.BYTES) {
-      judgeHeaderFields(source, offset);
-      int gap = length - ShardHeader.BYTES;
-      int wrong = ShardHeader.firstNonZero(source, offset + ShardHeader.BYTES, gap);
-      if (wrong >= 0 && !reasons.contains(ShardDefect.Reason.HEADER_FORMAT_UNKNOWN)) {
-        fault(ShardDefect.Reason.HEADER_PADDING, (long) ShardHeader.BYTES + wrong);
+      checkHeaderFields(source, offset);
+      int paddingBytes = length - ShardHeader.BYTES;
+      int nonZeroOffset =
+          ShardHeader.firstNonZero(source, offset + ShardHeader.BYTES, paddingBytes);
+      if (nonZeroOffset >= 0 && !reasons.contains(ShardDefect.Reason.HEADER_FORMAT_UNKNOWN)) {
+        addDefect(ShardDefect.Reason.HEADER_PADDING, (long) ShardHeader.BYTES + nonZeroOffset);
       }
     }
     if (length < StripeLayout.FILE_HEADER_BYTES) {
-      fault(ShardDefect.Reason.TRUNCATED, length);
+      addDefect(ShardDefect.Reason.TRUNCATED, length);
     }
     // Fall back to the catalog's header: the repair method depends on which blocks are intact.
-    layout = found != null ? found : expected.header();
-    var shard = layout;
-    if (shard == null || reasons.contains(ShardDefect.Reason.HEADER_FORMAT_UNKNOWN)) {
-      step = Step.DONE;
+    effectiveHeader = actualHeader != null ? actualHeader : expected.header();
+    var header = effectiveHeader;
+    if (header == null || reasons.contains(ShardDefect.Reason.HEADER_FORMAT_UNKNOWN)) {
+      section = Section.DONE;
       return;
     }
-    if (fileBytes != shard.fileBytes()) {
-      fault(ShardDefect.Reason.WRONG_SIZE, Math.min(fileBytes, shard.fileBytes()));
+    if (fileBytes != header.fileBytes()) {
+      addDefect(ShardDefect.Reason.WRONG_SIZE, Math.min(fileBytes, header.fileBytes()));
     }
-    digest = depth == Depth.FORENSIC ? new ShardDigest(shard) : null;
-    blocksSound = depth.readsBlocks() || shard.blocks() == 0;
-    step = depth.readsBlocks() && shard.blocks() > 0 ? Step.BLOCKS : Step.FOOTER;
+    digest = depth == Depth.FORENSIC ? new ShardDigest(header) : null;
+    blocksIntact = depth.readsBlocks() || header.blocks() == 0;
+    section = depth.readsBlocks() && header.blocks() > 0 ? Section.BLOCKS : Section.FOOTER;
   }
 
-  private void judgeHeaderFields(byte[] source, int offset) {
+  private void checkHeaderFields(byte[] source, int offset) {
     switch (ShardHeader.decode(source, offset)) {
-      case ShardHeader.Decoded.Bad(var problem) -> fault(ShardDefect.ofHeader(problem), 0);
+      case ShardHeader.Decoded.Invalid(var problem) -> addDefect(ShardDefect.ofHeader(problem), 0);
       case ShardHeader.Decoded.Ok(var header) -> {
-        found = header;
+        actualHeader = header;
         if (!header.writeId().equals(expected.writeId())) {
-          fault(ShardDefect.Reason.OTHER_WRITE, 0);
+          addDefect(ShardDefect.Reason.OTHER_WRITE, 0);
         } else if (header.index() != expected.index()) {
-          fault(ShardDefect.Reason.OTHER_INDEX, 0);
+          addDefect(ShardDefect.Reason.OTHER_INDEX, 0);
         } else if (expected.header() != null && !header.equals(expected.header())) {
-          fault(ShardDefect.Reason.HEADER_MISMATCH, 0);
+          addDefect(ShardDefect.Reason.HEADER_MISMATCH, 0);
         }
       }
     }
   }
 
-  private void judgeBlock(Want want, ByteBuffer source) {
+  private void checkBlock(ReadRange range, ByteBuffer source) {
     int length = source.remaining();
-    var shard = layout();
-    if (length < want.length()) {
-      fault(new ShardDefect(ShardDefect.Reason.TRUNCATED, want.offset() + length, nextBlock));
-      blocksSound = false;
-      step = Step.DONE;
+    var header = effectiveHeader();
+    if (length < range.length()) {
+      addDefect(new ShardDefect(ShardDefect.Reason.TRUNCATED, range.offset() + length, nextBlock));
+      blocksIntact = false;
+      section = Section.DONE;
       return;
     }
-    var verdict = ShardBlock.verify(source, shard, nextBlock);
-    if (verdict != ShardBlock.Verdict.GOOD) {
-      fault(new ShardDefect(ShardDefect.ofBlock(verdict), want.offset(), nextBlock));
-      blocksSound = false;
+    var status = ShardBlock.verify(source, header, nextBlock);
+    if (status != ShardBlock.BlockStatus.GOOD) {
+      addDefect(new ShardDefect(ShardDefect.ofBlock(status), range.offset(), nextBlock));
+      blocksIntact = false;
     }
     if (digest != null) {
       digest.update(source);
     }
     nextBlock++;
-    step = nextBlock < shard.blocks() ? Step.BLOCKS : Step.FOOTER;
+    section = nextBlock < header.blocks() ? Section.BLOCKS : Section.FOOTER;
   }
 
-  private void judgeFooter(Want want, byte[] source, int offset, int length) {
-    step = Step.DONE;
-    if (length < want.length()) {
-      fault(ShardDefect.Reason.TRUNCATED, want.offset() + length);
+  private void checkFooter(ReadRange range, byte[] source, int offset, int length) {
+    section = Section.DONE;
+    if (length < range.length()) {
+      addDefect(ShardDefect.Reason.TRUNCATED, range.offset() + length);
       return;
     }
     footerSha256 = ShardDigest.ofFooter(source, offset, length);
     switch (ShardFooter.decode(source, offset, length, keys)) {
-      case ShardFooter.Decoded.Ok(var read) -> judgeManifest(want, read);
+      case ShardFooter.Decoded.Ok(var decoded) -> checkManifest(range, decoded);
       case ShardFooter.Decoded.BadChecksum() ->
-          fault(ShardDefect.Reason.FOOTER_CHECKSUM, want.offset());
-      case ShardFooter.Decoded.BadMac() -> fault(ShardDefect.Reason.FOOTER_MAC, want.offset());
+          addDefect(ShardDefect.Reason.FOOTER_CHECKSUM, range.offset());
+      case ShardFooter.Decoded.BadMac() -> addDefect(ShardDefect.Reason.FOOTER_MAC, range.offset());
       case ShardFooter.Decoded.UnknownKey _ ->
-          fault(ShardDefect.Reason.FOOTER_KEY_UNKNOWN, want.offset());
+          addDefect(ShardDefect.Reason.FOOTER_KEY_UNKNOWN, range.offset());
       case ShardFooter.Decoded.UnknownFormat() ->
-          fault(ShardDefect.Reason.FOOTER_FORMAT_UNKNOWN, want.offset());
+          addDefect(ShardDefect.Reason.FOOTER_FORMAT_UNKNOWN, range.offset());
       case ShardFooter.Decoded.Malformed _ ->
-          fault(ShardDefect.Reason.FOOTER_MALFORMED, want.offset());
+          addDefect(ShardDefect.Reason.FOOTER_MALFORMED, range.offset());
     }
     if (digest != null) {
-      judgeDigest(digest.finish());
+      checkDigest(digest.finish());
     }
   }
 
-  private void judgeManifest(Want want, SegmentManifest read) {
-    manifest = read;
-    if (!read.describes(layout())) {
-      fault(ShardDefect.Reason.FOOTER_MISMATCH, want.offset());
+  private void checkManifest(ReadRange range, SegmentManifest decoded) {
+    manifest = decoded;
+    if (!decoded.matches(effectiveHeader())) {
+      addDefect(ShardDefect.Reason.FOOTER_MISMATCH, range.offset());
     }
   }
 
-  private void judgeDigest(String sum) {
-    shardSha256 = sum;
-    var told = manifest;
-    if (told != null && told.describes(layout())) {
-      if (!told.shardSha256().get(layout().index()).equals(sum)) {
-        fault(ShardDefect.Reason.DIGEST_MISMATCH, 0);
-        blocksSound = false;
+  private void checkDigest(String actualSha256) {
+    shardSha256 = actualSha256;
+    var stored = manifest;
+    if (stored != null && stored.matches(effectiveHeader())) {
+      if (!stored.shardSha256().get(effectiveHeader().index()).equals(actualSha256)) {
+        addDefect(ShardDefect.Reason.DIGEST_MISMATCH, 0);
+        blocksIntact = false;
       }
     }
   }
 
   private boolean footerMissing() {
-    var shard = layout;
-    long footerAt =
-        shard == null ? StripeLayout.FILE_HEADER_BYTES : shard.striping().footerOffset();
-    return fileBytes <= footerAt;
+    var header = effectiveHeader;
+    long footerOffset =
+        header == null ? StripeLayout.FILE_HEADER_BYTES : header.layout().footerOffset();
+    return fileBytes <= footerOffset;
   }
 
-  private ShardHeader layout() {
-    var shard = layout;
-    if (shard == null) {
+  private ShardHeader effectiveHeader() {
+    var header = effectiveHeader;
+    if (header == null) {
       throw new IllegalStateException("Cannot check blocks or footer without a header");
     }
-    return shard;
+    return header;
   }
 
-  private void fault(ShardDefect.Reason reason, long offset) {
-    fault(new ShardDefect(reason, offset, ShardDefect.NO_BLOCK));
+  private void addDefect(ShardDefect.Reason reason, long offset) {
+    addDefect(new ShardDefect(reason, offset, ShardDefect.NO_BLOCK));
   }
 
-  private void fault(ShardDefect fault) {
-    reasons.add(fault.reason());
-    faultCount++;
-    if (faults.size() < MAX_FAULTS) {
-      faults.add(fault);
+  private void addDefect(ShardDefect defect) {
+    reasons.add(defect.reason());
+    defectCount++;
+    if (defects.size() < MAX_DEFECTS) {
+      defects.add(defect);
     }
   }
 }

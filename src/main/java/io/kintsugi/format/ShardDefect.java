@@ -10,7 +10,7 @@ public record ShardDefect(Reason reason, long offset, int block) {
   public enum Kind {
     DAMAGE,
     IDENTITY,
-    UNJUDGED
+    UNVERIFIABLE
   }
 
   public enum Reason {
@@ -25,7 +25,7 @@ public record ShardDefect(Reason reason, long offset, int block) {
     HEADER_PADDING(Kind.DAMAGE),
     /// Write id and index match, but the geometry or a length does not.
     HEADER_MISMATCH(Kind.DAMAGE),
-    HEADER_FORMAT_UNKNOWN(Kind.UNJUDGED),
+    HEADER_FORMAT_UNKNOWN(Kind.UNVERIFIABLE),
     BLOCK_MAGIC(Kind.DAMAGE),
     BLOCK_CHECKSUM(Kind.DAMAGE),
     /// An intact block that belongs to another shard or position.
@@ -36,8 +36,8 @@ public record ShardDefect(Reason reason, long offset, int block) {
     FOOTER_MALFORMED(Kind.DAMAGE),
     /// An intact footer with a different write id, geometry or segment size.
     FOOTER_MISMATCH(Kind.DAMAGE),
-    FOOTER_KEY_UNKNOWN(Kind.UNJUDGED),
-    FOOTER_FORMAT_UNKNOWN(Kind.UNJUDGED),
+    FOOTER_KEY_UNKNOWN(Kind.UNVERIFIABLE),
+    FOOTER_FORMAT_UNKNOWN(Kind.UNVERIFIABLE),
     /// The shard's SHA-256 differs from the one in the manifest.
     DIGEST_MISMATCH(Kind.DAMAGE),
     /// The header belongs to another write.
@@ -56,7 +56,7 @@ public record ShardDefect(Reason reason, long offset, int block) {
     }
 
     /// Returns whether rewriting header and footer fixes this, provided all blocks are intact.
-    boolean isOfManifest() {
+    boolean isMetadataOnly() {
       return switch (this) {
         case TRUNCATED, WRONG_SIZE -> true;
         case HEADER_MAGIC, HEADER_CHECKSUM, HEADER_FIELDS, HEADER_PADDING -> true;
@@ -68,7 +68,7 @@ public record ShardDefect(Reason reason, long offset, int block) {
       };
     }
 
-    String inWords() {
+    String description() {
       return name().toLowerCase(Locale.ROOT).replace('_', ' ');
     }
   }
@@ -83,12 +83,12 @@ public record ShardDefect(Reason reason, long offset, int block) {
     };
   }
 
-  static Reason ofBlock(ShardBlock.Verdict verdict) {
-    return switch (verdict) {
+  static Reason ofBlock(ShardBlock.BlockStatus status) {
+    return switch (status) {
       case BAD_MAGIC -> Reason.BLOCK_MAGIC;
       case BAD_CHECKSUM -> Reason.BLOCK_CHECKSUM;
       case WRONG_WRITE, WRONG_INDEX, WRONG_GEOMETRY, WRONG_NUMBER -> Reason.BLOCK_MISPLACED;
-      case WRONG_LENGTH, BAD_UNNAMED -> Reason.BLOCK_FIELDS;
+      case WRONG_LENGTH, BAD_RESERVED -> Reason.BLOCK_FIELDS;
       case GOOD -> throw new IllegalArgumentException("An intact block has no defect reason");
     };
   }

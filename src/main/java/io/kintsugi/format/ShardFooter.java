@@ -43,7 +43,7 @@ public final class ShardFooter {
         json.length + TRAILER_BYTES <= MAX_BYTES, "Manifest does not fit in a shard footer");
     var bytes = new byte[json.length + TRAILER_BYTES];
     var footer = ByteBuffer.wrap(bytes).put(json).putInt(json.length);
-    footer.putInt(manifest.draft().striping().stripes()).putInt(key.keyId());
+    footer.putInt(manifest.draft().layout().stripes()).putInt(key.keyId());
     footer.putInt(checksum(bytes, 0, footer.position()));
     footer.put(key.mac(Purpose.FOOTER, bytes, 0, footer.position()));
     return bytes;
@@ -55,23 +55,24 @@ public final class ShardFooter {
 
   /// Verifies checksum and MAC without parsing the manifest. This suffices for callers that also
   /// compare the footer's digest with the committed one.
-  public static boolean isSealed(byte[] source, int offset, int length, KeyRing keys) {
-    return objection(source, offset, length, keys) == null;
+  public static boolean isAuthentic(byte[] source, int offset, int length, KeyRing keys) {
+    return verifyTrailer(source, offset, length, keys) == null;
   }
 
   /// Decodes a footer of exactly `length` bytes. The JSON is parsed only after checksum, key and
   /// MAC have been verified.
   public static Decoded decode(byte[] source, int offset, int length, KeyRing keys) {
-    var objection = objection(source, offset, length, keys);
-    if (objection != null) {
-      return objection;
+    var failure = verifyTrailer(source, offset, length, keys);
+    if (failure != null) {
+      return failure;
     }
     int jsonBytes = length - TRAILER_BYTES;
     int blocks = ByteBuffer.wrap(source, offset + jsonBytes, TRAILER_BYTES).slice().getInt(4);
     return decodeManifest(source, offset, jsonBytes, blocks);
   }
 
-  private static @Nullable Decoded objection(byte[] source, int offset, int length, KeyRing keys) {
+  private static @Nullable Decoded verifyTrailer(
+      byte[] source, int offset, int length, KeyRing keys) {
     if (length <= TRAILER_BYTES || length > MAX_BYTES) {
       return new Decoded.Malformed("invalid footer length " + length);
     }
@@ -85,8 +86,8 @@ public final class ShardFooter {
       return new Decoded.UnknownKey(trailer.getInt(8));
     }
     var mac = Arrays.copyOfRange(source, offset + length - ClusterKey.MAC_BYTES, offset + length);
-    int macedBytes = length - ClusterKey.MAC_BYTES;
-    if (!MessageDigest.isEqual(key.mac(Purpose.FOOTER, source, offset, macedBytes), mac)) {
+    int signedBytes = length - ClusterKey.MAC_BYTES;
+    if (!MessageDigest.isEqual(key.mac(Purpose.FOOTER, source, offset, signedBytes), mac)) {
       return new Decoded.BadMac();
     }
     return trailer.getInt(0) == jsonBytes
@@ -95,7 +96,7 @@ public final class ShardFooter {
   }
 
   /// Returns the footer length given its last [#TRAILER_BYTES] bytes, or -1 if they are invalid.
-  public static int lengthByTrailer(byte[] trailer) {
+  public static int lengthFromTrailer(byte[] trailer) {
     int jsonBytes = trailer.length == TRAILER_BYTES ? ByteBuffer.wrap(trailer).getInt() : -1;
     return jsonBytes > 0 && jsonBytes <= MAX_BYTES - TRAILER_BYTES ? jsonBytes + TRAILER_BYTES : -1;
   }
@@ -103,19 +104,19 @@ public final class ShardFooter {
   private static Decoded decodeManifest(byte[] source, int offset, int jsonBytes, int blocks) {
     try {
       var manifest = SegmentManifest.read(source, offset, jsonBytes);
-      return manifest.draft().striping().stripes() == blocks
+      return manifest.draft().layout().stripes() == blocks
           ? new Decoded.Ok(manifest)
           : new Decoded.Malformed("block count mismatch");
-    } catch (CanonicalJsonReader.UnknownFormat e) {
+    } catch (CanonicalJsonReader.UnknownFormatException e) {
       return new Decoded.UnknownFormat();
-    } catch (CanonicalJsonReader.Malformed e) {
+    } catch (CanonicalJsonReader.MalformedJsonException e) {
       return new Decoded.Malformed(String.valueOf(e.getMessage()));
     }
   }
 
   private static int checksum(byte[] source, int offset, int length) {
-    var sum = new CRC32C();
-    sum.update(source, offset, length);
-    return (int) sum.getValue();
+    var checksum = new CRC32C();
+    checksum.update(source, offset, length);
+    return (int) checksum.getValue();
   }
 }

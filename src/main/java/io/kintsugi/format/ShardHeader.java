@@ -13,21 +13,22 @@ public record ShardHeader(
     int m,
     long segmentBytes,
     int blocks,
-    int lastCell,
+    int lastCellBytes,
     int footerBytes) {
   public static final int BYTES = 128;
   public static final int FORMAT = 1;
   public static final int MATRIX = 1;
 
   private static final byte[] MAGIC = "KTSGSHRD".getBytes(StandardCharsets.US_ASCII);
-  private static final int CHECKSUM_AT = 124;
-  private static final int UNNAMED_AT = 56;
+  private static final int CHECKSUM_OFFSET = 124;
+  private static final int RESERVED_OFFSET = 56;
   private static final byte[] ZEROS = new byte[StripeLayout.FILE_HEADER_BYTES];
 
   public ShardHeader {
     FormatStrings.require(
         isConsistent(index, new ErasureGeometry(k, m), segmentBytes)
-            && agrees(new StripeLayout(new ErasureGeometry(k, m), segmentBytes), blocks, lastCell)
+            && matchesLayout(
+                new StripeLayout(new ErasureGeometry(k, m), segmentBytes), blocks, lastCellBytes)
             && isFooterLength(footerBytes),
         "Inconsistent shard header fields");
   }
@@ -36,7 +37,7 @@ public record ShardHeader(
   public sealed interface Decoded {
     record Ok(ShardHeader header) implements Decoded {}
 
-    record Bad(Problem problem) implements Decoded {}
+    record Invalid(Problem problem) implements Decoded {}
   }
 
   /// Why decoding failed. All values except [#UNKNOWN_FORMAT] indicate damage.
@@ -48,15 +49,15 @@ public record ShardHeader(
     BAD_FIELDS
   }
 
-  public static ShardHeader of(WriteId writeId, int index, StripeLayout striping, int footerBytes) {
+  public static ShardHeader of(WriteId writeId, int index, StripeLayout layout, int footerBytes) {
     return new ShardHeader(
         writeId,
         index,
-        striping.geometry().k(),
-        striping.geometry().m(),
-        striping.segmentBytes(),
-        striping.stripes(),
-        striping.lastCell(),
+        layout.geometry().k(),
+        layout.geometry().m(),
+        layout.segmentBytes(),
+        layout.stripes(),
+        layout.lastCellBytes(),
         footerBytes);
   }
 
@@ -64,18 +65,19 @@ public record ShardHeader(
     return new ErasureGeometry(k, m);
   }
 
-  public StripeLayout striping() {
+  public StripeLayout layout() {
     return new StripeLayout(geometry(), segmentBytes);
   }
 
   /// Returns the size of the complete shard file.
   public long fileBytes() {
-    return striping().shardFileBytes(footerBytes);
+    return layout().shardFileBytes(footerBytes);
   }
 
   /// Returns the header of another shard of the same write.
   public ShardHeader withIndex(int otherIndex) {
-    return new ShardHeader(writeId, otherIndex, k, m, segmentBytes, blocks, lastCell, footerBytes);
+    return new ShardHeader(
+        writeId, otherIndex, k, m, segmentBytes, blocks, lastCellBytes, footerBytes);
   }
 
   public byte[] encode() {
@@ -83,7 +85,7 @@ public record ShardHeader(
   }
 
   /// Returns the first 4096 bytes of a shard file: the header followed by zeros.
-  public byte[] encodeFileHead() {
+  public byte[] encodePadded() {
     return encodeInto(new byte[StripeLayout.FILE_HEADER_BYTES]);
   }
 
@@ -92,25 +94,29 @@ public record ShardHeader(
     bytes.put(MAGIC).putShort((short) FORMAT);
     bytes.put((byte) index).put((byte) k).put((byte) m).put((byte) MATRIX).putShort((short) 0);
     bytes.putLong(writeId.session()).putLong(writeId.counter());
-    bytes.putLong(segmentBytes).putInt(StripeLayout.PAYLOAD_BYTES).putInt(blocks).putInt(lastCell);
-    bytes.putInt(footerBytes).putInt(CHECKSUM_AT, checksum(target, 0));
+    bytes
+        .putLong(segmentBytes)
+        .putInt(StripeLayout.PAYLOAD_BYTES)
+        .putInt(blocks)
+        .putInt(lastCellBytes);
+    bytes.putInt(footerBytes).putInt(CHECKSUM_OFFSET, checksum(target, 0));
     return target;
   }
 
   /// Decodes 128 bytes. The padding after them is not checked.
   public static Decoded decode(byte[] source, int offset) {
     if (source.length - offset < BYTES) {
-      return new Decoded.Bad(Problem.TOO_SHORT);
+      return new Decoded.Invalid(Problem.TOO_SHORT);
     }
     if (!Arrays.equals(source, offset, offset + MAGIC.length, MAGIC, 0, MAGIC.length)) {
-      return new Decoded.Bad(Problem.BAD_MAGIC);
+      return new Decoded.Invalid(Problem.BAD_MAGIC);
     }
     var bytes = ByteBuffer.wrap(source, offset, BYTES).slice();
-    if (bytes.getInt(CHECKSUM_AT) != checksum(source, offset)) {
-      return new Decoded.Bad(Problem.BAD_CHECKSUM);
+    if (bytes.getInt(CHECKSUM_OFFSET) != checksum(source, offset)) {
+      return new Decoded.Invalid(Problem.BAD_CHECKSUM);
     }
     if (bytes.getShort(8) != FORMAT || bytes.get(13) != MATRIX) {
-      return new Decoded.Bad(Problem.UNKNOWN_FORMAT);
+      return new Decoded.Invalid(Problem.UNKNOWN_FORMAT);
     }
     return decodeFields(source, offset, bytes);
   }
@@ -121,22 +127,23 @@ public record ShardHeader(
     int m = bytes.get(12);
     long segmentBytes = bytes.getLong(32);
     int blocks = bytes.getInt(44);
-    int lastCell = bytes.getInt(48);
+    int lastCellBytes = bytes.getInt(48);
     int footerBytes = bytes.getInt(52);
-    boolean sound =
+    boolean valid =
         bytes.getShort(14) == 0
             && bytes.getInt(40) == StripeLayout.PAYLOAD_BYTES
-            && firstNonZero(source, offset + UNNAMED_AT, CHECKSUM_AT - UNNAMED_AT) < 0
+            && firstNonZero(source, offset + RESERVED_OFFSET, CHECKSUM_OFFSET - RESERVED_OFFSET) < 0
             && ErasureGeometry.isValid(k, m)
             && isConsistent(index, new ErasureGeometry(k, m), segmentBytes)
-            && agrees(new StripeLayout(new ErasureGeometry(k, m), segmentBytes), blocks, lastCell)
+            && matchesLayout(
+                new StripeLayout(new ErasureGeometry(k, m), segmentBytes), blocks, lastCellBytes)
             && isFooterLength(footerBytes);
-    if (!sound) {
-      return new Decoded.Bad(Problem.BAD_FIELDS);
+    if (!valid) {
+      return new Decoded.Invalid(Problem.BAD_FIELDS);
     }
     var id = WriteId.read(source, offset + 16);
     return new Decoded.Ok(
-        new ShardHeader(id, index, k, m, segmentBytes, blocks, lastCell, footerBytes));
+        new ShardHeader(id, index, k, m, segmentBytes, blocks, lastCellBytes, footerBytes));
   }
 
   /// Returns the position of the first non-zero byte relative to `offset`, or -1. `length` is at
@@ -149,8 +156,8 @@ public record ShardHeader(
     return index >= 0 && index < geometry.n() && StripeLayout.isValid(segmentBytes);
   }
 
-  private static boolean agrees(StripeLayout striping, int blocks, int lastCell) {
-    return blocks == striping.stripes() && lastCell == striping.lastCell();
+  private static boolean matchesLayout(StripeLayout layout, int blocks, int lastCellBytes) {
+    return blocks == layout.stripes() && lastCellBytes == layout.lastCellBytes();
   }
 
   private static boolean isFooterLength(int footerBytes) {
@@ -158,8 +165,8 @@ public record ShardHeader(
   }
 
   private static int checksum(byte[] source, int offset) {
-    var sum = new CRC32C();
-    sum.update(source, offset, CHECKSUM_AT);
-    return (int) sum.getValue();
+    var checksum = new CRC32C();
+    checksum.update(source, offset, CHECKSUM_OFFSET);
+    return (int) checksum.getValue();
   }
 }

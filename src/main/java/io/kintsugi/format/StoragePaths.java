@@ -7,9 +7,9 @@ import java.util.regex.Pattern;
 /// Builds and parses shard paths. Paths are relative to the origin root and use `/`.
 public final class StoragePaths {
   public static final String OBJECTS = "objects";
-  public static final int LEAVES = 4096;
+  public static final int PARTITIONS = 4096;
 
-  private static final Pattern LEAF = Pattern.compile("[0-9a-f]{3}");
+  private static final Pattern PARTITION = Pattern.compile("[0-9a-f]{3}");
 
   /// The length of `<write id>.<two-digit index>.<attempt id>`.
   private static final int FILE_NAME_CHARS = 2 * WriteId.TEXT_CHARS + 4;
@@ -24,8 +24,8 @@ public final class StoragePaths {
           "Shard index out of range");
     }
 
-    public String leaf() {
-      return StoragePaths.leaf(writeId);
+    public String partition() {
+      return StoragePaths.partition(writeId);
     }
 
     public String fileName() {
@@ -38,7 +38,7 @@ public final class StoragePaths {
     }
 
     public String path() {
-      return leafPath(leaf()) + "/" + fileName();
+      return partitionPath(partition()) + "/" + fileName();
     }
 
     @Override
@@ -49,25 +49,25 @@ public final class StoragePaths {
 
   /// Returns the partition of a write as three hexadecimal digits. All its shards use the same one,
   /// as do runs of 256 consecutive writes.
-  public static String leaf(WriteId writeId) {
-    return leaf((int) (writeId.session() + (writeId.counter() >>> 8)) & (LEAVES - 1));
+  public static String partition(WriteId writeId) {
+    return partition((int) (writeId.session() + (writeId.counter() >>> 8)) & (PARTITIONS - 1));
   }
 
   /// Formats a partition number from 0 to 4095.
-  public static String leaf(int number) {
-    FormatStrings.require(number >= 0 && number < LEAVES, "Partition number out of range");
+  public static String partition(int number) {
+    FormatStrings.require(number >= 0 && number < PARTITIONS, "Partition number out of range");
     return HexFormat.of().toHexDigits(number, 3);
   }
 
-  public static boolean isLeaf(String name) {
-    return LEAF.matcher(name).matches();
+  public static boolean isPartition(String name) {
+    return PARTITION.matcher(name).matches();
   }
 
-  public static String leafPath(String leaf) {
-    return OBJECTS + "/" + leaf;
+  public static String partitionPath(String partition) {
+    return OBJECTS + "/" + partition;
   }
 
-  public static String shard(WriteId writeId, int index, WriteId attemptId) {
+  public static String shardPath(WriteId writeId, int index, WriteId attemptId) {
     return new ShardName(writeId, index, attemptId).path();
   }
 
@@ -79,7 +79,7 @@ public final class StoragePaths {
     }
     return parseFileName(path.substring(slash + 1))
         .filter(name -> {
-          var directory = leafPath(name.leaf());
+          var directory = partitionPath(name.partition());
           return slash == directory.length() && path.startsWith(directory);
         });
   }

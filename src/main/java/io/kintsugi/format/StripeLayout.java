@@ -5,9 +5,9 @@ package io.kintsugi.format;
 /// Each stripe holds the next k * 262,080 bytes of the segment; the last may be shorter. A stripe
 /// is divided into k equal cells, and cell i is the payload of one block of data shard i.
 public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
-  public static final int HEAD_BYTES = 64;
+  public static final int BLOCK_HEADER_BYTES = 64;
   public static final int BLOCK_BYTES = 262_144;
-  public static final int PAYLOAD_BYTES = BLOCK_BYTES - HEAD_BYTES;
+  public static final int PAYLOAD_BYTES = BLOCK_BYTES - BLOCK_HEADER_BYTES;
 
   /// Size of the shard header plus its padding in a file or S3 object.
   public static final int FILE_HEADER_BYTES = 4096;
@@ -50,7 +50,7 @@ public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
   }
 
   /// Returns the payload size of the last block, or 0 for an empty segment.
-  public int lastCell() {
+  public int lastCellBytes() {
     int stripes = stripes();
     return stripes == 0 ? 0 : cellBytes(stripes - 1);
   }
@@ -64,7 +64,7 @@ public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
 
   /// Returns the size of a block including its header.
   public int blockBytes(int block) {
-    return HEAD_BYTES + cellBytes(block);
+    return BLOCK_HEADER_BYTES + cellBytes(block);
   }
 
   /// Offset of a block in a shard's file.
@@ -76,7 +76,7 @@ public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
   /// Returns the total size of one shard's blocks.
   public long shardBlocksBytes() {
     int stripes = stripes();
-    return stripes == 0 ? 0 : (stripes - 1L) * BLOCK_BYTES + HEAD_BYTES + lastCell();
+    return stripes == 0 ? 0 : (stripes - 1L) * BLOCK_BYTES + BLOCK_HEADER_BYTES + lastCellBytes();
   }
 
   /// Offset of the footer in a shard's file.
@@ -94,45 +94,46 @@ public record StripeLayout(ErasureGeometry geometry, long segmentBytes) {
 
   private void requireStripe(int stripe) {
     if (stripe < 0 || stripe >= stripes()) {
-      throw new IndexOutOfBoundsException("Stripe " + stripe + " out of range; count is " + stripes());
+      throw new IndexOutOfBoundsException(
+          "Stripe " + stripe + " out of range; count is " + stripes());
     }
   }
 
   /// A non-empty byte range within a segment, resolved to stripes and shards.
-  public record Range(StripeLayout striping, long offset, long length) {
+  public record Range(StripeLayout layout, long offset, long length) {
     public Range {
       FormatStrings.require(
-          offset >= 0 && length >= 1 && offset <= striping.segmentBytes() - length,
+          offset >= 0 && length >= 1 && offset <= layout.segmentBytes() - length,
           "Range is empty or outside the segment");
     }
 
     public int firstStripe() {
-      return (int) (offset / striping.fullStripeBytes());
+      return (int) (offset / layout.fullStripeBytes());
     }
 
     public int lastStripe() {
-      return (int) ((offset + length - 1) / striping.fullStripeBytes());
+      return (int) ((offset + length - 1) / layout.fullStripeBytes());
     }
 
     /// Returns the start of the range relative to the stripe.
     public int from(int stripe) {
-      return Math.clamp(offset - striping.stripeOffset(stripe), 0, striping.stripeBytes(stripe));
+      return Math.clamp(offset - layout.stripeOffset(stripe), 0, layout.stripeBytes(stripe));
     }
 
     /// Returns the exclusive end of the range relative to the stripe.
     public int to(int stripe) {
       return Math.clamp(
-          offset + length - striping.stripeOffset(stripe), 0, striping.stripeBytes(stripe));
+          offset + length - layout.stripeOffset(stripe), 0, layout.stripeBytes(stripe));
     }
 
     /// Returns the first data shard that the range overlaps in the stripe.
     public int firstShard(int stripe) {
-      return from(stripe) / striping.cellBytes(stripe);
+      return from(stripe) / layout.cellBytes(stripe);
     }
 
     /// Returns the last data shard that the range overlaps in the stripe.
     public int lastShard(int stripe) {
-      return (to(stripe) - 1) / striping.cellBytes(stripe);
+      return (to(stripe) - 1) / layout.cellBytes(stripe);
     }
   }
 }

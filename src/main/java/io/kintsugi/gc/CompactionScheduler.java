@@ -1,7 +1,7 @@
 package io.kintsugi.gc;
 
 import io.kintsugi.common.WriteSessionManager;
-import io.kintsugi.contract.GcContract.Compaction;
+import io.kintsugi.contract.GcContract.CompactionStats;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -17,50 +17,55 @@ final class CompactionScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(CompactionScheduler.class);
 
   private final RuntimeEnvironment env;
-  private final GcThrottle pace;
+  private final GcThrottle throttle;
   private final int livePercent;
   private final Duration period;
   private final WriteSessionManager sessions;
   private final Map<String, PackCompactor> compactors = new HashMap<>();
-  private long lastNanos;
-  private boolean ever;
+  private long lastRunNanos;
+  private boolean hasRun;
   private boolean due;
 
   /// @param livePercent packs with less live data than this are compacted; 0 disables compaction
-  CompactionScheduler(RuntimeEnvironment env, GcThrottle pace, int livePercent, Duration period) {
+  CompactionScheduler(
+      RuntimeEnvironment env, GcThrottle throttle, int livePercent, Duration period) {
     this.env = env;
-    this.pace = pace;
+    this.throttle = throttle;
     this.livePercent = livePercent;
     this.period = period;
     sessions = new WriteSessionManager(env, "collect");
   }
 
-  void begin(boolean asked) {
+  void onPassStarted(boolean manual) {
     long now = env.nanos();
-    due = livePercent > 0 && (asked || !ever || now - lastNanos >= period.toNanos());
+    due = livePercent > 0 && (manual || !hasRun || now - lastRunNanos >= period.toNanos());
     if (due) {
-      lastNanos = now;
-      ever = true;
+      lastRunNanos = now;
+      hasRun = true;
     }
   }
 
   /// Never fails, so that a compaction error does not fail the GC pass.
-  Future<Void> run(String originId, GcTaskContext turn) {
+  Future<Void> runIfDue(String originId, GcTaskContext context) {
     if (!due) {
       return Future.succeededFuture();
     }
     return compactors
-        .computeIfAbsent(originId, id -> new PackCompactor(env, pace, sessions, id, livePercent))
-        .run(turn)
+        .computeIfAbsent(
+            originId, id -> new PackCompactor(env, throttle, sessions, id, livePercent))
+        .run(context)
         .recover(cause -> {
-          LOG.info("Pack compaction failed origin={} error={}", originId, KintsugiException.from(cause).text());
+          LOG.info(
+              "Pack compaction failed origin={} error={}",
+              originId,
+              KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
 
-  Compaction figures(String originId) {
+  CompactionStats stats(String originId) {
     var compactor = compactors.get(originId);
-    return compactor == null ? Compaction.NONE : compactor.figures();
+    return compactor == null ? CompactionStats.NONE : compactor.stats();
   }
 
   Future<Void> close() {

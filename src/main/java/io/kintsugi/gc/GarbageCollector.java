@@ -1,16 +1,16 @@
 package io.kintsugi.gc;
 
 import io.kintsugi.contract.GcContract;
-import io.kintsugi.contract.GcContract.BrakeMoved;
-import io.kintsugi.contract.GcContract.Collection;
-import io.kintsugi.contract.GcContract.OriginCollection;
-import io.kintsugi.contract.GcContract.OrphansDoubted;
+import io.kintsugi.contract.GcContract.GcReport;
+import io.kintsugi.contract.GcContract.OriginGcReport;
+import io.kintsugi.contract.GcContract.OrphanLimitExceeded;
+import io.kintsugi.contract.GcContract.SafeModeState;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.catalog.CatalogGcContract;
-import io.kintsugi.contract.catalog.CatalogGcContract.CollectionHeld;
-import io.kintsugi.contract.catalog.CatalogGcContract.GetLitter;
-import io.kintsugi.contract.catalog.CatalogGcContract.Litter;
-import io.kintsugi.contract.catalog.CatalogGcContract.OriginLitter;
+import io.kintsugi.contract.catalog.CatalogGcContract.GarbageStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.GcLeaseStatus;
+import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.OriginGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -41,241 +41,254 @@ final class GarbageCollector {
   private static final int SEGMENTS_PER_PAGE = 500;
 
   /// The next pass retires the rest.
-  private static final int PAGES_MAX = 1000;
+  private static final int MAX_RETIRE_PAGES = 1000;
 
   /// A single failure is usually transient.
-  private static final int TOLD_FROM = 3;
+  private static final int FAILURES_BEFORE_WARNING = 3;
 
   /// Coalesces a burst of damage reports into one safe-mode check.
-  private static final Duration BRAKES_DELAY = Duration.ofSeconds(1);
+  private static final Duration SAFE_MODE_CHECK_DELAY = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;
-  private final GcThrottle pace;
+  private final GcThrottle throttle;
   private final Duration period;
-  private final SafeModeCoordinator brakes;
-  private final GcLease holding;
-  private final CompactionScheduler compactors;
+  private final SafeModeCoordinator safeMode;
+  private final GcLease lease;
+  private final CompactionScheduler compaction;
   private final Map<String, String> states = new TreeMap<>();
-  private final Set<String> doubted = new HashSet<>();
+  private final Set<String> overOrphanLimit = new HashSet<>();
 
   /// Consecutive failed passes, by origin id.
-  private final Map<String, GivenUp> givenUp = new TreeMap<>();
+  private final Map<String, FailureStreak> failures = new TreeMap<>();
 
-  private RuntimeEnvironment.@Nullable Timer next;
+  private RuntimeEnvironment.@Nullable Timer nextPassTimer;
   private @Nullable Instant lastPass;
-  private @Nullable String trouble;
+  private @Nullable String lastError;
   private boolean running;
-  private boolean brakesDue;
+  private boolean safeModeCheckScheduled;
   private boolean stopped;
 
-  private record GivenUp(int times, String reason) {}
+  private record FailureStreak(int count, String reason) {}
 
   GarbageCollector(
-      RuntimeEnvironment env, GcThrottle pace, Duration period, CompactionScheduler compactors) {
+      RuntimeEnvironment env,
+      GcThrottle throttle,
+      Duration period,
+      CompactionScheduler compaction) {
     this.env = env;
-    this.pace = pace;
+    this.throttle = throttle;
     this.period = period;
-    this.compactors = compactors;
-    brakes = new SafeModeCoordinator(env);
-    holding = new GcLease(env);
+    this.compaction = compaction;
+    safeMode = new SafeModeCoordinator(env);
+    lease = new GcLease(env);
   }
 
   /// Completes after the stored safe-mode states have been sent to the origins.
-  Future<Void> start(Duration untilFirst) {
-    env.bus().subscribe(HealContract.DAMAGE_REPORTED, _ -> lookAtBrakesSoon());
-    next = env.after(untilFirst, () -> pass(null, false));
-    return brakes
-        .renew()
+  Future<Void> start(Duration initialDelay) {
+    env.bus().subscribe(HealContract.DAMAGE_REPORTED, _ -> scheduleSafeModeCheck());
+    nextPassTimer = env.after(initialDelay, () -> runPass(null, false));
+    return safeMode
+        .syncOrigins()
         .recover(cause -> {
-          LOG.warn("Failed to load safe-mode states error={}", KintsugiException.from(cause).text());
+          LOG.warn(
+              "Failed to load safe-mode states error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
 
   Future<?> stop() {
     stopped = true;
-    return Future.all(holding.release(), compactors.close());
+    return Future.all(lease.release(), compaction.close());
   }
 
-  private void lookAtBrakesSoon() {
-    if (brakesDue) {
+  private void scheduleSafeModeCheck() {
+    if (safeModeCheckScheduled) {
       return;
     }
-    brakesDue = true;
+    safeModeCheckScheduled = true;
     env.after(
-        BRAKES_DELAY,
+        SAFE_MODE_CHECK_DELAY,
         () -> {
-          brakesDue = false;
-          brakes
-              .lookAtAll()
-              .onFailure(
-                  cause -> LOG.warn("Safe-mode check failed error={}", KintsugiException.from(cause).text()));
+          safeModeCheckScheduled = false;
+          safeMode
+              .checkAll()
+              .onFailure(cause ->
+                  LOG.warn(
+                      "Safe-mode check failed error={}", KintsugiException.from(cause).text()));
         });
   }
 
   /// @param confirmedOriginId the origin whose orphans an operator has confirmed, or null
-  void begin(@Nullable String believed) {
+  void startManualPass(@Nullable String confirmedOriginId) {
     if (!running && !stopped) {
-      var timer = next;
+      var timer = nextPassTimer;
       if (timer != null) {
         timer.cancel();
       }
-      pass(believed, true);
+      runPass(confirmedOriginId, true);
     }
   }
 
   /// @param manual whether an operator started the pass, which also forces compaction
-  private void pass(@Nullable String believed, boolean asked) {
+  private void runPass(@Nullable String confirmedOriginId, boolean manual) {
     running = true;
-    brakes
-        .lookAtAll()
-        .compose(_ -> holding.take())
-        .compose(held -> held.held() ? pass(held.epoch(), believed, asked) : leave(held))
-        .eventually(holding::release)
-        .onComplete(done -> {
+    safeMode
+        .checkAll()
+        .compose(_ -> lease.acquire())
+        .compose(grant ->
+            grant.acquired() ? collect(grant.epoch(), confirmedOriginId, manual) : skipPass(grant))
+        .eventually(lease::release)
+        .onComplete(result -> {
           running = false;
           lastPass = env.clock().instant();
-          trouble = done.succeeded() ? null : KintsugiException.from(done.cause()).text();
-          if (trouble != null) {
-            LOG.warn("GC pass failed error={}", trouble);
+          lastError = result.succeeded() ? null : KintsugiException.from(result.cause()).text();
+          if (lastError != null) {
+            LOG.warn("GC pass failed error={}", lastError);
           }
           if (!stopped) {
-            next = env.after(period, () -> pass(null, false));
+            nextPassTimer = env.after(period, () -> runPass(null, false));
           }
         });
   }
 
-  private Future<Void> pass(long epoch, @Nullable String believed, boolean asked) {
-    compactors.begin(asked);
-    return retire(epoch, PAGES_MAX)
-        .compose(_ -> situation())
-        .compose(situation -> clearAll(situation, epoch, believed));
+  private Future<Void> collect(long epoch, @Nullable String confirmedOriginId, boolean manual) {
+    compaction.onPassStarted(manual);
+    return retireSegments(epoch, MAX_RETIRE_PAGES)
+        .compose(_ -> loadSnapshot())
+        .compose(snapshot -> collectOrigins(snapshot, epoch, confirmedOriginId));
   }
 
-  private Future<Void> leave(CollectionHeld held) {
-    LOG.debug("GC pass skipped, lease is held elsewhere holder={}", held.holder());
+  private Future<Void> skipPass(GcLeaseStatus grant) {
+    LOG.debug("GC pass skipped, lease is held elsewhere holder={}", grant.holder());
     return Future.succeededFuture();
   }
 
-  private boolean goesOn() {
-    return !stopped && holding.isHeld();
+  private boolean shouldContinue() {
+    return !stopped && lease.isHeld();
   }
 
-  private Future<Void> retire(long epoch, int pages) {
+  private Future<Void> retireSegments(long epoch, int pagesLeft) {
     return env.bus()
         .request(CatalogGcContract.RETIRE_SEGMENTS, new RetireSegments(epoch, SEGMENTS_PER_PAGE))
         .compose(response ->
-            response.more() && pages > 1 && goesOn()
-                ? retire(epoch, pages - 1)
+            response.more() && pagesLeft > 1 && shouldContinue()
+                ? retireSegments(epoch, pagesLeft - 1)
                 : Future.succeededFuture());
   }
 
-  private record Situation(Litter litter, Map<String, OriginState> origins) {}
+  private record PoolSnapshot(GarbageStats stats, Map<String, OriginState> origins) {}
 
-  private Future<Situation> situation() {
-    var litter = env.bus().request(CatalogGcContract.GET_LITTER, new GetLitter());
+  private Future<PoolSnapshot> loadSnapshot() {
+    var stats = env.bus().request(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats());
     var list = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
-    return Future.all(litter, list)
+    return Future.all(stats, list)
         .map(_ -> {
           var origins = new HashMap<String, OriginState>();
           list.result().origins().forEach(origin -> origins.put(origin.id(), origin));
-          return new Situation(litter.result(), origins);
+          return new PoolSnapshot(stats.result(), origins);
         });
   }
 
-  private Future<Void> clearAll(Situation situation, long epoch, @Nullable String believed) {
-    var there = new HashSet<String>();
-    situation.litter().origins().forEach(litter -> there.add(litter.originId()));
-    List.of(states.keySet(), doubted, givenUp.keySet()).forEach(ids -> ids.retainAll(there));
-    var passes = new ArrayList<Future<Void>>();
-    for (var litter : situation.litter().origins()) {
-      var id = litter.originId();
-      var admission = GcEligibility.of(situation.origins().get(id), litter, id.equals(believed));
-      switch (admission) {
-        case GcEligibility.Refused(var reason) -> {
-          givenUp.remove(id);
+  private Future<Void> collectOrigins(
+      PoolSnapshot snapshot, long epoch, @Nullable String confirmedOriginId) {
+    var originIds = new HashSet<String>();
+    snapshot.stats().origins().forEach(stats -> originIds.add(stats.originId()));
+    List.of(states.keySet(), overOrphanLimit, failures.keySet())
+        .forEach(ids -> ids.retainAll(originIds));
+    var tasks = new ArrayList<Future<Void>>();
+    for (var stats : snapshot.stats().origins()) {
+      var id = stats.originId();
+      var eligibility =
+          GcEligibility.evaluate(snapshot.origins().get(id), stats, id.equals(confirmedOriginId));
+      switch (eligibility) {
+        case GcEligibility.Ineligible(var reason) -> {
+          failures.remove(id);
           states.put(id, "skipped: " + reason);
         }
-        case GcEligibility.Doubted doubt -> doubt(id, doubt);
-        case GcEligibility.Granted(var incarnation) -> {
-          doubted.remove(id);
-          passes.add(clear(id, new GcTaskContext(incarnation, epoch, this::goesOn)));
+        case GcEligibility.TooManyOrphans exceeded -> onOrphanLimitExceeded(id, exceeded);
+        case GcEligibility.Eligible(var incarnation) -> {
+          overOrphanLimit.remove(id);
+          tasks.add(collectOrigin(id, new GcTaskContext(incarnation, epoch, this::shouldContinue)));
         }
       }
     }
-    return Future.all(passes).mapEmpty();
+    return Future.all(tasks).mapEmpty();
   }
 
-  private void doubt(String id, GcEligibility.Doubted doubt) {
-    states.put(id, "skipped: " + doubt.reason());
-    if (doubted.add(id)) {
-      LOG.warn("GC suspended origin={} reason={}", id, doubt.reason());
+  private void onOrphanLimitExceeded(String id, GcEligibility.TooManyOrphans exceeded) {
+    states.put(id, "skipped: " + exceeded.reason());
+    if (overOrphanLimit.add(id)) {
+      LOG.warn("GC suspended origin={} reason={}", id, exceeded.reason());
       env.bus()
           .publish(
-              GcContract.ORPHANS_DOUBTED, new OrphansDoubted(id, doubt.orphans(), doubt.names()));
+              GcContract.ORPHAN_LIMIT_EXCEEDED,
+              new OrphanLimitExceeded(id, exceeded.orphans(), exceeded.referencedFiles()));
     }
   }
 
   /// Never fails, so that one origin does not affect the others.
-  private Future<Void> clear(String id, GcTaskContext turn) {
+  private Future<Void> collectOrigin(String id, GcTaskContext context) {
     states.put(id, "running");
-    var pass = new OriginGcTask(env, pace, id, turn);
-    return pass.run()
-        .compose(_ -> compactors.run(id, turn))
-        .transform(done -> {
-          if (pass.freedNames() > 0) {
+    var task = new OriginGcTask(env, throttle, id, context);
+    return task.run()
+        .compose(_ -> compaction.runIfDue(id, context))
+        .transform(result -> {
+          if (task.freedFiles() > 0) {
             LOG.info(
-                "Garbage collected origin={} files={} bytes={}", id, pass.freedNames(), pass.freedBytes());
+                "Garbage collected origin={} files={} bytes={}",
+                id,
+                task.freedFiles(),
+                task.freedBytes());
           }
-          if (done.succeeded()) {
-            givenUp.remove(id);
+          if (result.succeeded()) {
+            failures.remove(id);
             states.put(id, "done");
           } else {
-            gaveUp(id, KintsugiException.from(done.cause()).text());
+            recordFailure(id, KintsugiException.from(result.cause()).text());
           }
           return Future.succeededFuture();
         });
   }
 
-  private void gaveUp(String id, String reason) {
-    int times = givenUp.getOrDefault(id, new GivenUp(0, reason)).times() + 1;
-    givenUp.put(id, new GivenUp(times, reason));
+  private void recordFailure(String id, String reason) {
+    int count = failures.getOrDefault(id, new FailureStreak(0, reason)).count() + 1;
+    failures.put(id, new FailureStreak(count, reason));
     states.put(id, "failed: " + reason);
-    if (times == TOLD_FROM) {
+    if (count == FAILURES_BEFORE_WARNING) {
       LOG.warn("GC keeps failing origin={} error={}", id, reason);
     }
   }
 
-  Future<BrakeMoved> review(String originId, boolean force) {
-    return brakes.review(originId, force);
+  Future<SafeModeState> leaveSafeMode(String originId, boolean force) {
+    return safeMode.tryLeave(originId, force);
   }
 
-  Future<Collection> collection() {
+  Future<GcReport> report() {
     return env.bus()
-        .request(CatalogGcContract.GET_LITTER, new GetLitter())
-        .map(litter ->
-            new Collection(
+        .request(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats())
+        .map(stats ->
+            new GcReport(
                 running,
                 lastPass,
-                litter.graceMillis(),
-                litter.deadSegments(),
-                litter.origins().stream().map(this::origin).toList()));
+                stats.graceMillis(),
+                stats.deadSegments(),
+                stats.origins().stream().map(this::originReport).toList()));
   }
 
-  private OriginCollection origin(OriginLitter litter) {
-    return new OriginCollection(
-        litter.originId(),
-        states.getOrDefault(litter.originId(), "pending"),
-        litter.remnants(),
-        litter.remnantBytes(),
-        litter.unreferenced(),
-        litter.orphans(),
-        litter.quarantined(),
-        litter.quarantinedBytes(),
-        litter.collectedNames(),
-        litter.collectedBytes(),
-        litter.braked(),
-        compactors.figures(litter.originId()));
+  private OriginGcReport originReport(OriginGarbageStats stats) {
+    return new OriginGcReport(
+        stats.originId(),
+        states.getOrDefault(stats.originId(), "pending"),
+        stats.garbageShards(),
+        stats.garbageBytes(),
+        stats.unreferenced(),
+        stats.orphans(),
+        stats.quarantined(),
+        stats.quarantinedBytes(),
+        stats.collectedFiles(),
+        stats.collectedBytes(),
+        stats.safeModeReason(),
+        compaction.stats(stats.originId()));
   }
 
   boolean isRunning() {
@@ -283,20 +296,23 @@ final class GarbageCollector {
   }
 
   /// Returns the conditions that need an operator's attention.
-  List<String> complaints() {
-    var complaints = new ArrayList<String>();
-    brakes.held().forEach((id, reason) -> complaints.add(id + " is in safe mode: " + reason));
-    doubted.stream()
+  List<String> problems() {
+    var problems = new ArrayList<String>();
+    safeMode
+        .safeModeReasons()
+        .forEach((id, reason) -> problems.add(id + " is in safe mode: " + reason));
+    overOrphanLimit.stream()
         .sorted()
-        .forEach(id -> complaints.add(id + " is " + states.getOrDefault(id, "over the orphan limit")));
-    givenUp.forEach((id, last) -> {
-      if (last.times() >= TOLD_FROM) {
-        complaints.add("GC keeps failing on " + id + ": " + last.reason());
+        .forEach(
+            id -> problems.add(id + " is " + states.getOrDefault(id, "over the orphan limit")));
+    failures.forEach((id, streak) -> {
+      if (streak.count() >= FAILURES_BEFORE_WARNING) {
+        problems.add("GC keeps failing on " + id + ": " + streak.reason());
       }
     });
-    if (trouble != null) {
-      complaints.add("the last GC pass failed: " + trouble);
+    if (lastError != null) {
+      problems.add("the last GC pass failed: " + lastError);
     }
-    return complaints;
+    return problems;
   }
 }

@@ -1,8 +1,8 @@
 package io.kintsugi.gc;
 
 import io.kintsugi.contract.catalog.CatalogGcContract;
-import io.kintsugi.contract.catalog.CatalogGcContract.CollectionHeld;
-import io.kintsugi.contract.catalog.CatalogGcContract.HoldCollection;
+import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
+import io.kintsugi.contract.catalog.CatalogGcContract.GcLeaseStatus;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -17,7 +17,7 @@ import org.slf4j.LoggerFactory;
 final class GcLease {
   private static final Logger LOG = LoggerFactory.getLogger(GcLease.class);
 
-  private static final int RENEWALS = 3;
+  private static final int RENEWALS_PER_LEASE = 3;
 
   private final RuntimeEnvironment env;
   private final String holder;
@@ -34,33 +34,35 @@ final class GcLease {
   }
 
   /// Tries to acquire the lease and returns its current holder.
-  Future<CollectionHeld> take() {
-    return ask()
+  Future<GcLeaseStatus> acquire() {
+    return requestLease()
         .onSuccess(response -> {
-          held = response.held();
-          renewLater(response);
+          held = response.acquired();
+          scheduleRenewal(response);
         });
   }
 
-  private Future<CollectionHeld> ask() {
-    return env.bus().request(CatalogGcContract.HOLD_COLLECTION, new HoldCollection(holder, false));
+  private Future<GcLeaseStatus> requestLease() {
+    return env.bus().request(CatalogGcContract.ACQUIRE_GC_LEASE, new AcquireGcLease(holder, false));
   }
 
-  private void renewLater(CollectionHeld response) {
+  private void scheduleRenewal(GcLeaseStatus response) {
     if (!held) {
       return;
     }
     renewal =
-        env.after(Duration.ofMillis(Math.max(1, response.leaseMillis() / RENEWALS)), this::renew);
+        env.after(
+            Duration.ofMillis(Math.max(1, response.leaseMillis() / RENEWALS_PER_LEASE)),
+            this::renew);
   }
 
   private void renew() {
     if (held) {
-      ask()
+      requestLease()
           .onSuccess(response -> {
             // The lease may have been released while the request was in flight.
-            held &= response.held();
-            renewLater(response);
+            held &= response.acquired();
+            scheduleRenewal(response);
           })
           .onFailure(cause -> {
             LOG.warn("Failed to renew GC lease error={}", KintsugiException.from(cause).text());
@@ -78,7 +80,7 @@ final class GcLease {
       renewal.cancel();
     }
     return env.bus()
-        .request(CatalogGcContract.HOLD_COLLECTION, new HoldCollection(holder, true))
+        .request(CatalogGcContract.ACQUIRE_GC_LEASE, new AcquireGcLease(holder, true))
         .<Void>mapEmpty()
         .otherwiseEmpty();
   }

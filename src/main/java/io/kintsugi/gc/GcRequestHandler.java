@@ -1,12 +1,12 @@
 package io.kintsugi.gc;
 
-import static io.kintsugi.contract.GcContract.GET_COLLECTION;
-import static io.kintsugi.contract.GcContract.REVIEW_BRAKE;
-import static io.kintsugi.contract.GcContract.RUN_COLLECTION;
+import static io.kintsugi.contract.GcContract.GET_GC_REPORT;
+import static io.kintsugi.contract.GcContract.LEAVE_SAFE_MODE;
+import static io.kintsugi.contract.GcContract.RUN_GC;
 import static io.kintsugi.contract.GcContract.STATUS;
 
-import io.kintsugi.contract.GcContract.Collection;
-import io.kintsugi.contract.GcContract.RunCollection;
+import io.kintsugi.contract.GcContract.GcReport;
+import io.kintsugi.contract.GcContract.RunGc;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -23,26 +23,31 @@ final class GcRequestHandler {
     this.collector = collector;
   }
 
-  void open() {
+  void register() {
     var bus = env.bus();
     bus.handle(STATUS, _ -> Future.succeededFuture(status()));
-    bus.handle(GET_COLLECTION, _ -> collector.collection());
-    bus.handle(RUN_COLLECTION, this::run);
-    bus.handle(REVIEW_BRAKE, request -> collector.review(request.originId(), request.force()));
+    bus.handle(GET_GC_REPORT, _ -> collector.report());
+    bus.handle(RUN_GC, this::run);
+    bus.handle(
+        LEAVE_SAFE_MODE, request -> collector.leaveSafeMode(request.originId(), request.force()));
   }
 
-  private Future<Collection> run(RunCollection request) {
-    var believed = request.believe();
-    if (believed == null) {
-      collector.begin(null);
-      return collector.collection();
+  private Future<GcReport> run(RunGc request) {
+    var confirmedOriginId = request.confirmOrphans();
+    if (confirmedOriginId == null) {
+      collector.startManualPass(null);
+      return collector.report();
     }
     return collector
-        .collection()
-        .compose(known -> {
-          if (known.origins().stream().noneMatch(one -> one.originId().equals(believed))) {
+        .report()
+        .compose(report -> {
+          if (report.origins().stream()
+              .noneMatch(origin -> origin.originId().equals(confirmedOriginId))) {
             throw KintsugiException.of(
-                FailureCode.NOT_FOUND, "Cannot confirm orphans: there is no origin " + believed, "what", "origin");
+                FailureCode.NOT_FOUND,
+                "Cannot confirm orphans: there is no origin " + confirmedOriginId,
+                "what",
+                "origin");
           }
           if (collector.isRunning()) {
             throw KintsugiException.of(
@@ -51,17 +56,17 @@ final class GcRequestHandler {
                 "what",
                 "collection");
           }
-          collector.begin(believed);
-          return collector.collection();
+          collector.startManualPass(confirmedOriginId);
+          return collector.report();
         });
   }
 
   private SubsystemStatus status() {
-    var complaints = collector.complaints();
+    var problems = collector.problems();
     return new SubsystemStatus(
         "collect",
         collector.isRunning() ? "Running" : "Idle",
         env.clock().instant(),
-        complaints.isEmpty() ? null : String.join("; ", complaints));
+        problems.isEmpty() ? null : String.join("; ", problems));
   }
 }

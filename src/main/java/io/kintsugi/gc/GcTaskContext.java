@@ -12,12 +12,11 @@ import java.util.function.BooleanSupplier;
 /// @param incarnation the origin's incarnation when the pass started
 /// @param epoch the epoch of the GC lease
 /// @param shouldContinue once false, further requests fail with CANCELLED
-record GcTaskContext(String incarnation, long epoch, BooleanSupplier goesOn) {
-  <Q extends Record, A extends Record> Future<A> ask(
+record GcTaskContext(String incarnation, long epoch, BooleanSupplier shouldContinue) {
+  <Q extends Record, A extends Record> Future<A> request(
       RuntimeEnvironment env, RpcMethod<Q, A> call, Q request) {
-    return goesOn.getAsBoolean()
+    return shouldContinue.getAsBoolean()
         ? env.bus().request(call, request)
-        : Future.failedFuture(
-            KintsugiException.of(FailureCode.CANCELLED, "GC pass was stopped"));
+        : Future.failedFuture(KintsugiException.of(FailureCode.CANCELLED, "GC pass was stopped"));
   }
 }

@@ -16,27 +16,28 @@ import org.jspecify.annotations.Nullable;
 /// - `compactPeriodMillis`: time between compactions
 /// - `recordsPerSecond`: records copied per origin during compaction
 public final class GcVerticle extends VerticleBase {
-  private static final long PERIOD_MILLIS = 600_000;
-  private static final long FIRST_MILLIS = 60_000;
-  private static final int NAMES_PER_SECOND = 100;
-  private static final int COMPACT_PERCENT = 50;
-  private static final long COMPACT_PERIOD_MILLIS = 3_600_000;
-  private static final int RECORDS_PER_SECOND = 1_000;
+  private static final long DEFAULT_PERIOD_MILLIS = 600_000;
+  private static final long DEFAULT_INITIAL_DELAY_MILLIS = 60_000;
+  private static final int DEFAULT_FILES_PER_SECOND = 100;
+  private static final int DEFAULT_COMPACT_PERCENT = 50;
+  private static final long DEFAULT_COMPACT_PERIOD_MILLIS = 3_600_000;
+  private static final int DEFAULT_RECORDS_PER_SECOND = 1_000;
 
   private @Nullable GarbageCollector collector;
 
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
-    long periodMillis = config().getLong("periodMillis", PERIOD_MILLIS);
-    long firstMillis = config().getLong("firstMillis", Math.min(FIRST_MILLIS, periodMillis));
-    int namesPerSecond = config().getInteger("namesPerSecond", NAMES_PER_SECOND);
-    int compactPercent = config().getInteger("compactPercent", COMPACT_PERCENT);
-    long compactMillis = config().getLong("compactPeriodMillis", COMPACT_PERIOD_MILLIS);
-    int recordsPerSecond = config().getInteger("recordsPerSecond", RECORDS_PER_SECOND);
+    long periodMillis = config().getLong("periodMillis", DEFAULT_PERIOD_MILLIS);
+    long initialDelayMillis =
+        config().getLong("firstMillis", Math.min(DEFAULT_INITIAL_DELAY_MILLIS, periodMillis));
+    int filesPerSecond = config().getInteger("namesPerSecond", DEFAULT_FILES_PER_SECOND);
+    int compactPercent = config().getInteger("compactPercent", DEFAULT_COMPACT_PERCENT);
+    long compactMillis = config().getLong("compactPeriodMillis", DEFAULT_COMPACT_PERIOD_MILLIS);
+    int recordsPerSecond = config().getInteger("recordsPerSecond", DEFAULT_RECORDS_PER_SECOND);
     if (periodMillis < 1
-        || firstMillis < 0
-        || namesPerSecond < 1
+        || initialDelayMillis < 0
+        || filesPerSecond < 1
         || compactMillis < 1
         || recordsPerSecond < 1) {
       return Future.failedFuture("gc: periods and rates must be positive");
@@ -44,20 +45,20 @@ public final class GcVerticle extends VerticleBase {
     if (compactPercent < 0 || compactPercent > 90) {
       return Future.failedFuture("gc: compactPercent must be 0 to 90");
     }
-    var compactors =
+    var compaction =
         new CompactionScheduler(
             env,
             new GcThrottle(recordsPerSecond),
             compactPercent,
             Duration.ofMillis(compactMillis));
-    var collecting =
+    var newCollector =
         new GarbageCollector(
-            env, new GcThrottle(namesPerSecond), Duration.ofMillis(periodMillis), compactors);
-    collector = collecting;
-    new GcRequestHandler(env, collecting).open();
+            env, new GcThrottle(filesPerSecond), Duration.ofMillis(periodMillis), compaction);
+    collector = newCollector;
+    new GcRequestHandler(env, newCollector).register();
     return env.bus()
         .registered()
-        .compose(_ -> collecting.start(Duration.ofMillis(Math.max(1, firstMillis))));
+        .compose(_ -> newCollector.start(Duration.ofMillis(Math.max(1, initialDelayMillis))));
   }
 
   @Override

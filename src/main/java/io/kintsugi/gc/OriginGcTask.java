@@ -1,23 +1,23 @@
 package io.kintsugi.gc;
 
 import io.kintsugi.contract.catalog.CatalogGcContract;
-import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmGone;
-import io.kintsugi.contract.catalog.CatalogGcContract.JudgeNames;
-import io.kintsugi.contract.catalog.CatalogGcContract.ListRemnants;
-import io.kintsugi.contract.catalog.CatalogGcContract.NameMoved;
-import io.kintsugi.contract.catalog.CatalogGcContract.NamesJudged;
-import io.kintsugi.contract.catalog.CatalogGcContract.NotePacks;
-import io.kintsugi.contract.catalog.CatalogGcContract.NoteQuarantine;
-import io.kintsugi.contract.catalog.CatalogGcContract.PackSeen;
-import io.kintsugi.contract.catalog.CatalogGcContract.Remnant;
-import io.kintsugi.contract.catalog.CatalogGcContract.SettleNames;
+import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
+import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
+import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
+import io.kintsugi.contract.catalog.CatalogGcContract.ListGarbageShards;
+import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
+import io.kintsugi.contract.catalog.CatalogGcContract.QuarantinedFile;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordOrphanResults;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordPacks;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordQuarantine;
+import io.kintsugi.contract.catalog.CatalogGcContract.SealedPack;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
-import io.kintsugi.contract.origin.OriginGcContract.NameTreated;
-import io.kintsugi.contract.origin.OriginGcContract.NamesTreated;
-import io.kintsugi.contract.origin.OriginGcContract.TreatNames;
+import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
+import io.kintsugi.contract.origin.OriginGcContract.PathResult;
+import io.kintsugi.contract.origin.OriginGcContract.PathResults;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -34,25 +34,26 @@ import org.jspecify.annotations.Nullable;
 /// For each page the catalog decides, the origin executes and the catalog records the result. After
 /// a crash the next pass repeats the unconfirmed page.
 final class OriginGcTask {
-  private static final int NAMES_PER_PAGE = 64;
-  private static final int NOTES_PER_PAGE = 1000;
+  private static final int FILES_PER_PAGE = 64;
+  private static final int INVENTORY_PAGE_SIZE = 1000;
 
   private final RuntimeEnvironment env;
-  private final GcThrottle pace;
+  private final GcThrottle throttle;
   private final String originId;
-  private final GcTaskContext turn;
-  private long freedNames;
+  private final GcTaskContext context;
+  private long freedFiles;
   private long freedBytes;
 
-  OriginGcTask(RuntimeEnvironment env, GcThrottle pace, String originId, GcTaskContext turn) {
+  OriginGcTask(
+      RuntimeEnvironment env, GcThrottle throttle, String originId, GcTaskContext context) {
     this.env = env;
-    this.pace = pace;
+    this.throttle = throttle;
     this.originId = originId;
-    this.turn = turn;
+    this.context = context;
   }
 
-  long freedNames() {
-    return freedNames;
+  long freedFiles() {
+    return freedFiles;
   }
 
   long freedBytes() {
@@ -60,173 +61,179 @@ final class OriginGcTask {
   }
 
   Future<Void> run() {
-    return removeRemnants(0)
-        .compose(_ -> notePacks())
-        .compose(_ -> noteQuarantine(null))
-        .compose(_ -> judge(null));
+    return deleteGarbage(0)
+        .compose(_ -> recordPacks())
+        .compose(_ -> recordQuarantine(null))
+        .compose(_ -> processOrphans(null));
   }
 
   /// @param failed the number of leading entries to skip because their deletion failed in this pass
-  private Future<Void> removeRemnants(int failed) {
-    return ask(
-            CatalogGcContract.LIST_REMNANTS,
-            new ListRemnants(turn.epoch(), originId, turn.incarnation(), failed, NAMES_PER_PAGE))
+  private Future<Void> deleteGarbage(int failed) {
+    return request(
+            CatalogGcContract.LIST_GARBAGE_SHARDS,
+            new ListGarbageShards(
+                context.epoch(), originId, context.incarnation(), failed, FILES_PER_PAGE))
         .compose(page -> {
-          var remnants = page.remnants();
-          if (remnants.isEmpty()) {
+          var garbage = page.shards();
+          if (garbage.isEmpty()) {
             return Future.succeededFuture();
           }
-          CrashPoint.COLLECT_LISTED.pass();
-          long begun = env.nanos();
-          return remove(remnants)
-              .compose(gone ->
-                  rest(files(remnants), begun)
-                      .compose(_ -> removeRemnants(failed + remnants.size() - gone)));
+          CrashPoint.COLLECT_LISTED.hit();
+          long startNanos = env.nanos();
+          return deletePage(garbage)
+              .compose(deleted ->
+                  pause(countFiles(garbage), startNanos)
+                      .compose(_ -> deleteGarbage(failed + garbage.size() - deleted)));
         });
   }
 
   /// Only files count against the throttle. Packed shards need no origin I/O, and throttling
   /// millions of them would take days.
-  private static int files(List<Remnant> remnants) {
-    return (int) remnants.stream().filter(remnant -> !remnant.packed()).count();
+  private static int countFiles(List<GarbageShard> garbage) {
+    return (int) garbage.stream().filter(shard -> !shard.packed()).count();
   }
 
   /// Returns the number of shards deleted. A packed shard's space is freed later, with its pack.
-  private Future<Integer> remove(List<Remnant> remnants) {
-    var files = remnants.stream().filter(remnant -> !remnant.packed()).toList();
-    var names = files.stream().map(OriginGcTask::name).toList();
-    return treat(OriginGcContract.REMOVE_NAMES, names, false)
-        .compose(treated -> {
-          var gone = new ArrayList<>(remnants.stream().filter(Remnant::packed).toList());
+  private Future<Integer> deletePage(List<GarbageShard> garbage) {
+    var files = garbage.stream().filter(shard -> !shard.packed()).toList();
+    var names = files.stream().map(OriginGcTask::shardName).toList();
+    return applyToFiles(OriginGcContract.REMOVE_PATHS, names, false)
+        .compose(results -> {
+          var deleted = new ArrayList<>(garbage.stream().filter(GarbageShard::packed).toList());
           long bytes = 0;
           for (int i = 0; i < files.size(); i++) {
-            var outcome = treated.get(i);
+            var outcome = results.get(i);
             if (outcome.done()) {
-              gone.add(files.get(i));
+              deleted.add(files.get(i));
               bytes += outcome.sizeBytes();
-              freedNames += outcome.found() ? 1 : 0;
+              freedFiles += outcome.found() ? 1 : 0;
             }
           }
           freedBytes += bytes;
-          CrashPoint.COLLECT_CLEARED.pass();
-          return gone.isEmpty()
+          CrashPoint.COLLECT_CLEARED.hit();
+          return deleted.isEmpty()
               ? Future.succeededFuture(0)
-              : ask(
-                      CatalogGcContract.CONFIRM_GONE,
-                      new ConfirmGone(originId, turn.incarnation(), gone, bytes))
-                  .map(_ -> gone.size());
+              : request(
+                      CatalogGcContract.CONFIRM_DELETED,
+                      new ConfirmDeleted(originId, context.incarnation(), deleted, bytes))
+                  .map(_ -> deleted.size());
         });
   }
 
-  private static String name(Remnant remnant) {
-    return StoragePaths.shard(
-        WriteId.parse(remnant.writeId()), remnant.shardIndex(), WriteId.parse(remnant.attemptId()));
+  private static String shardName(GarbageShard shard) {
+    return StoragePaths.shardPath(
+        WriteId.parse(shard.writeId()), shard.shardIndex(), WriteId.parse(shard.attemptId()));
   }
 
-  private Future<Void> notePacks() {
-    return ask(OriginContract.LIST_PACKS.at(originId), new ListPacks(turn.incarnation()))
+  private Future<Void> recordPacks() {
+    return request(OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
         .compose(response -> {
           var sealed =
               response.packs().stream()
                   .filter(pack -> !pack.open())
-                  .map(pack -> new PackSeen(pack.name(), pack.sizeBytes()))
+                  .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
                   .toList();
-          Future<Void> noted = Future.succeededFuture();
-          for (int from = 0; from < sealed.size(); from += NOTES_PER_PAGE) {
-            var some = sealed.subList(from, Math.min(sealed.size(), from + NOTES_PER_PAGE));
-            noted =
-                noted
-                    .compose(_ -> ask(CatalogGcContract.NOTE_PACKS, new NotePacks(originId, some)))
+          Future<Void> done = Future.succeededFuture();
+          for (int from = 0; from < sealed.size(); from += INVENTORY_PAGE_SIZE) {
+            var batch = sealed.subList(from, Math.min(sealed.size(), from + INVENTORY_PAGE_SIZE));
+            done =
+                done.compose(_ ->
+                        request(CatalogGcContract.RECORD_PACKS, new RecordPacks(originId, batch)))
                     .mapEmpty();
           }
-          return noted;
+          return done;
         });
   }
 
-  private Future<Void> noteQuarantine(@Nullable String after) {
-    return ask(
+  private Future<Void> recordQuarantine(@Nullable String after) {
+    return request(
             OriginGcContract.LIST_QUARANTINE.at(originId),
-            new ListQuarantine(turn.incarnation(), after, NOTES_PER_PAGE))
+            new ListQuarantine(context.incarnation(), after, INVENTORY_PAGE_SIZE))
         .compose(page -> {
           var next = page.nextAfter();
-          return ask(CatalogGcContract.NOTE_QUARANTINE, new NoteQuarantine(originId, page.names()))
-              .compose(_ -> next == null ? Future.succeededFuture() : noteQuarantine(next));
+          return request(
+                  CatalogGcContract.RECORD_QUARANTINE, new RecordQuarantine(originId, page.names()))
+              .compose(_ -> next == null ? Future.succeededFuture() : recordQuarantine(next));
         });
   }
 
-  private Future<Void> judge(@Nullable String after) {
-    var request = new JudgeNames(turn.epoch(), originId, after, NAMES_PER_PAGE);
-    return ask(CatalogGcContract.JUDGE_NAMES, request)
-        .compose(judged -> {
-          long begun = env.nanos();
-          int names = judged.quarantine().size() + judged.restore().size() + judged.remove().size();
-          if (names > 0) {
-            CrashPoint.COLLECT_JUDGED.pass();
+  private Future<Void> processOrphans(@Nullable String after) {
+    var request = new ClassifyOrphans(context.epoch(), originId, after, FILES_PER_PAGE);
+    return request(CatalogGcContract.CLASSIFY_ORPHANS, request)
+        .compose(decisions -> {
+          long startNanos = env.nanos();
+          int fileCount =
+              decisions.quarantine().size()
+                  + decisions.restore().size()
+                  + decisions.remove().size();
+          if (fileCount > 0) {
+            CrashPoint.COLLECT_JUDGED.hit();
           }
-          return carryOut(judged)
-              .compose(_ -> names == 0 ? Future.succeededFuture() : rest(names, begun))
+          return applyDecisions(decisions)
+              .compose(
+                  _ -> fileCount == 0 ? Future.succeededFuture() : pause(fileCount, startNanos))
               .compose(_ -> {
-                var next = judged.nextAfter();
-                return next == null ? Future.succeededFuture() : judge(next);
+                var next = decisions.nextAfter();
+                return next == null ? Future.succeededFuture() : processOrphans(next);
               });
         });
   }
 
-  private Future<Void> carryOut(NamesJudged judged) {
-    return treat(OriginGcContract.RESTORE_NAMES, judged.restore(), true)
+  private Future<Void> applyDecisions(OrphanClassification decisions) {
+    return applyToFiles(OriginGcContract.RESTORE_PATHS, decisions.restore(), true)
         .compose(restored ->
-            treat(OriginGcContract.QUARANTINE_NAMES, judged.quarantine(), true)
+            applyToFiles(OriginGcContract.QUARANTINE_PATHS, decisions.quarantine(), true)
                 .compose(quarantined ->
-                    treat(OriginGcContract.REMOVE_NAMES, judged.remove(), true)
-                        .compose(removed -> settle(restored, quarantined, removed))));
+                    applyToFiles(OriginGcContract.REMOVE_PATHS, decisions.remove(), true)
+                        .compose(removed -> recordResults(restored, quarantined, removed))));
   }
 
-  private Future<Void> settle(
-      List<NameTreated> restored, List<NameTreated> quarantined, List<NameTreated> removed) {
-    var moved = new ArrayList<NameMoved>();
-    var forgotten = new ArrayList<String>();
+  private Future<Void> recordResults(
+      List<PathResult> restored, List<PathResult> quarantined, List<PathResult> removed) {
+    var moved = new ArrayList<QuarantinedFile>();
+    var resolved = new ArrayList<String>();
     long bytes = 0;
-    long names = 0;
-    for (var name : quarantined) {
-      if (name.done() && name.found()) {
-        moved.add(new NameMoved(name.name(), name.sizeBytes()));
-      } else if (name.done()) {
-        forgotten.add(name.name());
+    long fileCount = 0;
+    for (var result : quarantined) {
+      if (result.done() && result.found()) {
+        moved.add(new QuarantinedFile(result.name(), result.sizeBytes()));
+      } else if (result.done()) {
+        resolved.add(result.name());
       }
     }
-    restored.stream().filter(NameTreated::done).forEach(name -> forgotten.add(name.name()));
-    for (var name : removed) {
-      if (name.done()) {
-        forgotten.add(name.name());
-        bytes += name.sizeBytes();
-        names += name.found() ? 1 : 0;
+    restored.stream().filter(PathResult::done).forEach(result -> resolved.add(result.name()));
+    for (var result : removed) {
+      if (result.done()) {
+        resolved.add(result.name());
+        bytes += result.sizeBytes();
+        fileCount += result.found() ? 1 : 0;
       }
     }
-    freedNames += names;
+    freedFiles += fileCount;
     freedBytes += bytes;
-    return moved.isEmpty() && forgotten.isEmpty()
+    return moved.isEmpty() && resolved.isEmpty()
         ? Future.succeededFuture()
-        : ask(
-                CatalogGcContract.SETTLE_NAMES,
-                new SettleNames(originId, moved, forgotten, names, bytes))
+        : request(
+                CatalogGcContract.RECORD_ORPHAN_RESULTS,
+                new RecordOrphanResults(originId, moved, resolved, fileCount, bytes))
             .mapEmpty();
   }
 
-  private Future<List<NameTreated>> treat(
-      RpcMethod<TreatNames, NamesTreated> call, List<String> names, boolean quarantined) {
+  private Future<List<PathResult>> applyToFiles(
+      RpcMethod<PathBatch, PathResults> call, List<String> names, boolean quarantined) {
     return names.isEmpty()
         ? Future.succeededFuture(List.of())
-        : ask(call.at(originId), new TreatNames(turn.incarnation(), names, quarantined))
-            .map(NamesTreated::names);
+        : request(call.at(originId), new PathBatch(context.incarnation(), names, quarantined))
+            .map(PathResults::results);
   }
 
-  private Future<Void> rest(int names, long begun) {
-    Promise<Void> rested = Promise.promise();
-    env.after(pace.rest(names, env.nanos() - begun), rested::complete);
-    return rested.future();
+  private Future<Void> pause(int fileCount, long startNanos) {
+    Promise<Void> elapsed = Promise.promise();
+    env.after(throttle.pauseAfter(fileCount, env.nanos() - startNanos), elapsed::complete);
+    return elapsed.future();
   }
 
-  private <Q extends Record, A extends Record> Future<A> ask(RpcMethod<Q, A> call, Q request) {
-    return turn.ask(env, call, request);
+  private <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> call, Q request) {
+    return context.request(env, call, request);
   }
 }

@@ -2,25 +2,25 @@ package io.kintsugi.gc;
 
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
-import io.kintsugi.contract.GcContract.Compaction;
+import io.kintsugi.contract.GcContract.CompactionStats;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.catalog.CatalogGcContract;
-import io.kintsugi.contract.catalog.CatalogGcContract.FindSparse;
+import io.kintsugi.contract.catalog.CatalogGcContract.FindSparsePacks;
 import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
-import io.kintsugi.contract.catalog.CatalogGcContract.NoteVerdicts;
-import io.kintsugi.contract.catalog.CatalogGcContract.PackSeen;
 import io.kintsugi.contract.catalog.CatalogGcContract.RecordMove;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordVerifyStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.RecordsMoved;
+import io.kintsugi.contract.catalog.CatalogGcContract.SealedPack;
 import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
-import io.kintsugi.contract.catalog.CatalogGcContract.Verdict;
+import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListRecords;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
-import io.kintsugi.contract.catalog.CatalogPackContract.Scope;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
@@ -50,7 +50,7 @@ import org.slf4j.LoggerFactory;
 /// A crash before the location update leaves only unreferenced bytes, so no progress is stored.
 final class PackCompactor {
   private static final Logger LOG = LoggerFactory.getLogger(PackCompactor.class);
-  private static final Scope EVERYTHING = new Scope(List.of(), true);
+  private static final BucketScope EVERYTHING = new BucketScope(List.of(), true);
   private static final int PACKS_PER_REQUEST = 64;
   private static final int RECORDS_PER_PAGE = 1024;
   private static final int RECORDS_PER_BATCH = 64;
@@ -60,52 +60,54 @@ final class PackCompactor {
   private static final long BYTES_PER_PASS = 256L << 20;
 
   private final RuntimeEnvironment env;
-  private final GcThrottle pace;
+  private final GcThrottle throttle;
   private final WriteSessionManager sessions;
   private final String originId;
   private final int livePercent;
   private long sparsePacks;
   private long reclaimableBytes;
-  private @Nullable String pack;
+  private @Nullable String currentPack;
   private long movedRecords;
   private long movedBytes;
 
   /// @param livePercent packs with less live data than this are compacted
   PackCompactor(
       RuntimeEnvironment env,
-      GcThrottle pace,
+      GcThrottle throttle,
       WriteSessionManager sessions,
       String originId,
       int livePercent) {
     this.env = env;
-    this.pace = pace;
+    this.throttle = throttle;
     this.sessions = sessions;
     this.originId = originId;
     this.livePercent = livePercent;
   }
 
-  Compaction figures() {
-    return new Compaction(sparsePacks, reclaimableBytes, pack, movedRecords, movedBytes);
+  CompactionStats stats() {
+    return new CompactionStats(
+        sparsePacks, reclaimableBytes, currentPack, movedRecords, movedBytes);
   }
 
-  Future<Void> run(GcTaskContext turn) {
+  Future<Void> run(GcTaskContext context) {
     long before = movedRecords;
-    return ask(turn, OriginContract.LIST_PACKS.at(originId), new ListPacks(turn.incarnation()))
+    return request(
+            context, OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
         .compose(packs ->
-            find(
-                turn,
+            findSparsePacks(
+                context,
                 packs.packs().stream()
-                    .filter(found -> !found.open())
-                    .map(found -> new PackSeen(found.name(), found.sizeBytes()))
+                    .filter(pack -> !pack.open())
+                    .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
                     .toList(),
                 new ArrayList<>()))
         .compose(sparse -> {
           sparsePacks = sparse.size();
           reclaimableBytes = sparse.stream().mapToLong(PackCompactor::deadBytes).sum();
-          return rewrite(turn, sparse, 0, movedBytes + BYTES_PER_PASS);
+          return compactPacks(context, sparse, 0, movedBytes + BYTES_PER_PASS);
         })
         .onComplete(_ -> {
-          pack = null;
+          currentPack = null;
           if (movedRecords > before) {
             LOG.info("Packs compacted origin={} records={}", originId, movedRecords - before);
           }
@@ -116,54 +118,58 @@ final class PackCompactor {
     return sparse.sizeBytes() - sparse.liveBytes();
   }
 
-  private Future<List<SparsePack>> find(
-      GcTaskContext turn, List<PackSeen> packs, List<SparsePack> sparse) {
+  private Future<List<SparsePack>> findSparsePacks(
+      GcTaskContext context, List<SealedPack> packs, List<SparsePack> sparse) {
     if (packs.isEmpty()) {
       return Future.succeededFuture(sparse);
     }
-    int some = Math.min(packs.size(), PACKS_PER_REQUEST);
-    var request = new FindSparse(originId, turn.incarnation(), packs.subList(0, some), livePercent);
-    return ask(turn, CatalogGcContract.FIND_SPARSE, request)
-        .compose(found -> {
-          sparse.addAll(found.packs());
-          return find(turn, packs.subList(some, packs.size()), sparse);
+    int batchSize = Math.min(packs.size(), PACKS_PER_REQUEST);
+    var request =
+        new FindSparsePacks(
+            originId, context.incarnation(), packs.subList(0, batchSize), livePercent);
+    return request(context, CatalogGcContract.FIND_SPARSE_PACKS, request)
+        .compose(result -> {
+          sparse.addAll(result.packs());
+          return findSparsePacks(context, packs.subList(batchSize, packs.size()), sparse);
         });
   }
 
-  private Future<Void> rewrite(
-      GcTaskContext turn, List<SparsePack> sparse, int at, long limitBytes) {
-    if (at == sparse.size() || movedBytes >= limitBytes) {
+  private Future<Void> compactPacks(
+      GcTaskContext context, List<SparsePack> sparse, int index, long limitBytes) {
+    if (index == sparse.size() || movedBytes >= limitBytes) {
       return Future.succeededFuture();
     }
-    var next = sparse.get(at);
-    pack = next.name();
-    long begun = movedRecords;
-    return rewrite(turn, next.name(), -1)
+    var next = sparse.get(index);
+    currentPack = next.name();
+    long movedBefore = movedRecords;
+    return compactPack(context, next.name(), -1)
         .compose(_ -> {
-          if (movedRecords - begun >= next.liveRecords()) {
-            CrashPoint.COMPACT_LEFT.pass();
+          if (movedRecords - movedBefore >= next.liveRecords()) {
+            CrashPoint.COMPACT_LEFT.hit();
             sparsePacks--;
             reclaimableBytes -= deadBytes(next);
           }
-          return rewrite(turn, sparse, at + 1, limitBytes);
+          return compactPacks(context, sparse, index + 1, limitBytes);
         });
   }
 
-  private Future<Void> rewrite(GcTaskContext turn, String from, long after) {
-    var request = new ListRecords(originId, from, after, RECORDS_PER_PAGE, EVERYTHING);
-    return ask(turn, CatalogPackContract.LIST_RECORDS, request)
+  private Future<Void> compactPack(GcTaskContext context, String sourcePack, long after) {
+    var request = new ListRecords(originId, sourcePack, after, RECORDS_PER_PAGE, EVERYTHING);
+    return request(context, CatalogPackContract.LIST_RECORDS, request)
         .compose(page -> {
           var rows =
               page.records().stream()
-                  .filter(row -> row.incarnation().equals(turn.incarnation()))
+                  .filter(row -> row.incarnation().equals(context.incarnation()))
                   .toList();
           var next = page.nextAfter();
-          return inBatches(turn, from, rows)
-              .compose(_ -> next == null ? Future.succeededFuture() : rewrite(turn, from, next));
+          return copyInBatches(context, sourcePack, rows)
+              .compose(_ ->
+                  next == null ? Future.succeededFuture() : compactPack(context, sourcePack, next));
         });
   }
 
-  private Future<Void> inBatches(GcTaskContext turn, String from, List<RecordRow> rows) {
+  private Future<Void> copyInBatches(
+      GcTaskContext context, String sourcePack, List<RecordRow> rows) {
     if (rows.isEmpty()) {
       return Future.succeededFuture();
     }
@@ -173,43 +179,45 @@ final class PackCompactor {
       bytes += rows.get(count++).sizeBytes();
     }
     var batch = rows.subList(0, count);
-    var rest = rows.subList(count, rows.size());
-    long begun = env.nanos();
+    var remaining = rows.subList(count, rows.size());
+    long startNanos = env.nanos();
     return sessions
-        .take()
-        .compose(session -> copy(turn, session, from, batch))
-        .compose(_ -> rest(batch.size(), begun))
-        .compose(_ -> inBatches(turn, from, rest));
+        .acquire()
+        .compose(session -> copyBatch(context, session, sourcePack, batch))
+        .compose(_ -> pause(batch.size(), startNanos))
+        .compose(_ -> copyInBatches(context, sourcePack, remaining));
   }
 
   /// Holds the write session's low-water mark until the batch is committed.
-  private Future<Void> copy(
-      GcTaskContext turn, WriteSession session, String from, List<RecordRow> rows) {
-    var hold = session.hold();
+  private Future<Void> copyBatch(
+      GcTaskContext context, WriteSession session, String sourcePack, List<RecordRow> rows) {
+    var hold = session.reserve();
     var attempts = new ArrayList<WriteId>();
     var copies = new ArrayList<RecordCopy>();
     for (var row : rows) {
-      var attempt = attempts.isEmpty() ? hold.first() : session.draw();
+      var attempt = attempts.isEmpty() ? hold.writeId() : session.nextWriteId();
       attempts.add(attempt);
-      var name = StoragePaths.shard(WriteId.parse(row.writeId()), row.shardIndex(), attempt);
+      var name = StoragePaths.shardPath(WriteId.parse(row.writeId()), row.shardIndex(), attempt);
       copies.add(new RecordCopy(name, row.offset(), row.sizeBytes(), row.footerSha256()));
     }
-    var request = new CopyRecords(turn.incarnation(), from, copies);
-    return ask(turn, OriginGcContract.COPY_RECORDS.at(originId), request)
+    var request = new CopyRecords(context.incarnation(), sourcePack, copies);
+    return request(context, OriginGcContract.COPY_RECORDS.at(originId), request)
         .compose(copied ->
-            Future.all(move(turn, session, from, moves(rows, attempts, copied)), tell(rows, copied))
+            Future.all(
+                    commitMoves(context, session, sourcePack, toMoves(rows, attempts, copied)),
+                    reportFindings(rows, copied))
                 .map(copied))
         .onComplete(_ -> hold.release())
-        .compose(this::refused);
+        .compose(this::failIfCopyRejected);
   }
 
-  private static List<RecordMove> moves(
+  private static List<RecordMove> toMoves(
       List<RecordRow> rows, List<WriteId> attempts, RecordsCopied copied) {
     var moves = new ArrayList<RecordMove>();
     for (int i = 0; i < rows.size(); i++) {
       var row = rows.get(i);
-      var packed = copied.markerVerified() ? copied.records().get(i).packed() : null;
-      if (packed != null && copied.records().get(i).evidence() == ShardStatus.HEALTHY) {
+      var packed = copied.markerVerified() ? copied.records().get(i).packLocation() : null;
+      if (packed != null && copied.records().get(i).status() == ShardStatus.HEALTHY) {
         moves.add(
             new RecordMove(
                 row.writeId(),
@@ -222,65 +230,70 @@ final class PackCompactor {
     return moves;
   }
 
-  private Future<?> move(
-      GcTaskContext turn, WriteSession session, String from, List<RecordMove> moves) {
+  private Future<?> commitMoves(
+      GcTaskContext context, WriteSession session, String sourcePack, List<RecordMove> moves) {
     if (moves.isEmpty()) {
       return Future.succeededFuture();
     }
     var request =
         new MoveRecords(
-            turn.epoch(), session.sessionId(), originId, turn.incarnation(), from, moves);
-    return ask(turn, CatalogGcContract.MOVE_RECORDS, request)
+            context.epoch(),
+            session.sessionId(),
+            originId,
+            context.incarnation(),
+            sourcePack,
+            moves);
+    return request(context, CatalogGcContract.MOVE_RECORDS, request)
         // The call is idempotent, so retry once in case the response was lost.
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.TIMEOUT)
-                ? ask(turn, CatalogGcContract.MOVE_RECORDS, request)
+                ? request(context, CatalogGcContract.MOVE_RECORDS, request)
                 : Future.failedFuture(cause))
-        .onSuccess(response -> count(response, moves));
+        .onSuccess(response -> updateStats(response, moves));
   }
 
-  private void count(RecordsMoved response, List<RecordMove> moves) {
-    CrashPoint.COMPACT_MOVED.pass();
+  private void updateStats(RecordsMoved response, List<RecordMove> moves) {
+    CrashPoint.COMPACT_MOVED.hit();
     movedRecords += response.moved();
     movedBytes += moves.stream().mapToLong(move -> move.packed().sizeBytes()).sum();
   }
 
   /// Queues damaged records for healing and updates the origin's verification statistics.
-  private Future<?> tell(List<RecordRow> rows, RecordsCopied copied) {
+  private Future<?> reportFindings(List<RecordRow> rows, RecordsCopied copied) {
     var damages = new ArrayList<Damage>();
     int verified = 0;
-    int bad = 0;
+    int corrupt = 0;
     for (int i = 0; i < rows.size(); i++) {
       var record = copied.records().get(i);
-      boolean wrong =
-          record.evidence() == ShardStatus.CORRUPT || record.evidence() == ShardStatus.STALE;
-      verified += wrong || record.evidence() == ShardStatus.HEALTHY ? 1 : 0;
-      bad += wrong ? 1 : 0;
-      if (wrong || (record.evidence() == ShardStatus.MISSING && copied.markerVerified())) {
-        damages.add(damage(rows.get(i), record));
+      boolean isCorrupt =
+          record.status() == ShardStatus.CORRUPT || record.status() == ShardStatus.STALE;
+      verified += isCorrupt || record.status() == ShardStatus.HEALTHY ? 1 : 0;
+      corrupt += isCorrupt ? 1 : 0;
+      if (isCorrupt || (record.status() == ShardStatus.MISSING && copied.markerVerified())) {
+        damages.add(toDamage(rows.get(i), record));
       }
     }
-    var weighed =
+    var statsRecorded =
         env.bus()
             .request(
-                CatalogGcContract.NOTE_VERDICTS,
-                new NoteVerdicts(List.of(new Verdict(originId, verified, bad))));
-    return damages.isEmpty() ? weighed : Future.all(weighed, report(damages));
+                CatalogGcContract.RECORD_VERIFY_STATS,
+                new RecordVerifyStats(List.of(new VerifySample(originId, verified, corrupt))));
+    return damages.isEmpty() ? statsRecorded : Future.all(statsRecorded, reportDamage(damages));
   }
 
-  private Damage damage(RecordRow row, RecordCopied found) {
-    var detail = found.detail() == null ? "found during compaction" : found.detail();
+  private Damage toDamage(RecordRow row, RecordCopied result) {
+    var detail = result.detail() == null ? "found during compaction" : result.detail();
     return new Damage(
         row.writeId(),
         row.shardIndex(),
         row.attemptId(),
         originId,
-        found.evidence(),
-        found.manifestOnly(),
+        result.status(),
+        result.manifestOnly(),
         detail);
   }
 
-  private Future<?> report(List<Damage> damages) {
+  private Future<?> reportDamage(List<Damage> damages) {
     return env.bus()
         .request(CatalogHealContract.REPORT_DAMAGE, new ReportDamage(damages, "scan", null, null))
         .onSuccess(response ->
@@ -290,9 +303,9 @@ final class PackCompactor {
   }
 
   /// Stops compaction when the origin cannot write copies.
-  private Future<Void> refused(RecordsCopied copied) {
+  private Future<Void> failIfCopyRejected(RecordsCopied copied) {
     return copied.records().stream()
-        .filter(record -> record.evidence() == ShardStatus.HEALTHY && record.packed() == null)
+        .filter(record -> record.status() == ShardStatus.HEALTHY && record.packLocation() == null)
         .findFirst()
         .<Future<Void>>map(record ->
             Future.failedFuture(
@@ -301,14 +314,14 @@ final class PackCompactor {
         .orElse(Future.succeededFuture());
   }
 
-  private Future<Void> rest(int records, long begun) {
-    Promise<Void> rested = Promise.promise();
-    env.after(pace.rest(records, env.nanos() - begun), rested::complete);
-    return rested.future();
+  private Future<Void> pause(int records, long startNanos) {
+    Promise<Void> elapsed = Promise.promise();
+    env.after(throttle.pauseAfter(records, env.nanos() - startNanos), elapsed::complete);
+    return elapsed.future();
   }
 
-  private <Q extends Record, A extends Record> Future<A> ask(
-      GcTaskContext turn, RpcMethod<Q, A> call, Q request) {
-    return turn.ask(env, call, request);
+  private <Q extends Record, A extends Record> Future<A> request(
+      GcTaskContext context, RpcMethod<Q, A> call, Q request) {
+    return context.request(env, call, request);
   }
 }

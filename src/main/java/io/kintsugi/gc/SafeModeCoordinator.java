@@ -1,18 +1,16 @@
 package io.kintsugi.gc;
 
 import io.kintsugi.contract.GcContract;
-import io.kintsugi.contract.GcContract.BrakeMoved;
+import io.kintsugi.contract.GcContract.SafeModeState;
 import io.kintsugi.contract.catalog.CatalogGcContract;
-import io.kintsugi.contract.catalog.CatalogGcContract.GetLitter;
-import io.kintsugi.contract.catalog.CatalogGcContract.ListVerdicts;
-import io.kintsugi.contract.catalog.CatalogGcContract.SetBrake;
-import io.kintsugi.contract.catalog.CatalogGcContract.Verdicts;
+import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.GetVerifyStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.VerifyStats;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginGcContract;
-import io.kintsugi.contract.origin.OriginGcContract.BrakeOrigin;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -31,41 +29,41 @@ final class SafeModeCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(SafeModeCoordinator.class);
 
   private final RuntimeEnvironment env;
-  private final Map<String, String> held = new TreeMap<>();
+  private final Map<String, String> safeModeReasons = new TreeMap<>();
 
   SafeModeCoordinator(RuntimeEnvironment env) {
     this.env = env;
   }
 
   /// Returns the reason for each origin in safe mode, by origin id.
-  Map<String, String> held() {
-    return held;
+  Map<String, String> safeModeReasons() {
+    return safeModeReasons;
   }
 
   /// Sends the stored state to every origin that reports a different one.
-  Future<Void> renew() {
+  Future<Void> syncOrigins() {
     return env.bus()
-        .request(CatalogGcContract.GET_LITTER, new GetLitter())
-        .compose(litter ->
-            origins()
+        .request(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats())
+        .compose(stats ->
+            fetchOrigins()
                 .compose(origins -> {
-                  held.clear();
-                  var told = new ArrayList<Future<Void>>();
-                  for (var of : litter.origins()) {
-                    var reason = of.braked();
+                  safeModeReasons.clear();
+                  var notifications = new ArrayList<Future<Void>>();
+                  for (var originStats : stats.origins()) {
+                    var reason = originStats.safeModeReason();
                     if (reason != null) {
-                      held.put(of.originId(), reason);
+                      safeModeReasons.put(originStats.originId(), reason);
                     }
-                    var origin = origins.get(of.originId());
-                    if (origin != null && !Objects.equals(origin.braked(), reason)) {
-                      told.add(tell(of.originId(), reason));
+                    var origin = origins.get(originStats.originId());
+                    if (origin != null && !Objects.equals(origin.safeModeReason(), reason)) {
+                      notifications.add(notifyOrigin(originStats.originId(), reason));
                     }
                   }
-                  return Future.all(told).mapEmpty();
+                  return Future.all(notifications).mapEmpty();
                 }));
   }
 
-  private Future<Map<String, OriginState>> origins() {
+  private Future<Map<String, OriginState>> fetchOrigins() {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .map(list -> {
@@ -76,9 +74,10 @@ final class SafeModeCoordinator {
   }
 
   /// Never fails. An unreachable origin is updated by a later [#syncOrigins].
-  private Future<Void> tell(String originId, @Nullable String reason) {
+  private Future<Void> notifyOrigin(String originId, @Nullable String reason) {
     return env.bus()
-        .request(OriginGcContract.BRAKE_ORIGIN.at(originId), new BrakeOrigin(reason))
+        .request(
+            OriginGcContract.SET_SAFE_MODE.at(originId), new OriginGcContract.SetSafeMode(reason))
         .<Void>mapEmpty()
         .recover(cause -> {
           LOG.warn(
@@ -90,79 +89,85 @@ final class SafeModeCoordinator {
   }
 
   /// Puts every origin with too much recent corruption into safe mode.
-  Future<Void> lookAtAll() {
-    return renew()
-        .compose(_ -> origins())
+  Future<Void> checkAll() {
+    return syncOrigins()
+        .compose(_ -> fetchOrigins())
         .compose(origins -> {
-          var looks = new ArrayList<Future<Void>>();
+          var checks = new ArrayList<Future<Void>>();
           for (var id : origins.keySet()) {
-            if (!held.containsKey(id)) {
-              looks.add(lookAt(id));
+            if (!safeModeReasons.containsKey(id)) {
+              checks.add(check(id));
             }
           }
-          return Future.all(looks).mapEmpty();
+          return Future.all(checks).mapEmpty();
         });
   }
 
-  private Future<Void> lookAt(String originId) {
+  private Future<Void> check(String originId) {
     return env.bus()
-        .request(CatalogGcContract.LIST_VERDICTS, new ListVerdicts(originId))
-        .compose(found -> {
-          var reason = SafeModePolicy.reason(found.verdicts());
-          return reason == null ? Future.succeededFuture() : move(originId, reason);
+        .request(CatalogGcContract.GET_VERIFY_STATS, new GetVerifyStats(originId))
+        .compose(verifyStats -> {
+          var reason = SafeModePolicy.reasonToEnter(verifyStats.samples());
+          return reason == null ? Future.succeededFuture() : setSafeMode(originId, reason);
         });
   }
 
-  private Future<Void> move(String originId, @Nullable String reason) {
+  private Future<Void> setSafeMode(String originId, @Nullable String reason) {
     return env.bus()
-        .request(CatalogGcContract.SET_BRAKE, new SetBrake(originId, reason))
+        .request(
+            CatalogGcContract.SET_SAFE_MODE, new CatalogGcContract.SetSafeMode(originId, reason))
         .compose(_ -> {
           if (reason == null) {
-            held.remove(originId);
+            safeModeReasons.remove(originId);
             LOG.info("Origin left safe mode origin={}", originId);
           } else {
-            held.put(originId, reason);
-            LOG.warn("Origin entered safe mode, writes and deletions are suspended origin={} reason={}", originId, reason);
+            safeModeReasons.put(originId, reason);
+            LOG.warn(
+                "Origin entered safe mode, writes and deletions are suspended origin={} reason={}",
+                originId,
+                reason);
           }
-          env.bus().publish(GcContract.BRAKE_MOVED, new BrakeMoved(originId, reason));
-          return tell(originId, reason);
+          env.bus().publish(GcContract.SAFE_MODE_CHANGED, new SafeModeState(originId, reason));
+          return notifyOrigin(originId, reason);
         });
   }
 
   /// Leaves safe mode if the origin has recovered or `force` is set.
-  Future<BrakeMoved> review(String originId, boolean force) {
+  Future<SafeModeState> tryLeave(String originId, boolean force) {
     return env.bus()
-        .request(CatalogGcContract.LIST_VERDICTS, new ListVerdicts(originId))
-        .compose(found -> {
-          var reason = found.braked();
+        .request(CatalogGcContract.GET_VERIFY_STATS, new GetVerifyStats(originId))
+        .compose(verifyStats -> {
+          var reason = verifyStats.safeModeReason();
           if (reason == null) {
-            return Future.succeededFuture(new BrakeMoved(originId, null));
+            return Future.succeededFuture(new SafeModeState(originId, null));
           }
-          return force ? release(originId) : releaseIfSound(originId, reason, found);
+          return force ? leave(originId) : leaveIfRecovered(originId, reason, verifyStats);
         });
   }
 
   /// A health check says nothing about the data, so scans must also have verified it.
-  private Future<BrakeMoved> releaseIfSound(String originId, String reason, Verdicts found) {
-    var objection = SafeModePolicy.objection(found);
+  private Future<SafeModeState> leaveIfRecovered(
+      String originId, String reason, VerifyStats verifyStats) {
+    var reasonToStay = SafeModePolicy.reasonToStay(verifyStats);
     return env.bus()
         .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(originId))
         .compose(origin -> {
-          var why = isWell(origin) ? objection : "origin is unhealthy";
-          return why == null
-              ? release(originId)
-              : Future.succeededFuture(new BrakeMoved(originId, reason + "; cannot leave safe mode: " + why));
+          var blocker = isHealthy(origin) ? reasonToStay : "origin is unhealthy";
+          return blocker == null
+              ? leave(originId)
+              : Future.succeededFuture(
+                  new SafeModeState(originId, reason + "; cannot leave safe mode: " + blocker));
         });
   }
 
-  private static boolean isWell(OriginState origin) {
+  private static boolean isHealthy(OriginState origin) {
     return origin.marker().equals("ours")
         && origin.consecutiveFailures() == 0
         && !origin.health().equals("unhealthy")
         && !origin.health().equals("unknown");
   }
 
-  private Future<BrakeMoved> release(String originId) {
-    return move(originId, null).map(new BrakeMoved(originId, null));
+  private Future<SafeModeState> leave(String originId) {
+    return setSafeMode(originId, null).map(new SafeModeState(originId, null));
   }
 }

@@ -1,19 +1,19 @@
 package io.kintsugi.heal;
 
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.HealContract.GetHealing;
-import io.kintsugi.contract.HealContract.Healing;
+import io.kintsugi.contract.HealContract.GetHealStats;
+import io.kintsugi.contract.HealContract.HealStats;
 import io.kintsugi.contract.HealContract.ListHeals;
 import io.kintsugi.contract.HealContract.RequestHeal;
 import io.kintsugi.contract.OutageContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.CancelRequest;
-import io.kintsugi.contract.catalog.CatalogHealContract.FindRequest;
-import io.kintsugi.contract.catalog.CatalogHealContract.GetQueue;
+import io.kintsugi.contract.catalog.CatalogHealContract.CancelHealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.FindHealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
-import io.kintsugi.contract.catalog.CatalogHealContract.HealRequests;
-import io.kintsugi.contract.catalog.CatalogHealContract.ListRequests;
-import io.kintsugi.contract.catalog.CatalogHealContract.OpenRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListHealRequests;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -27,57 +27,62 @@ import org.jspecify.annotations.Nullable;
 final class HealRequestHandler {
   static final List<String> MODES = List.of("RealTime", "Background", "OnDemand", "Emergency");
 
-  private static final int RETRIES_MAX = 100;
+  private static final int MAX_RETRIES = 100;
   private static final int MAX_PER_PAGE = 1000;
 
   private final RuntimeEnvironment env;
-  private final HealScheduler healer;
+  private final HealScheduler scheduler;
 
-  HealRequestHandler(RuntimeEnvironment env, HealScheduler healer) {
+  HealRequestHandler(RuntimeEnvironment env, HealScheduler scheduler) {
     this.env = env;
-    this.healer = healer;
+    this.scheduler = scheduler;
   }
 
-  void open() {
+  void register() {
     var bus = env.bus();
-    bus.handle(HealContract.REQUEST_HEAL, this::request);
+    bus.handle(HealContract.REQUEST_HEAL, this::requestHeal);
     bus.handle(
         HealContract.GET_HEAL,
         request ->
-            bus.request(CatalogHealContract.FIND_REQUEST, new FindRequest(request.requestId())));
+            bus.request(
+                CatalogHealContract.FIND_HEAL_REQUEST, new FindHealRequest(request.requestId())));
     bus.handle(HealContract.LIST_HEALS, this::list);
     bus.handle(
         HealContract.CANCEL_HEAL,
         request ->
             bus.request(
-                CatalogHealContract.CANCEL_REQUEST, new CancelRequest(request.requestId())));
+                CatalogHealContract.CANCEL_HEAL_REQUEST,
+                new CancelHealRequest(request.requestId())));
     bus.handle(
-        HealContract.LIST_ACTIVE, request -> bus.request(CatalogHealContract.LIST_ACTIVE, request));
-    bus.handle(HealContract.STATUS, _ -> Future.succeededFuture(healer.subsystem()));
-    bus.handle(HealContract.GET_HEALING, this::healing);
+        HealContract.LIST_ACTIVE,
+        request -> bus.request(CatalogHealContract.LIST_ACTIVE_HEALS, request));
+    bus.handle(HealContract.STATUS, _ -> Future.succeededFuture(scheduler.subsystemStatus()));
+    bus.handle(HealContract.GET_HEAL_STATS, this::getStats);
     bus.handle(
-        OutageContract.GET_ABSENCES, _ -> Future.succeededFuture(healer.absences().report()));
-    bus.handle(OutageContract.SET_LOST, healer.absences()::setLost);
+        OutageContract.GET_OUTAGES, _ -> Future.succeededFuture(scheduler.outages().report()));
+    bus.handle(OutageContract.SET_LOST, scheduler.outages()::setLost);
   }
 
-  private Future<HealRequest> request(RequestHeal request) {
-    var mode = mode(request.mode());
+  private Future<HealRequest> requestHeal(RequestHeal request) {
+    var mode = parseMode(request.mode());
     if (mode == null) {
-      return refuse("mode", "mode must be one of " + MODES + ", not " + request.mode());
+      return rejectField("mode", "mode must be one of " + MODES + ", not " + request.mode());
     }
-    if (request.maxRetries() < 0 || request.maxRetries() > RETRIES_MAX) {
-      return refuse(
+    if (request.maxRetries() < 0 || request.maxRetries() > MAX_RETRIES) {
+      return rejectField(
           "max_retries",
-          "max_retries must be 0 to " + RETRIES_MAX + ", not " + request.maxRetries());
+          "max_retries must be 0 to " + MAX_RETRIES + ", not " + request.maxRetries());
     }
-    var policies = healer.policies();
+    var policies = scheduler.policies();
     if (policies == null) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot queue the heal: the heal policy has not been loaded yet. Retry shortly."));
+          KintsugiException.of(
+              FailureCode.UNAVAILABLE,
+              "Cannot queue the heal: the heal policy has not been loaded yet. Retry shortly."));
     }
     var priority = mode.equals(HealClaim.EMERGENCY) ? Priority.EMERGENCY : request.priority();
-    var question =
-        new OpenRequest(
+    var catalogRequest =
+        new CreateHealRequest(
             request.bucket(),
             request.key(),
             request.versionId(),
@@ -86,45 +91,45 @@ final class HealRequestHandler {
             request.maxRetries(),
             policies.heal().queueCapacity());
     return env.bus()
-        .request(CatalogHealContract.OPEN_REQUEST, question)
-        .onSuccess(_ -> healer.wake());
+        .request(CatalogHealContract.CREATE_HEAL_REQUEST, catalogRequest)
+        .onSuccess(_ -> scheduler.wake());
   }
 
-  private static @Nullable String mode(String word) {
+  private static @Nullable String parseMode(String name) {
     for (String mode : MODES) {
-      if (mode.equalsIgnoreCase(word)) {
+      if (mode.equalsIgnoreCase(name)) {
         return mode;
       }
     }
     return null;
   }
 
-  private Future<HealRequests> list(ListHeals request) {
+  private Future<HealRequestPage> list(ListHeals request) {
     if (request.max() < 1 || request.max() > MAX_PER_PAGE) {
-      return refuse("max", "max must be 1 to " + MAX_PER_PAGE + ", not " + request.max());
+      return rejectField("max", "max must be 1 to " + MAX_PER_PAGE + ", not " + request.max());
     }
     return env.bus()
         .request(
-            CatalogHealContract.LIST_REQUESTS,
-            new ListRequests(request.status(), request.after(), request.max()));
+            CatalogHealContract.LIST_HEAL_REQUESTS,
+            new ListHealRequests(request.status(), request.after(), request.max()));
   }
 
-  private Future<Healing> healing(GetHealing request) {
+  private Future<HealStats> getStats(GetHealStats request) {
     return env.bus()
-        .request(CatalogHealContract.GET_QUEUE, new GetQueue())
+        .request(CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue())
         .map(queue ->
-            new Healing(
+            new HealStats(
                 queue.due(),
                 queue.waiting(),
                 queue.running(),
                 queue.unrecoverable(),
                 queue.completed(),
                 queue.failed(),
-                healer.shardsRepaired(),
-                healer.bytesRepaired()));
+                scheduler.shardsRepaired(),
+                scheduler.bytesRepaired()));
   }
 
-  private static <T> Future<T> refuse(String field, String message) {
+  private static <T> Future<T> rejectField(String field, String message) {
     return Future.failedFuture(
         KintsugiException.of(FailureCode.INVALID_REQUEST, message, "field", field));
   }

@@ -25,7 +25,7 @@ import io.kintsugi.heal.pack.PackRepairPlan;
 import io.kintsugi.heal.queue.BatchClaimPolicy;
 import io.kintsugi.heal.queue.ClaimPrefetchPolicy;
 import io.kintsugi.heal.queue.HealClaim;
-import io.kintsugi.heal.queue.HealClaim.End;
+import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
 import io.kintsugi.heal.queue.HealCommitBatcher;
 import io.kintsugi.heal.queue.HealEventPublisher;
 import io.kintsugi.heal.queue.HealLeaseRenewer;
@@ -58,33 +58,33 @@ final class HealScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(HealScheduler.class);
   private static final String NAME = "healer";
   private static final String STOPPED = "Stopped";
-  private static final Duration POLL = Duration.ofSeconds(2);
-  private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
   /// Smaller batches are no faster than single repairs.
-  private static final int BATCH_MIN = 4;
+  private static final int MIN_BATCH_SIZE = 4;
 
   /// One batch can transfer data while the other commits.
-  private static final int BATCHES_MAX = 2;
+  private static final int MAX_CONCURRENT_BATCHES = 2;
 
   private final RuntimeEnvironment env;
   private final HealWriteSession session;
-  private final HealRateController pacer;
-  private final RepairContext bench;
-  private final HealRetryTrigger haste;
-  private final OutageMonitor absences;
-  private final RebalanceCoordinator relocations;
-  private final HealResultReporter settling;
-  private final BatchClaimPolicy batchSearch;
-  private final ClaimPrefetchPolicy lookahead = new ClaimPrefetchPolicy();
+  private final HealRateController rateController;
+  private final RepairContext context;
+  private final HealRetryTrigger retryTrigger;
+  private final OutageMonitor outages;
+  private final RebalanceCoordinator rebalancer;
+  private final HealResultReporter resultReporter;
+  private final BatchClaimPolicy batchClaimPolicy;
+  private final ClaimPrefetchPolicy prefetchPolicy = new ClaimPrefetchPolicy();
   private final Map<Long, SegmentRepair> running = new LinkedHashMap<>();
 
   /// Claimed repairs that are waiting for a worker slot.
   private final ArrayDeque<SegmentRepair> backlog = new ArrayDeque<>();
 
-  private final Set<SegmentRepair> grouped = new HashSet<>();
+  private final Set<SegmentRepair> batchedRepairs = new HashSet<>();
 
-  private int batches;
+  private int activeBatches;
   private @Nullable Policies policies;
   private @Nullable String lastError;
   private Instant lastCheck;
@@ -92,59 +92,65 @@ final class HealScheduler {
   private boolean claimAgain;
 
   /// Whether a task may have arrived that should not wait for a batch to finish.
-  private boolean pressing = true;
+  private boolean urgentWorkPossible = true;
 
   private boolean closed;
   private long shardsRepaired;
   private long bytesRepaired;
 
-  HealScheduler(RuntimeEnvironment env, KeyRing keys, String life) {
+  HealScheduler(RuntimeEnvironment env, KeyRing keys, String instanceId) {
     this.env = env;
-    session = new HealWriteSession(env, life, this::sessionChanged);
-    settling = new HealResultReporter(env, () -> closed);
-    batchSearch = new BatchClaimPolicy(env);
-    haste = new HealRetryTrigger(env, this::wake);
-    pacer = new HealRateController(env, () -> !running.isEmpty());
-    relocations =
-        new RebalanceCoordinator(env, this::wake, () -> running.isEmpty() && !isStopped());
-    absences = new OutageMonitor(env, this::wake, relocations::isRemoved);
-    var portions = new HealMemoryBudget(Runtime.getRuntime().maxMemory());
-    var endings = new HealCommitBatcher(env, this::alone, this::proceed);
-    bench =
+    session = new HealWriteSession(env, instanceId, this::onSessionChanged);
+    resultReporter = new HealResultReporter(env, () -> closed);
+    batchClaimPolicy = new BatchClaimPolicy(env);
+    retryTrigger = new HealRetryTrigger(env, this::wake);
+    rateController = new HealRateController(env, () -> !running.isEmpty());
+    rebalancer = new RebalanceCoordinator(env, this::wake, () -> running.isEmpty() && !isStopped());
+    outages = new OutageMonitor(env, this::wake, rebalancer::isRemoved);
+    var memoryBudget = new HealMemoryBudget(Runtime.getRuntime().maxMemory());
+    var commitBatcher = new HealCommitBatcher(env, this::activeSingleRepairs, this::claimTasks);
+    context =
         new RepairContext(
-            env, session, keys, pacer.turns(), portions, absences, relocations, endings);
+            env,
+            session,
+            keys,
+            rateController.rateLimiter(),
+            memoryBudget,
+            outages,
+            rebalancer,
+            commitBatcher);
     lastCheck = env.clock().instant();
   }
 
   void start() {
-    env.bus().subscribe(PolicyContract.POLICIES_CHANGED, this::apply);
-    env.bus().subscribe(HealContract.DAMAGE_REPORTED, this::hear);
-    env.bus().subscribe(OriginContract.ORIGIN_CHANGED, haste::meet);
-    env.every(POLL, this::wake);
-    HealLeaseRenewer.keep(env, running.values());
+    env.bus().subscribe(PolicyContract.POLICIES_CHANGED, this::applyPolicies);
+    env.bus().subscribe(HealContract.DAMAGE_REPORTED, this::onDamageReported);
+    env.bus().subscribe(OriginContract.ORIGIN_CHANGED, retryTrigger::onOriginChanged);
+    env.every(POLL_INTERVAL, this::wake);
+    HealLeaseRenewer.start(env, running.values());
     session.open();
-    askPolicies();
-    haste.begin();
-    absences.start();
-    relocations.start();
-    pacer.start();
+    loadPolicies();
+    retryTrigger.start();
+    outages.start();
+    rebalancer.start();
+    rateController.start();
   }
 
   Future<Void> stop() {
     closed = true;
-    haste.close();
-    absences.close();
-    relocations.close();
-    breakOffAll("the heal service is shutting down");
+    retryTrigger.close();
+    outages.close();
+    rebalancer.close();
+    abortAll("the heal service is shutting down");
     return session.close();
   }
 
   /// Scans report damage in bulk, so their reports do not count as urgent. The next poll picks up
   /// any urgent task among them.
-  private void hear(DamageReported report) {
-    batchSearch.damageReported();
+  private void onDamageReported(DamageReported report) {
+    batchClaimPolicy.onDamageReported();
     if (report.cause().equals("scan")) {
-      proceed();
+      claimTasks();
     } else {
       wake();
     }
@@ -152,10 +158,10 @@ final class HealScheduler {
 
   /// Aborts repairs claimed under a previous session. Closing that session released its claims, and
   /// the catalog would reject its writes.
-  private void sessionChanged() {
+  private void onSessionChanged() {
     for (var repair : List.copyOf(running.values())) {
       if (!repair.claim().owner().equals(session.id())) {
-        repair.breakOff(End.of(End.LOST, "the write session was lost"));
+        repair.abort(RepairOutcome.of(RepairOutcome.LOST, "the write session was lost"));
       }
     }
     wake();
@@ -165,7 +171,7 @@ final class HealScheduler {
     return policies;
   }
 
-  int running() {
+  int runningCount() {
     return running.size();
   }
 
@@ -177,55 +183,55 @@ final class HealScheduler {
     return bytesRepaired;
   }
 
-  SubsystemStatus subsystem() {
+  SubsystemStatus subsystemStatus() {
     String status = running.isEmpty() ? "Idle" : "Healing";
-    var lastError = this.lastError == null ? session.trouble() : this.lastError;
+    var lastError = this.lastError == null ? session.lastError() : this.lastError;
     if (isStopped()) {
       status = STOPPED;
     } else if (lastError != null && running.isEmpty()) {
       status = "Failed";
     }
-    var wrong = lastError == null ? relocations.complaint(absences.complaint()) : lastError;
-    return new SubsystemStatus(NAME, status, lastCheck, wrong);
+    var problem = lastError == null ? rebalancer.problem(outages.problem()) : lastError;
+    return new SubsystemStatus(NAME, status, lastCheck, problem);
   }
 
-  OutageMonitor absences() {
-    return absences;
+  OutageMonitor outages() {
+    return outages;
   }
 
   private boolean isStopped() {
     return policies == null || policies.system().status().equals(STOPPED);
   }
 
-  private void askPolicies() {
+  private void loadPolicies() {
     if (closed || policies != null) {
       return;
     }
     env.bus()
         .request(PolicyContract.GET_POLICIES, new GetPolicies())
-        .onSuccess(known -> {
+        .onSuccess(currentPolicies -> {
           if (policies == null) {
-            apply(known);
+            applyPolicies(currentPolicies);
           }
         })
-        .onFailure(_ -> env.after(TRY_AGAIN, this::askPolicies));
+        .onFailure(_ -> env.after(RETRY_DELAY, this::loadPolicies));
   }
 
-  private void apply(Policies changed) {
+  private void applyPolicies(Policies changed) {
     var before = policies;
     policies = changed;
     if (before == null
         || !before.heal().priorityMapping().equals(changed.heal().priorityMapping())) {
-      remap(changed.heal());
+      remapPriorities(changed.heal());
     }
     if (isStopped()) {
-      breakOffAll("healing was stopped");
+      abortAll("healing was stopped");
     }
-    absences.apply(changed.heal());
+    outages.applyPolicy(changed.heal());
     wake();
   }
 
-  private void remap(HealPolicy policy) {
+  private void remapPriorities(HealPolicy policy) {
     var mapping = policy.priorityMapping();
     var request =
         new RemapPriorities(
@@ -235,57 +241,66 @@ final class HealScheduler {
     env.bus()
         .request(CatalogHealContract.REMAP_PRIORITIES, request)
         .onFailure(cause -> {
-          LOG.info("Failed to remap heal priorities, retrying error={}", KintsugiException.from(cause).text());
+          LOG.info(
+              "Failed to remap heal priorities, retrying error={}",
+              KintsugiException.from(cause).text());
           env.after(
-              TRY_AGAIN,
+              RETRY_DELAY,
               () -> {
                 if (!closed && policies != null && policies.heal().equals(policy)) {
-                  remap(policy);
+                  remapPriorities(policy);
                 }
               });
         });
   }
 
-  private void breakOffAll(String reason) {
-    var end = End.of(End.INTERRUPTED, reason);
-    List.copyOf(running.values()).forEach(repair -> repair.breakOff(end));
+  private void abortAll(String reason) {
+    var outcome = RepairOutcome.of(RepairOutcome.INTERRUPTED, reason);
+    List.copyOf(running.values()).forEach(repair -> repair.abort(outcome));
   }
 
   /// Claims tasks for the free worker slots. Called whenever new tasks may be due.
   void wake() {
-    pressing = true;
-    proceed();
+    urgentWorkPossible = true;
+    claimTasks();
   }
 
-  private void proceed() {
-    work();
-    var known = policies;
+  private void claimTasks() {
+    startBacklog();
+    var currentPolicies = policies;
     var owner = session.id();
-    if (closed || known == null || owner == null || isStopped()) {
+    if (closed || currentPolicies == null || owner == null || isStopped()) {
       return;
     }
     if (claiming) {
       claimAgain = true;
       return;
     }
-    int room = room(known.heal());
+    int freeSlots = freeWorkerSlots(currentPolicies.heal());
     // While all batch slots are busy, allow one single repair so that urgent tasks do not wait.
-    boolean more = batches < BATCHES_MAX;
-    if (room <= 0 || !backlog.isEmpty() || (!more && (alone() > 0 || !pressing))) {
+    boolean canStartBatch = activeBatches < MAX_CONCURRENT_BATCHES;
+    if (freeSlots <= 0
+        || !backlog.isEmpty()
+        || (!canStartBatch && (activeSingleRepairs() > 0 || !urgentWorkPossible))) {
       return;
     }
     claiming = true;
-    pressing = false;
-    var batchMax = more ? batchSearch.max() : null;
+    urgentWorkPossible = false;
+    var maxBatchSize = canStartBatch ? batchClaimPolicy.maxBatchSize() : null;
     var request =
         new ClaimHeals(
             owner,
-            more ? room + lookahead.tasks(workers(known.heal()), env.nanos()) : 1,
+            canStartBatch
+                ? freeSlots
+                    + prefetchPolicy.prefetchCount(workerLimit(currentPolicies.heal()), env.nanos())
+                : 1,
             HealLeaseRenewer.LEASE_MILLIS,
-            !known.heal().autoHealEnabled(),
+            !currentPolicies.heal().autoHealEnabled(),
             List.copyOf(running.keySet()),
-            batchMax,
-            known.heal().rebuildAfter() == HealPolicy.NEVER ? null : known.heal().rebuildAfter());
+            maxBatchSize,
+            currentPolicies.heal().effectiveRebuildAfterMillis() == HealPolicy.NEVER
+                ? null
+                : currentPolicies.heal().effectiveRebuildAfterMillis());
     env.bus()
         .request(CatalogHealContract.CLAIM_HEALS, request)
         .onComplete(response -> {
@@ -293,118 +308,125 @@ final class HealScheduler {
           lastCheck = env.clock().instant();
           if (response.succeeded()) {
             lastError = null;
-            begin(response.result(), owner, known.heal(), batchMax != null);
+            onTasksClaimed(response.result(), owner, currentPolicies.heal(), maxBatchSize != null);
           } else {
-            claimRefused(KintsugiException.from(response.cause()), owner);
+            onClaimFailed(KintsugiException.from(response.cause()), owner);
           }
           if (claimAgain) {
             claimAgain = false;
-            proceed();
+            claimTasks();
           }
         });
   }
 
-  private void claimRefused(KintsugiException failure, String owner) {
+  private void onClaimFailed(KintsugiException failure, String owner) {
     lastError = failure.text();
     if (failure.is(FailureCode.CONFLICT) && "session".equals(failure.detail("what"))) {
-      session.lost(owner);
+      session.onSessionLost(owner);
     }
   }
 
-  private void begin(ClaimedHeals claimed, String owner, HealPolicy policy, boolean smallSought) {
-    var small = new ArrayList<SegmentRepair>();
-    var each = new ArrayList<SegmentRepair>();
+  private void onTasksClaimed(
+      ClaimedHeals claimed, String owner, HealPolicy policy, boolean batchRequested) {
+    var batchable = new ArrayList<SegmentRepair>();
+    var singleRepairs = new ArrayList<SegmentRepair>();
     for (var task : claimed.tasks()) {
-      CrashPoint.HEAL_CLAIMED.pass();
-      var repair = new SegmentRepair(bench, policy, new HealClaim(task, owner));
+      CrashPoint.HEAL_CLAIMED.hit();
+      var repair = new SegmentRepair(context, policy, new HealClaim(task, owner));
       running.put(task.taskId(), repair);
-      each.add(repair);
-      if (PackRepairPlan.is(repair.claim())) {
-        small.add(repair);
+      singleRepairs.add(repair);
+      if (PackRepairPlan.isBatchable(repair.claim())) {
+        batchable.add(repair);
       }
       if (isStopped() || closed) {
-        repair.breakOff(End.of(End.INTERRUPTED, "healing was stopped"));
+        repair.abort(RepairOutcome.of(RepairOutcome.INTERRUPTED, "healing was stopped"));
       }
     }
-    if (smallSought && !claimed.tasks().isEmpty()) {
-      batchSearch.found(small.size());
+    if (batchRequested && !claimed.tasks().isEmpty()) {
+      batchClaimPolicy.recordSearch(batchable.size());
     }
-    if (small.size() >= BATCH_MIN) {
-      each.removeAll(Set.copyOf(small));
-      together(small, policy);
+    if (batchable.size() >= MIN_BATCH_SIZE) {
+      singleRepairs.removeAll(Set.copyOf(batchable));
+      startBatch(batchable, policy);
     }
-    backlog.addAll(each);
-    work();
+    backlog.addAll(singleRepairs);
+    startBacklog();
     if (!backlog.isEmpty()) {
-      env.after(ClaimPrefetchPolicy.TIMEOUT, () -> each.forEach(this::giveBackIfWaiting));
+      env.after(
+          ClaimPrefetchPolicy.TIMEOUT, () -> singleRepairs.forEach(this::releaseIfNotStarted));
     }
   }
 
-  private void giveBackIfWaiting(SegmentRepair repair) {
+  private void releaseIfNotStarted(SegmentRepair repair) {
     if (backlog.remove(repair)) {
-      repair.breakOff(End.of(End.INTERRUPTED, "no worker became available"));
-      repair.run().onSuccess(end -> settle(repair, end));
+      repair.abort(RepairOutcome.of(RepairOutcome.INTERRUPTED, "no worker became available"));
+      repair.run().onSuccess(outcome -> reportOutcome(repair, outcome));
     }
   }
 
   /// A batch occupies one worker slot.
-  private int room(HealPolicy policy) {
-    return workers(policy) - alone() - batches;
+  private int freeWorkerSlots(HealPolicy policy) {
+    return workerLimit(policy) - activeSingleRepairs() - activeBatches;
   }
 
-  private int workers(HealPolicy policy) {
-    return pacer.workers(Math.min(policy.maxWorkers(), policy.maxConcurrentHeals()));
+  private int workerLimit(HealPolicy policy) {
+    return rateController.workerLimit(Math.min(policy.maxWorkers(), policy.maxConcurrentHeals()));
   }
 
-  private int alone() {
-    return running.size() - grouped.size() - backlog.size() - bench.endings().held();
+  private int activeSingleRepairs() {
+    return running.size()
+        - batchedRepairs.size()
+        - backlog.size()
+        - context.commitBatcher().pendingCount();
   }
 
-  private void work() {
-    var known = policies;
-    while (known != null && !backlog.isEmpty() && room(known.heal()) > 0) {
+  private void startBacklog() {
+    var currentPolicies = policies;
+    while (currentPolicies != null
+        && !backlog.isEmpty()
+        && freeWorkerSlots(currentPolicies.heal()) > 0) {
       var repair = backlog.remove();
-      lookahead.begun(env.nanos());
-      repair.run().onSuccess(end -> settle(repair, end));
+      prefetchPolicy.recordStart(env.nanos());
+      repair.run().onSuccess(outcome -> reportOutcome(repair, outcome));
     }
   }
 
-  private void together(List<SegmentRepair> small, HealPolicy policy) {
-    batches++;
-    grouped.addAll(small);
-    new PackRepairBatch(bench, policy.healVerificationRequired(), small)
+  private void startBatch(List<SegmentRepair> batchable, HealPolicy policy) {
+    activeBatches++;
+    batchedRepairs.addAll(batchable);
+    new PackRepairBatch(context, policy.healVerificationRequired(), batchable)
         .run()
-        .onSuccess(ends -> {
-          batches--;
-          small.forEach(grouped::remove);
-          small.stream().filter(repair -> !ends.containsKey(repair)).forEach(backlog::add);
-          ends.forEach(this::settled);
-          HealEventPublisher.log(ends.size());
-          proceed();
+        .onSuccess(outcomes -> {
+          activeBatches--;
+          batchable.forEach(batchedRepairs::remove);
+          batchable.stream().filter(repair -> !outcomes.containsKey(repair)).forEach(backlog::add);
+          outcomes.forEach(this::onOutcomeRecorded);
+          HealEventPublisher.logBatch(outcomes.size());
+          claimTasks();
         });
   }
 
-  private void settle(SegmentRepair repair, End end) {
-    settling
-        .settle(repair, end)
-        .onSuccess(told -> {
-          if (told) {
-            settled(repair, end);
+  private void reportOutcome(SegmentRepair repair, RepairOutcome outcome) {
+    resultReporter
+        .report(repair, outcome)
+        .onSuccess(recorded -> {
+          if (recorded) {
+            onOutcomeRecorded(repair, outcome);
           } else {
-            leave(repair);
+            removeRepair(repair);
           }
         });
   }
 
-  private void settled(SegmentRepair repair, End end) {
-    shardsRepaired += end.shardsRepaired();
-    bytesRepaired += end.bytesWritten();
-    HealEventPublisher.tell(env, repair.claim().task(), end);
-    leave(repair);
+  private void onOutcomeRecorded(SegmentRepair repair, RepairOutcome outcome) {
+    shardsRepaired += outcome.shardsRepaired();
+    bytesRepaired += outcome.bytesWritten();
+    HealEventPublisher.publish(env, repair.claim().task(), outcome);
+    removeRepair(repair);
   }
 
-  private void leave(SegmentRepair repair) {
+  private void removeRepair(SegmentRepair repair) {
     running.remove(repair.claim().task().taskId(), repair);
-    proceed();
+    claimTasks();
   }
 }

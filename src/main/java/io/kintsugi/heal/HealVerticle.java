@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /// The configuration supplies the cluster `keyFile`, used to authenticate shard manifests, and the
 /// process instance id, which lets a restarted node take over its previous claims immediately.
 public final class HealVerticle extends VerticleBase {
-  private @Nullable HealScheduler healer;
+  private @Nullable HealScheduler scheduler;
 
   @Override
   public Future<?> start() {
@@ -28,16 +28,16 @@ public final class HealVerticle extends VerticleBase {
 
   private Future<Void> start(ClusterKey key) {
     var env = VertxEnvironment.of(vertx, config());
-    var life = config().getString("life", Long.toHexString(env.random().nextLong()));
-    var healing = new HealScheduler(env, KeyRing.of(key), life);
-    healer = healing;
-    new HealRequestHandler(env, healing).open();
-    healing.start();
+    var instanceId = config().getString("life", Long.toHexString(env.random().nextLong()));
+    var newScheduler = new HealScheduler(env, KeyRing.of(key), instanceId);
+    scheduler = newScheduler;
+    new HealRequestHandler(env, newScheduler).register();
+    newScheduler.start();
     return env.bus().registered();
   }
 
   @Override
   public Future<?> stop() {
-    return healer == null ? Future.succeededFuture() : healer.stop();
+    return scheduler == null ? Future.succeededFuture() : scheduler.stop();
   }
 }

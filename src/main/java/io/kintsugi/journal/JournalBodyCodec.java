@@ -11,43 +11,43 @@ import java.util.List;
 /// per change or snapshot row.
 @Pure
 public final class JournalBodyCodec {
-  record Head(String cluster) {}
+  record BodyHeader(String cluster) {}
 
-  record Body<T>(String cluster, List<T> entries) {}
+  record Body<T>(String clusterId, List<T> entries) {}
 
   private JournalBodyCodec() {}
 
-  public static String changes(String cluster, List<Change> changes) {
-    return body(cluster, changes);
+  public static String encodeChanges(String clusterId, List<Change> changes) {
+    return encode(clusterId, changes);
   }
 
-  public static String rows(String cluster, List<SnapshotRow> rows) {
-    return body(cluster, rows);
+  public static String encodeRows(String clusterId, List<SnapshotRow> rows) {
+    return encode(clusterId, rows);
   }
 
-  private static String body(String cluster, List<? extends Record> entries) {
-    var text = new StringBuilder(JsonCodec.text(new Head(cluster))).append('\n');
-    entries.forEach(entry -> text.append(JsonCodec.text(entry)).append('\n'));
+  private static String encode(String clusterId, List<? extends Record> entries) {
+    var text = new StringBuilder(JsonCodec.encodeToString(new BodyHeader(clusterId))).append('\n');
+    entries.forEach(entry -> text.append(JsonCodec.encodeToString(entry)).append('\n'));
     return text.toString();
   }
 
   /// @throws IllegalArgumentException if the header line is missing or malformed
-  public static String cluster(String body) {
+  public static String decodeClusterId(String body) {
     int end = body.indexOf('\n');
     if (end < 0) {
       throw new IllegalArgumentException("record body has no header line");
     }
-    return JsonCodec.decode(body.substring(0, end), Head.class).cluster();
+    return JsonCodec.decode(body.substring(0, end), BodyHeader.class).cluster();
   }
 
   /// @throws IllegalArgumentException if an entry is malformed
-  public static <T extends Record> List<T> entries(String body, Class<T> type) {
+  public static <T extends Record> List<T> decodeEntries(String body, Class<T> type) {
     var entries = new ArrayList<T>();
-    int at = body.indexOf('\n') + 1;
-    while (at < body.length()) {
-      int end = body.indexOf('\n', at);
-      entries.add(JsonCodec.decode(body.substring(at, end < 0 ? body.length() : end), type));
-      at = end < 0 ? body.length() : end + 1;
+    int position = body.indexOf('\n') + 1;
+    while (position < body.length()) {
+      int end = body.indexOf('\n', position);
+      entries.add(JsonCodec.decode(body.substring(position, end < 0 ? body.length() : end), type));
+      position = end < 0 ? body.length() : end + 1;
     }
     return entries;
   }

@@ -1,14 +1,14 @@
 package io.kintsugi.journal;
 
 import io.kintsugi.contract.JournalContract.GetJournal;
+import io.kintsugi.contract.JournalContract.JournalSynced;
 import io.kintsugi.contract.JournalContract.JournalView;
-import io.kintsugi.contract.JournalContract.Reach;
-import io.kintsugi.contract.JournalContract.Reached;
 import io.kintsugi.contract.JournalContract.StartRebuild;
+import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
-import io.kintsugi.contract.catalog.CatalogJournalContract.SetGuard;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
@@ -49,119 +49,135 @@ final class JournalCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(JournalCoordinator.class);
 
   /// Startup continues after this time even if replication has not caught up.
-  private static final Duration CATCH_UP = Duration.ofSeconds(15);
+  private static final Duration CATCH_UP_TIMEOUT = Duration.ofSeconds(15);
 
-  private static final Duration EXAMINE_AGAIN = Duration.ofSeconds(1);
+  private static final Duration CHECK_RETRY_DELAY = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;
   private final KeyRing keys;
-  private final JournalDivergenceDetector stories;
-  private final JournalReplicator scribe;
-  private final JournalMaintenance upkeep;
-  private final ConcurrentWriterDetector neighbours;
-  private CatalogConsistencyResult verdict =
+  private final JournalDivergenceDetector divergenceDetector;
+  private final JournalReplicator replicator;
+  private final JournalMaintenance maintenance;
+  private final ConcurrentWriterDetector writerDetector;
+  private CatalogConsistencyResult consistency =
       new CatalogConsistencyResult("unexamined", "the consistency check has not run yet", null);
-  private @Nullable CatalogRebuilder restore;
+  private @Nullable CatalogRebuilder rebuilder;
 
   /// Origins whose journals could not be read and that may hold all copies of the latest changes.
-  private Set<String> unheard = Set.of();
+  private Set<String> uncheckedOrigins = Set.of();
 
-  private boolean judging;
+  private boolean rechecking;
 
   JournalCoordinator(RuntimeEnvironment env, KeyRing keys, long snapshotBytes) {
     this.env = env;
     this.keys = keys;
-    stories = new JournalDivergenceDetector(env, keys);
-    scribe = new JournalReplicator(env, keys.current());
-    upkeep = new JournalMaintenance(env, keys, scribe, snapshotBytes);
-    neighbours = new ConcurrentWriterDetector(env, scribe.life());
+    divergenceDetector = new JournalDivergenceDetector(env, keys);
+    replicator = new JournalReplicator(env, keys.current());
+    maintenance = new JournalMaintenance(env, keys, replicator, snapshotBytes);
+    writerDetector = new ConcurrentWriterDetector(env, replicator.instanceId());
   }
 
   /// Completes when the catalog is in service or has been fenced.
   Future<?> start() {
-    return examine();
+    return checkConsistency();
   }
 
-  private Future<?> examine() {
-    return examine(judged -> judged);
+  private Future<?> checkConsistency() {
+    return checkConsistency(result -> result);
   }
 
-  private Future<?> examine(UnaryOperator<CatalogConsistencyResult> appeal) {
+  private Future<?> checkConsistency(UnaryOperator<CatalogConsistencyResult> adjustResult) {
     // Record the file sizes first, so that writes the inventory misses are detected later.
-    var look = neighbours.look();
-    var survey = new JournalInventoryLoader(env, keys, false).run();
+    var writerBaseline = writerDetector.check();
+    var inventory = new JournalInventoryLoader(env, keys, false).load();
     var state = env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
-    return Future.all(survey, state, look)
+    return Future.all(inventory, state, writerBaseline)
         .compose(_ ->
-            stories
-                .words(state.result(), survey.result())
-                .compose(words -> {
-                  var judged = CatalogConsistencyResult.of(state.result(), survey.result(), words);
-                  return decide(state.result(), survey.result(), appeal.apply(judged));
+            divergenceDetector
+                .compare(state.result(), inventory.result())
+                .compose(comparison -> {
+                  var result =
+                      CatalogConsistencyResult.evaluate(
+                          state.result(), inventory.result(), comparison);
+                  return applyResult(
+                      state.result(), inventory.result(), adjustResult.apply(result));
                 }));
   }
 
-  private Future<?> decide(
-      JournalState catalog, JournalInventory found, CatalogConsistencyResult judged) {
-    verdict = judged;
-    unheard = judged.isFree() && catalog.seq() > 0 ? unheard(catalog, found) : Set.of();
-    if (!unheard.isEmpty()) {
+  private Future<?> applyResult(
+      JournalState catalog, JournalInventory inventory, CatalogConsistencyResult result) {
+    consistency = result;
+    uncheckedOrigins =
+        result.isConsistent() && catalog.seq() > 0
+            ? findUncheckedOrigins(catalog, inventory)
+            : Set.of();
+    if (!uncheckedOrigins.isEmpty()) {
       LOG.warn(
           "Cannot confirm that the catalog is current until more origins respond origins={}",
-          unheard);
+          uncheckedOrigins);
     }
-    found.refused().forEach(what -> LOG.warn("Journal data rejected detail={}", what));
-    if (!judged.isFree()) {
+    inventory.rejections().forEach(detail -> LOG.warn("Journal data rejected detail={}", detail));
+    if (!result.isConsistent()) {
       LOG.error(
-          "CATALOG FENCED, nothing is written or served code={} reason={}. Run 'bin/kintsugi rebuild-catalog --dry-run' to see what the origins hold.",
-          judged.code(),
-          judged.reason());
+          "CATALOG FENCED, nothing is written or served code={} reason={}. Run 'bin/kintsugi"
+              + " rebuild-catalog --dry-run' to see what the origins hold.",
+          result.code(),
+          result.reason());
     }
-    return setGuard(judged)
-        .compose(_ -> judged.isFree() ? take(catalog, found) : Future.succeededFuture());
+    return setFence(result)
+        .compose(_ ->
+            result.isConsistent()
+                ? startReplication(catalog, inventory)
+                : Future.succeededFuture());
   }
 
-  private static Set<String> unheard(JournalState catalog, JournalInventory found) {
-    var origins = found.bearers().stream().map(JournalInventory.Bearer::origin).toList();
-    return found.unheard(
-        catalog.clusterId(), JournalReplicaTracker.wanted(catalog.parityMax(), origins));
+  private static Set<String> findUncheckedOrigins(
+      JournalState catalog, JournalInventory inventory) {
+    var origins =
+        inventory.journals().stream().map(JournalInventory.OriginJournal::origin).toList();
+    return inventory.uncheckedOrigins(
+        catalog.clusterId(), JournalReplicaTracker.targetCopies(catalog.maxParity(), origins));
   }
 
-  Future<?> setGuard(CatalogConsistencyResult judged) {
-    verdict = judged;
+  Future<?> setFence(CatalogConsistencyResult result) {
+    consistency = result;
     return env.bus()
         .request(
-            CatalogJournalContract.SET_GUARD,
-            new SetGuard(judged.code(), judged.reason(), judged.clusterId()));
+            CatalogJournalContract.SET_FENCE,
+            new SetFence(result.code(), result.reason(), result.clusterId()));
   }
 
   /// Rechecks the origins that were waiting for the catalog and replicates its outstanding changes.
-  Future<?> take(JournalState catalog, JournalInventory found) {
-    long floor = catalog.firstKept() - 1;
-    var origins = found.bearers().stream().map(JournalInventory.Bearer::origin).toList();
-    int copies = JournalReplicaTracker.wanted(catalog.parityMax(), origins);
-    long from = JournalCoverage.reached(floor, found.of(catalog.clusterId()), copies);
-    upkeep.count(found.of(catalog.clusterId()));
-    return checkOrigins(found)
+  Future<?> startReplication(JournalState catalog, JournalInventory inventory) {
+    long floor = catalog.firstRetainedSeq() - 1;
+    var origins =
+        inventory.journals().stream().map(JournalInventory.OriginJournal::origin).toList();
+    int copies = JournalReplicaTracker.targetCopies(catalog.maxParity(), origins);
+    long durableSeq =
+        JournalCoverage.durableSeq(floor, inventory.filter(catalog.clusterId()), copies);
+    maintenance.trackReplicas(inventory.filter(catalog.clusterId()));
+    return checkOrigins(inventory)
         .compose(_ -> {
-          var caught = scribe.begin(catalog.clusterId(), from, catalog.parityMax(), copies);
-          if (floor > JournalCoverage.snapshot(found.of(catalog.clusterId()), copies)) {
-            scribe.noteThin();
+          var caughtUp =
+              replicator.start(catalog.clusterId(), durableSeq, catalog.maxParity(), copies);
+          if (floor
+              > JournalCoverage.durableSnapshotSeq(inventory.filter(catalog.clusterId()), copies)) {
+            replicator.markUnderReplicated();
           }
-          caught.onFailure(cause ->
+          caughtUp.onFailure(cause ->
               LOG.warn("Journal catch-up failed error={}", KintsugiException.from(cause).text()));
-          return within(CATCH_UP, caught);
+          return waitAtMost(CATCH_UP_TIMEOUT, caughtUp);
         })
         .onSuccess(_ ->
             LOG.info(
                 "Journal replication started fromSeq={} durableSeq={} copies={} origins={}",
-                from,
-                scribe.reachedSeq(),
-                scribe.wanted(),
-                scribe.outlets().stream().map(JournalAppender::originId).toList()));
+                durableSeq,
+                replicator.durableSeq(),
+                replicator.targetCopies(),
+                replicator.appenders().stream().map(JournalAppender::originId).toList()));
   }
 
-  private Future<?> within(Duration limit, Future<?> work) {
+  private Future<?> waitAtMost(Duration limit, Future<?> work) {
     var promise = Promise.<Void>promise();
     var timer = env.after(limit, promise::tryComplete);
     work.onComplete(_ -> {
@@ -171,148 +187,159 @@ final class JournalCoordinator {
     return promise.future();
   }
 
-  Future<?> checkOrigins(JournalInventory found) {
+  Future<?> checkOrigins(JournalInventory inventory) {
     var checks =
-        found.bearers().stream()
-            .map(bearer ->
+        inventory.journals().stream()
+            .map(journal ->
                 env.bus()
-                    .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(bearer.origin().id()))
+                    .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(journal.origin().id()))
                     .onFailure(cause ->
                         LOG.warn(
                             "Origin check failed origin={} error={}",
-                            bearer.origin().id(),
+                            journal.origin().id(),
                             KintsugiException.from(cause).text())))
             .toList();
     return checks.isEmpty() ? Future.succeededFuture() : Future.join(checks).otherwiseEmpty();
   }
 
   /// Replicates changes for which no caller requests a sync.
-  void hint() {
-    if (verdict.isFree()) {
-      scribe.reach().onFailure(this::doubt);
+  void onChangesCommitted() {
+    if (consistency.isConsistent()) {
+      replicator.sync().onFailure(this::onSyncFailure);
     }
   }
 
   /// Fences the catalog if it lacks changes that were already journaled, which means that it was
   /// rolled back while in use. The recheck only determines whether it has also diverged.
-  private void doubt(Throwable cause) {
+  private void onSyncFailure(Throwable cause) {
     var failure = KintsugiException.from(cause);
-    if (!verdict.isFree() || !"behind".equals(failure.detail("what"))) {
+    if (!consistency.isConsistent() || !"behind".equals(failure.detail("what"))) {
       LOG.debug("Journal sync failed", cause);
       return;
     }
-    scribe.pause();
+    replicator.pause();
     var behind = new CatalogConsistencyResult("behind", failure.text(), null);
-    verdict = new CatalogConsistencyResult("unexamined", failure.text(), null);
-    setGuard(verdict).onComplete(_ -> examineAgain(behind));
+    consistency = new CatalogConsistencyResult("unexamined", failure.text(), null);
+    setFence(consistency).onComplete(_ -> recheckAfterRollback(behind));
   }
 
-  private void examineAgain(CatalogConsistencyResult atBest) {
-    examine(judged -> judged.isFree() ? atBest : judged)
-        .onFailure(failed -> {
-          LOG.warn("Catalog consistency check failed, retrying error={}", KintsugiException.from(failed).text());
-          env.after(EXAMINE_AGAIN, () -> examineAgain(atBest));
+  private void recheckAfterRollback(CatalogConsistencyResult fallback) {
+    checkConsistency(result -> result.isConsistent() ? fallback : result)
+        .onFailure(cause -> {
+          LOG.warn(
+              "Catalog consistency check failed, retrying error={}",
+              KintsugiException.from(cause).text());
+          env.after(CHECK_RETRY_DELAY, () -> recheckAfterRollback(fallback));
         });
   }
 
   /// An origin that was down at startup may reveal that the catalog is outdated.
-  private Future<Void> judgeAgain() {
-    if (unheard.isEmpty() || judging) {
+  private Future<Void> recheckLateOrigins() {
+    if (uncheckedOrigins.isEmpty() || rechecking) {
       return Future.<Void>succeededFuture();
     }
-    judging = true;
+    rechecking = true;
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list ->
-            list.origins().stream().anyMatch(this::mayBeHeard)
-                ? new JournalInventoryLoader(env, keys, false).run().compose(this::judgeAgain)
+            list.origins().stream().anyMatch(this::isLateOriginAvailable)
+                ? new JournalInventoryLoader(env, keys, false)
+                    .load()
+                    .compose(this::recheckLateOrigins)
                 : Future.<Void>succeededFuture())
-        .onComplete(_ -> judging = false);
+        .onComplete(_ -> rechecking = false);
   }
 
   /// Another writer with the same history shares this database and is accepted.
-  private Future<?> heedNeighbours() {
-    return neighbours
-        .look()
+  private Future<?> checkConcurrentWriters() {
+    return writerDetector
+        .check()
         .compose(origins ->
             origins.isEmpty()
                 ? Future.succeededFuture()
                 : new JournalInventoryLoader(env, keys, false)
-                    .run()
-                    .compose(all -> heed(all.without(scribe.life()).of(origins))));
+                    .load()
+                    .compose(all ->
+                        compareConcurrentWriter(
+                            all.withoutInstance(replicator.instanceId()).filter(origins))));
   }
 
-  private Future<?> heed(JournalInventory found) {
+  private Future<?> compareConcurrentWriter(JournalInventory inventory) {
     return env.bus()
         .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
         .compose(catalog ->
-            stories
-                .words(catalog, found)
-                .compose(words -> {
-                  var judged = CatalogConsistencyResult.of(catalog, found, words);
-                  if (judged.isFree() || !verdict.isFree()) {
-                    neighbours.heeded(found.heard());
+            divergenceDetector
+                .compare(catalog, inventory)
+                .compose(comparison -> {
+                  var result = CatalogConsistencyResult.evaluate(catalog, inventory, comparison);
+                  if (result.isConsistent() || !consistency.isConsistent()) {
+                    writerDetector.acknowledge(inventory.respondingOrigins());
                     return Future.succeededFuture();
                   }
-                  scribe.pause();
-                  return decide(catalog, found, judged.besideAnother());
+                  replicator.pause();
+                  return applyResult(catalog, inventory, result.withConcurrentWriterWarning());
                 }));
   }
 
-  private boolean mayBeHeard(OriginState origin) {
-    return unheard.contains(origin.id()) && origin.marker().equals("ours");
+  private boolean isLateOriginAvailable(OriginState origin) {
+    return uncheckedOrigins.contains(origin.id()) && origin.marker().equals("ours");
   }
 
   /// Reads the catalog state after the inventory, so that it includes every inventoried change.
-  private Future<Void> judgeAgain(JournalInventory survey) {
+  private Future<Void> recheckLateOrigins(JournalInventory fullInventory) {
     return env.bus()
         .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
-        .compose(catalog -> judgeAgain(catalog, survey.without(scribe.life())));
+        .compose(catalog ->
+            recheckLateOrigins(catalog, fullInventory.withoutInstance(replicator.instanceId())));
   }
 
-  private Future<Void> judgeAgain(JournalState catalog, JournalInventory found) {
-    var heard = found.of(unheard);
-    var silent = new TreeSet<>(unheard(catalog, found));
-    silent.retainAll(unheard);
-    if (heard.lastSeq(catalog.clusterId()) == 0) {
-      unheard = silent;
+  private Future<Void> recheckLateOrigins(JournalState catalog, JournalInventory inventory) {
+    var lateInventory = inventory.filter(uncheckedOrigins);
+    var stillUnchecked = new TreeSet<>(findUncheckedOrigins(catalog, inventory));
+    stillUnchecked.retainAll(uncheckedOrigins);
+    if (lateInventory.lastSeq(catalog.clusterId()) == 0) {
+      uncheckedOrigins = stillUnchecked;
       return Future.<Void>succeededFuture();
     }
-    return stories
-        .words(catalog, heard)
-        .compose(words -> {
-          var again = CatalogConsistencyResult.of(catalog, heard, words);
-          if (!verdict.isFree()) {
+    return divergenceDetector
+        .compare(catalog, lateInventory)
+        .compose(comparison -> {
+          var result = CatalogConsistencyResult.evaluate(catalog, lateInventory, comparison);
+          if (!consistency.isConsistent()) {
             return Future.<Void>succeededFuture();
           }
-          if (again.isFree()) {
-            unheard = silent;
-            LOG.info("Catalog is consistent with the origins that returned uncheckedOrigins={}", silent);
+          if (result.isConsistent()) {
+            uncheckedOrigins = stillUnchecked;
+            LOG.info(
+                "Catalog is consistent with the origins that returned uncheckedOrigins={}",
+                stillUnchecked);
             return Future.<Void>succeededFuture();
           }
-          scribe.pause();
-          return decide(catalog, heard, again).<Void>mapEmpty();
+          replicator.pause();
+          return applyResult(catalog, lateInventory, result).<Void>mapEmpty();
         });
   }
 
-  void tend() {
-    if (verdict.isFree()) {
-      judgeAgain()
-          .compose(_ -> verdict.isFree() ? upkeep.tend() : Future.succeededFuture())
-          .onFailure(
-              cause -> LOG.warn("Journal maintenance failed error={}", KintsugiException.from(cause).text()));
-      heedNeighbours()
+  void runMaintenance() {
+    if (consistency.isConsistent()) {
+      recheckLateOrigins()
+          .compose(_ -> consistency.isConsistent() ? maintenance.run() : Future.succeededFuture())
           .onFailure(cause ->
-              LOG.warn("Concurrent writer check failed error={}", KintsugiException.from(cause).text()));
+              LOG.warn(
+                  "Journal maintenance failed error={}", KintsugiException.from(cause).text()));
+      checkConcurrentWriters()
+          .onFailure(cause ->
+              LOG.warn(
+                  "Concurrent writer check failed error={}", KintsugiException.from(cause).text()));
     }
   }
 
-  Future<Reached> reach(Reach request) {
-    return scribe.reach().map(Reached::new);
+  Future<JournalSynced> sync(SyncJournal request) {
+    return replicator.sync().map(JournalSynced::new);
   }
 
   void stop() {
-    scribe.pause();
+    replicator.pause();
   }
 
   Future<JournalView> view(GetJournal request) {
@@ -320,42 +347,45 @@ final class JournalCoordinator {
   }
 
   private JournalView view() {
-    var running = restore;
+    var running = rebuilder;
     return new JournalView(
-        verdict.code(),
-        verdict.reason(),
-        scribe.reachedSeq(),
-        scribe.wanted(),
-        scribe.outlets().stream().map(JournalAppender::originId).toList(),
-        scribe.warning(),
+        consistency.code(),
+        consistency.reason(),
+        replicator.durableSeq(),
+        replicator.targetCopies(),
+        replicator.appenders().stream().map(JournalAppender::originId).toList(),
+        replicator.warning(),
         running == null ? null : running.view());
   }
 
   Future<JournalView> rebuild(StartRebuild request) {
-    var running = restore;
+    var running = rebuilder;
     if (running != null && !running.hasEnded()) {
-      throw KintsugiException.of(FailureCode.CONFLICT, "A catalog rebuild is already running", "what", "rebuild");
+      throw KintsugiException.of(
+          FailureCode.CONFLICT, "A catalog rebuild is already running", "what", "rebuild");
     }
     if (!request.dryRun()) {
       requireRebuildable(request);
     }
-    var begun = new CatalogRebuilder(env, keys, request);
-    restore = begun;
-    begun
-        .run(this::examine)
-        .onFailure(
-            cause -> LOG.error("Catalog rebuild failed error={}", KintsugiException.from(cause).text(), cause));
+    var newRebuilder = new CatalogRebuilder(env, keys, request);
+    rebuilder = newRebuilder;
+    newRebuilder
+        .run(this::checkConsistency)
+        .onFailure(cause ->
+            LOG.error(
+                "Catalog rebuild failed error={}", KintsugiException.from(cause).text(), cause));
     return Future.succeededFuture(view());
   }
 
   private void requireRebuildable(StartRebuild request) {
-    switch (verdict.code()) {
+    switch (consistency.code()) {
       case "lost", "behind", "rebuilding" -> {}
       case "forked" -> {
         if (!request.fromEmpty()) {
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "Cannot rebuild: the catalog has changes that are not in the journal. Use --from-empty to discard them.",
+              "Cannot rebuild: the catalog has changes that are not in the journal. Use"
+                  + " --from-empty to discard them.",
               "what",
               "forked");
         }
@@ -363,34 +393,39 @@ final class JournalCoordinator {
       case "free" ->
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "There is nothing to rebuild: the catalog is in use and has every change found on the reachable origins",
+              "There is nothing to rebuild: the catalog is in use and has every change found on the"
+                  + " reachable origins",
               "what",
               "free");
       default ->
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "Cannot rebuild the catalog in state " + verdict.code(),
+              "Cannot rebuild the catalog in state " + consistency.code(),
               "what",
-              verdict.code());
+              consistency.code());
     }
   }
 
-  Future<SubsystemStatus> status(SubsystemStatus.Ask request) {
-    var trouble = verdict.isFree() ? warning() : trouble();
+  Future<SubsystemStatus> status(SubsystemStatus.GetStatus request) {
+    var problem = consistency.isConsistent() ? warning() : fenceMessage();
     return Future.succeededFuture(
         new SubsystemStatus(
-            "journal", verdict.isFree() ? "Running" : "Failed", env.clock().instant(), trouble));
+            "journal",
+            consistency.isConsistent() ? "Running" : "Failed",
+            env.clock().instant(),
+            problem));
   }
 
   private @Nullable String warning() {
-    return unheard.isEmpty()
-        ? scribe.warning()
-        : "cannot confirm that the catalog is current until these origins respond: " + String.join(", ", unheard.stream().sorted().toList());
+    return uncheckedOrigins.isEmpty()
+        ? replicator.warning()
+        : "cannot confirm that the catalog is current until these origins respond: "
+            + String.join(", ", uncheckedOrigins.stream().sorted().toList());
   }
 
-  private String trouble() {
-    var text = "the catalog is fenced (" + verdict.code() + "): " + verdict.reason();
-    return List.of("lost", "behind", "rebuilding", "forked").contains(verdict.code())
+  private String fenceMessage() {
+    var text = "the catalog is fenced (" + consistency.code() + "): " + consistency.reason();
+    return List.of("lost", "behind", "rebuilding", "forked").contains(consistency.code())
         ? text + "; run 'bin/kintsugi rebuild-catalog'"
         : text;
   }

@@ -19,10 +19,10 @@ import org.jspecify.annotations.Nullable;
 /// between snapshots, and `tendMillis` is the maintenance interval.
 public final class JournalVerticle extends VerticleBase {
   /// Polling compensates for lost change events.
-  private static final Duration LOOK_AGAIN = Duration.ofSeconds(1);
+  private static final Duration POLL_INTERVAL = Duration.ofSeconds(1);
 
-  private static final long SNAPSHOT_BYTES = 64L * 1024 * 1024;
-  private static final long TEND_MILLIS = 30_000;
+  private static final long DEFAULT_SNAPSHOT_BYTES = 64L * 1024 * 1024;
+  private static final long DEFAULT_MAINTENANCE_MILLIS = 30_000;
 
   private @Nullable JournalCoordinator journal;
 
@@ -36,19 +36,22 @@ public final class JournalVerticle extends VerticleBase {
         .map(content ->
             KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip())))
         .compose(keys -> {
-          var own =
-              new JournalCoordinator(env, keys, config().getLong("snapshotBytes", SNAPSHOT_BYTES));
-          journal = own;
+          var coordinator =
+              new JournalCoordinator(
+                  env, keys, config().getLong("snapshotBytes", DEFAULT_SNAPSHOT_BYTES));
+          journal = coordinator;
           var bus = env.bus();
-          bus.handle(JournalContract.REACH, own::reach);
-          bus.handle(JournalContract.GET_JOURNAL, own::view);
-          bus.handle(JournalContract.START_REBUILD, own::rebuild);
-          bus.handle(JournalContract.STATUS, own::status);
-          bus.subscribe(CatalogJournalContract.CHANGES_MADE, _ -> own.hint());
-          env.every(LOOK_AGAIN, own::hint);
-          var pause = Duration.ofMillis(config().getLong("tendMillis", TEND_MILLIS));
-          env.every(pause, own::tend);
-          return bus.registered().compose(_ -> own.start());
+          bus.handle(JournalContract.SYNC, coordinator::sync);
+          bus.handle(JournalContract.GET_JOURNAL, coordinator::view);
+          bus.handle(JournalContract.START_REBUILD, coordinator::rebuild);
+          bus.handle(JournalContract.STATUS, coordinator::status);
+          bus.subscribe(
+              CatalogJournalContract.CHANGES_AVAILABLE, _ -> coordinator.onChangesCommitted());
+          env.every(POLL_INTERVAL, coordinator::onChangesCommitted);
+          var maintenanceInterval =
+              Duration.ofMillis(config().getLong("tendMillis", DEFAULT_MAINTENANCE_MILLIS));
+          env.every(maintenanceInterval, coordinator::runMaintenance);
+          return bus.registered().compose(_ -> coordinator.start());
         });
   }
 

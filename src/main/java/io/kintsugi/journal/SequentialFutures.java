@@ -7,40 +7,41 @@ import java.util.List;
 
 /// Runs an asynchronous action on the items of a list, one at a time.
 public final class SequentialFutures {
-  public interface Deed<T> {
-    Future<?> on(T item);
+  public interface AsyncAction<T> {
+    Future<?> apply(T item);
   }
 
   private SequentialFutures() {}
 
   /// Stops at the first failure. Actions that complete synchronously do not grow the stack.
-  public static <T> Future<Void> each(List<T> items, Deed<T> deed) {
+  public static <T> Future<Void> forEach(List<T> items, AsyncAction<T> action) {
     Promise<Void> promise = Promise.promise();
-    next(items, 0, deed, promise);
+    runFrom(items, 0, action, promise);
     return promise.future();
   }
 
-  private static <T> void next(List<T> items, int from, Deed<T> deed, Promise<Void> promise) {
-    int at = from;
-    while (at < items.size()) {
-      var done = deed.on(items.get(at++));
+  private static <T> void runFrom(
+      List<T> items, int from, AsyncAction<T> action, Promise<Void> promise) {
+    int index = from;
+    while (index < items.size()) {
+      var done = action.apply(items.get(index++));
       if (done.failed()) {
         promise.fail(done.cause());
         return;
       }
       if (!done.isComplete()) {
-        int after = at;
-        done.onSuccess(_ -> next(items, after, deed, promise)).onFailure(promise::fail);
+        int nextIndex = index;
+        done.onSuccess(_ -> runFrom(items, nextIndex, action, promise)).onFailure(promise::fail);
         return;
       }
     }
     promise.complete();
   }
 
-  public static <T> List<List<T>> pages(List<T> items, int size) {
+  public static <T> List<List<T>> partition(List<T> items, int size) {
     var pages = new ArrayList<List<T>>();
-    for (int at = 0; at < items.size(); at += size) {
-      pages.add(items.subList(at, Math.min(items.size(), at + size)));
+    for (int index = 0; index < items.size(); index += size) {
+      pages.add(items.subList(index, Math.min(items.size(), index + size)));
     }
     return pages;
   }

@@ -12,14 +12,14 @@ public final class SnapshotTrailer {
   private SnapshotTrailer() {}
 
   /// @param recordCount the number of preceding records
-  public static JournalRecord of(String clusterId, long life, long seq, long pieces) {
+  public static JournalRecord of(String clusterId, long instanceId, long seq, long recordCount) {
     return new JournalRecord(
         JournalRecord.Kind.SNAPSHOT_END,
-        life,
+        instanceId,
         seq,
-        pieces,
+        recordCount,
         0,
-        JournalBodyCodec.rows(clusterId, List.of()));
+        JournalBodyCodec.encodeRows(clusterId, List.of()));
   }
 
   public static int sizeBytes(String clusterId, ClusterKey key) {

@@ -3,7 +3,7 @@ package io.kintsugi.member;
 import io.kintsugi.contract.MemberContract.GetLogLevels;
 import io.kintsugi.contract.MemberContract.GetNode;
 import io.kintsugi.contract.MemberContract.LogLevels;
-import io.kintsugi.contract.MemberContract.Node;
+import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.MemberContract.SetLogLevel;
 import io.kintsugi.contract.MemberContract.VerticleState;
 import io.kintsugi.core.FailureCode;
@@ -21,39 +21,39 @@ import org.slf4j.LoggerFactory;
 /// maps, in which `KintsugiNode` records deployments and each gateway records its port.
 final class LocalNodeInfo {
   private static final Logger LOG = LoggerFactory.getLogger(LocalNodeInfo.class);
-  private static final String STATE = "state";
+  private static final String STATE_KEY = "state";
 
   private final String node;
   private final String version;
-  private final Instant started;
-  private final Map<String, String> shared;
+  private final Instant startedAt;
+  private final Map<String, String> deploymentState;
   private final Map<String, Integer> ports;
 
   LocalNodeInfo(
       String node,
       String version,
-      Instant started,
-      Map<String, String> shared,
+      Instant startedAt,
+      Map<String, String> deploymentState,
       Map<String, Integer> ports) {
     this.node = node;
     this.version = version;
-    this.started = started;
-    this.shared = shared;
+    this.startedAt = startedAt;
+    this.deploymentState = deploymentState;
     this.ports = ports;
   }
 
-  Future<Node> node(GetNode request) {
-    var state = new JsonObject(shared.getOrDefault(STATE, "{}"));
+  Future<NodeInfo> getNode(GetNode request) {
+    var state = new JsonObject(deploymentState.getOrDefault(STATE_KEY, "{}"));
     var verticles =
         state.getJsonArray("verticles", new JsonArray()).stream()
             .map(JsonObject.class::cast)
-            .map(LocalNodeInfo::verticle)
+            .map(LocalNodeInfo::parseVerticleState)
             .toList();
     return Future.succeededFuture(
-        new Node(node, version, started, state.getBoolean("ready", false), verticles, ports));
+        new NodeInfo(node, version, startedAt, state.getBoolean("ready", false), verticles, ports));
   }
 
-  private static VerticleState verticle(JsonObject json) {
+  private static VerticleState parseVerticleState(JsonObject json) {
     return new VerticleState(
         json.getString("name"),
         json.getString("type"),
@@ -63,20 +63,21 @@ final class LocalNodeInfo {
         json.getString("state"));
   }
 
-  Future<LogLevels> levels(GetLogLevels request) {
+  Future<LogLevels> getLogLevels(GetLogLevels request) {
     return Future.succeededFuture(new LogLevels(LoggingConfigurator.levels()));
   }
 
-  Future<LogLevels> setLevel(SetLogLevel request) {
+  Future<LogLevels> setLogLevel(SetLogLevel request) {
     try {
       LoggingConfigurator.setLevel(request.feature(), request.level());
     } catch (KintsugiException failure) {
       return Future.failedFuture(failure);
     } catch (IllegalArgumentException e) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, "Unknown log level: " + request.level()));
+          KintsugiException.of(
+              FailureCode.INVALID_REQUEST, "Unknown log level: " + request.level()));
     }
     LOG.info("Log level changed feature={} level={}", request.feature(), request.level());
-    return levels(new GetLogLevels());
+    return getLogLevels(new GetLogLevels());
   }
 }

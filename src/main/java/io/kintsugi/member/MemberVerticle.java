@@ -11,16 +11,16 @@ public final class MemberVerticle extends VerticleBase {
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
-    var self =
+    var nodeInfo =
         new LocalNodeInfo(
             env.node(),
             config().getString("version", "unknown"),
             Instant.parse(config().getString("started", env.clock().instant().toString())),
             vertx.sharedData().getLocalMap("kintsugi.node"),
             vertx.sharedData().getLocalMap("kintsugi.ports"));
-    env.bus().handle(MemberContract.GET_NODE, self::node);
-    env.bus().handle(MemberContract.GET_LOG_LEVELS, self::levels);
-    env.bus().handle(MemberContract.SET_LOG_LEVEL, self::setLevel);
+    env.bus().handle(MemberContract.GET_NODE, nodeInfo::getNode);
+    env.bus().handle(MemberContract.GET_LOG_LEVELS, nodeInfo::getLogLevels);
+    env.bus().handle(MemberContract.SET_LOG_LEVEL, nodeInfo::setLogLevel);
     return env.bus().registered();
   }
 }

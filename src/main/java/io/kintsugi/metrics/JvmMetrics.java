@@ -18,12 +18,12 @@ final class JvmMetrics implements AutoCloseable {
 
   private final PrometheusMeterRegistry registry =
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
-  private final JvmGcMetrics collections = new JvmGcMetrics();
+  private final JvmGcMetrics gcMetrics = new JvmGcMetrics();
 
   JvmMetrics() {
     List<MeterBinder> binders =
         List.of(
-            collections,
+            gcMetrics,
             new JvmMemoryMetrics(),
             new JvmThreadMetrics(),
             new ClassLoaderMetrics(),
@@ -33,13 +33,13 @@ final class JvmMetrics implements AutoCloseable {
     binders.forEach(binder -> binder.bindTo(registry));
   }
 
-  String text() {
+  String scrape() {
     return registry.scrape(TEXT_FORMAT);
   }
 
   @Override
   public void close() {
-    collections.close();
+    gcMetrics.close();
     registry.close();
   }
 }

@@ -20,13 +20,13 @@ enum MetricDefinition {
   ISSUES_LOW("low"),
   BYTES("bytes_total", "bytes", Kind.GAUGE, "bytes", "Total size of all objects"),
   BUCKETS("buckets_total", "buckets", Kind.GAUGE, "count", "Total number of buckets"),
-  OBJECTS_LOST(
+  OBJECTS_UNREADABLE(
       "objects_unreadable",
       "objects_lost",
       Kind.GAUGE,
       "count",
       "Objects that are unreadable because too many shards are unavailable"),
-  OBJECTS_BARE(
+  OBJECTS_WITHOUT_SPARE(
       "objects_without_spare",
       "objects_bare",
       Kind.GAUGE,
@@ -82,16 +82,11 @@ enum MetricDefinition {
       "bytes",
       "Bytes reclaimed by garbage collection since this node started"),
   ORPHANS(
-      "orphans",
-      "orphans",
-      Kind.GAUGE,
-      "count",
-      "Unreferenced files that are not yet quarantined"),
+      "orphans", "orphans", Kind.GAUGE, "count", "Unreferenced files that are not yet quarantined"),
   QUARANTINE_BYTES(
       "quarantine_bytes", "quarantine", Kind.GAUGE, "bytes", "Bytes in quarantine on the origins"),
   ORIGINS("origins_total", "origins", Kind.GAUGE, "count", "Registered origins"),
-  ORIGINS_HEALTHY(
-      "origins_healthy", "healthy_origins", Kind.GAUGE, "count", "Healthy origins"),
+  ORIGINS_HEALTHY("origins_healthy", "healthy_origins", Kind.GAUGE, "count", "Healthy origins"),
   ORIGIN_BYTES(
       "origins_capacity_bytes",
       "origins_capacity",
@@ -126,16 +121,16 @@ enum MetricDefinition {
 
   private static final Map<MetricDefinition, Integer> SLOTS = slots();
 
-  private final String metric;
-  private final String shortName;
+  private final String metricName;
+  private final String alias;
   private final Kind kind;
   private final String unit;
   private final String help;
   private final String severity;
 
-  MetricDefinition(String metric, String shortName, Kind kind, String unit, String help) {
-    this.metric = metric;
-    this.shortName = shortName;
+  MetricDefinition(String metricName, String alias, Kind kind, String unit, String help) {
+    this.metricName = metricName;
+    this.alias = alias;
     this.kind = kind;
     this.unit = unit;
     this.help = help;
@@ -144,8 +139,8 @@ enum MetricDefinition {
 
   /// Defines the issue counter for one severity.
   MetricDefinition(String severity) {
-    metric = "health_issues_total";
-    shortName = "health_issues";
+    metricName = "health_issues_total";
+    alias = "health_issues";
     kind = Kind.COUNTER;
     unit = "count";
     help = "Total health issues detected";
@@ -154,8 +149,8 @@ enum MetricDefinition {
 
   private static Map<MetricDefinition, Integer> slots() {
     var slots = new EnumMap<MetricDefinition, Integer>(MetricDefinition.class);
-    for (var figure : values()) {
-      slots.put(figure, slots.size());
+    for (var definition : values()) {
+      slots.put(definition, slots.size());
     }
     return slots;
   }
@@ -166,8 +161,8 @@ enum MetricDefinition {
   }
 
   /// Returns the name used in REST responses; Prometheus adds [#PREFIX].
-  String metric() {
-    return metric;
+  String metricName() {
+    return metricName;
   }
 
   Kind kind() {
@@ -187,16 +182,17 @@ enum MetricDefinition {
   }
 
   /// Finds the series with this name or alias. The prefix is optional.
-  static Optional<List<MetricDefinition>> named(String name) {
-    var bare = name.startsWith(PREFIX) ? name.substring(PREFIX.length()) : name;
-    var found =
+  static Optional<List<MetricDefinition>> findByName(String name) {
+    var unprefixed = name.startsWith(PREFIX) ? name.substring(PREFIX.length()) : name;
+    var matches =
         Arrays.stream(values())
-            .filter(figure -> figure.metric.equals(bare) || figure.shortName.equals(bare))
+            .filter(definition ->
+                definition.metricName.equals(unprefixed) || definition.alias.equals(unprefixed))
             .toList();
-    return found.isEmpty() ? Optional.empty() : Optional.of(found);
+    return matches.isEmpty() ? Optional.empty() : Optional.of(matches);
   }
 
   static List<String> names() {
-    return Arrays.stream(values()).map(MetricDefinition::metric).distinct().toList();
+    return Arrays.stream(values()).map(MetricDefinition::metricName).distinct().toList();
   }
 }

@@ -1,12 +1,12 @@
 package io.kintsugi.metrics;
 
 import io.kintsugi.contract.GcContract;
-import io.kintsugi.contract.GcContract.Collection;
-import io.kintsugi.contract.GcContract.GetCollection;
-import io.kintsugi.contract.GcContract.OriginCollection;
+import io.kintsugi.contract.GcContract.GcReport;
+import io.kintsugi.contract.GcContract.GetGcReport;
+import io.kintsugi.contract.GcContract.OriginGcReport;
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.HealContract.GetHealing;
-import io.kintsugi.contract.HealContract.Healing;
+import io.kintsugi.contract.HealContract.GetHealStats;
+import io.kintsugi.contract.HealContract.HealStats;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.Usage;
 import io.kintsugi.contract.ScanContract;
@@ -15,11 +15,11 @@ import io.kintsugi.contract.ScanContract.ListScans;
 import io.kintsugi.contract.ScanContract.ScanEnded;
 import io.kintsugi.contract.ScanContract.ScanList;
 import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.GetStanding;
-import io.kintsugi.contract.catalog.CatalogContract.Standing;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.GetQueue;
-import io.kintsugi.contract.catalog.CatalogHealContract.Queue;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -47,138 +47,146 @@ import org.slf4j.LoggerFactory;
 /// monitoring sees a gap instead of stale values.
 final class MetricsCollector {
   private static final Logger LOG = LoggerFactory.getLogger(MetricsCollector.class);
-  private static final int SCANS_MAX = 100;
+  private static final int MAX_SCANS = 100;
   private static final long TIMEOUT_MILLIS = 10_000;
 
   /// The delay between polls is at least this multiple of the last poll's duration.
-  private static final int REST_FACTOR = 20;
+  private static final int BACKOFF_FACTOR = 20;
 
   /// Short, because a source may simply not be deployed yet during startup.
-  private static final Duration RETRY = Duration.ofSeconds(1);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
-  private static final int TIMEOUT_FAILURES = 3;
+  private static final int FAILURE_THRESHOLD = 3;
 
-  private static final Duration SOON = Duration.ofMillis(200);
+  private static final Duration MIN_QUEUE_REFRESH_DELAY = Duration.ofMillis(200);
 
   private final RuntimeEnvironment env;
-  private final Duration period;
-  private final double[] now = new double[MetricDefinition.values().length];
+  private final Duration pollInterval;
+  private final double[] values = new double[MetricDefinition.values().length];
   private final UsageCounters usage = new UsageCounters();
   private final Map<String, OriginState> origins = new TreeMap<>();
-  private final TreeMap<String, Integer> failures = new TreeMap<>();
+  private final TreeMap<String, Integer> consecutiveFailures = new TreeMap<>();
 
-  private final Map<String, Long> collected = new HashMap<>();
+  private final Map<String, Long> collectedBytesByOrigin = new HashMap<>();
 
   /// Sum of the per-origin increases, so the counter does not drop when an origin is removed.
   private long collectedBytes;
 
-  private final Map<MetricDefinition, String> tellers = new EnumMap<>(MetricDefinition.class);
+  private final Map<MetricDefinition, String> sourceByMetric =
+      new EnumMap<>(MetricDefinition.class);
 
   /// The source whose response is being recorded, if any.
-  private @Nullable String teller;
+  private @Nullable String currentSource;
 
-  private boolean lookingSoon;
-  private Duration soon = SOON;
+  private boolean queueRefreshPending;
+  private Duration queueRefreshDelay = MIN_QUEUE_REFRESH_DELAY;
 
-  MetricsCollector(RuntimeEnvironment env, Duration period) {
+  MetricsCollector(RuntimeEnvironment env, Duration pollInterval) {
     this.env = env;
-    this.period = period;
-    Arrays.fill(now, Double.NaN);
+    this.pollInterval = pollInterval;
+    Arrays.fill(values, Double.NaN);
     set(MetricDefinition.SCANS_COMPLETED, 0);
-    BY_SEVERITY.values().forEach(figure -> set(figure, 0));
+    BY_SEVERITY.values().forEach(metric -> set(metric, 0));
   }
 
   void start() {
     var bus = env.bus();
-    bus.subscribe(MetricsContract.USAGE, this::counted);
-    bus.subscribe(ScanContract.ISSUE_FOUND, this::found);
-    bus.subscribe(ScanContract.SCAN_ENDED, this::ended);
-    bus.subscribe(HealContract.HEAL_ENDED, _ -> queueMoved());
-    bus.subscribe(OriginContract.ORIGIN_CHANGED, this::changed);
-    poll("durability", CatalogContract.GET_STANDING, new GetStanding(), this::stands);
-    poll("queue", CatalogHealContract.GET_QUEUE, new GetQueue(), this::queued);
-    poll("healing", HealContract.GET_HEALING, new GetHealing(), this::heals);
-    poll("origins", OriginContract.LIST_ORIGINS, new ListOrigins(), this::lists);
-    poll("collection", GcContract.GET_COLLECTION, new GetCollection(), this::collects);
-    poll("scans", ScanContract.LIST_SCANS, new ListScans("Scanning", null, SCANS_MAX), this::scans);
+    bus.subscribe(MetricsContract.USAGE, this::onUsage);
+    bus.subscribe(ScanContract.ISSUE_FOUND, this::onIssueFound);
+    bus.subscribe(ScanContract.SCAN_ENDED, this::onScanEnded);
+    bus.subscribe(HealContract.HEAL_ENDED, _ -> scheduleQueueRefresh());
+    bus.subscribe(OriginContract.ORIGIN_CHANGED, this::onOriginChanged);
+    poll("durability", CatalogContract.GET_DURABILITY, new GetDurability(), this::recordDurability);
+    poll("queue", CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue(), this::recordHealQueue);
+    poll("healing", HealContract.GET_HEAL_STATS, new GetHealStats(), this::recordHealStats);
+    poll("origins", OriginContract.LIST_ORIGINS, new ListOrigins(), this::recordOrigins);
+    poll("collection", GcContract.GET_GC_REPORT, new GetGcReport(), this::recordGcStats);
+    poll(
+        "scans",
+        ScanContract.LIST_SCANS,
+        new ListScans("Scanning", null, MAX_SCANS),
+        this::recordScans);
   }
 
-  void watch(Supplier<Future<Long>> room) {
-    room.get()
+  void pollCatalogFreeSpace(Supplier<Future<Long>> freeBytesProbe) {
+    freeBytesProbe
+        .get()
         .onComplete(free -> {
           set(MetricDefinition.CATALOG_FREE_BYTES, free.succeeded() ? free.result() : Double.NaN);
-          env.after(period, () -> watch(room));
+          env.after(pollInterval, () -> pollCatalogFreeSpace(freeBytesProbe));
         });
   }
 
   private <Q extends Record, A extends Record> void poll(
-      String name, RpcMethod<Q, A> call, Q request, Consumer<A> listener) {
-    long begun = env.nanos();
+      String source, RpcMethod<Q, A> call, Q request, Consumer<A> listener) {
+    long startNanos = env.nanos();
     env.bus()
         .request(call, request, TIMEOUT_MILLIS)
         .onSuccess(response -> {
-          teller = name;
+          currentSource = source;
           listener.accept(response);
-          teller = null;
-          if (failures.getOrDefault(name, 0) >= TIMEOUT_FAILURES) {
-            LOG.info("Metrics source recovered source={}", name);
+          currentSource = null;
+          if (consecutiveFailures.getOrDefault(source, 0) >= FAILURE_THRESHOLD) {
+            LOG.info("Metrics source recovered source={}", source);
           }
-          failures.remove(name);
+          consecutiveFailures.remove(source);
         })
         .onFailure(cause -> {
-          if (failures.merge(name, 1, Integer::sum) == TIMEOUT_FAILURES) {
-            LOG.info("Metrics source unavailable source={} error={}", name, cause.getMessage());
-            tellers.forEach((figure, by) -> {
-              if (by.equals(name)) {
-                set(figure, Double.NaN);
+          if (consecutiveFailures.merge(source, 1, Integer::sum) == FAILURE_THRESHOLD) {
+            LOG.info("Metrics source unavailable source={} error={}", source, cause.getMessage());
+            sourceByMetric.forEach((metric, metricSource) -> {
+              if (metricSource.equals(source)) {
+                set(metric, Double.NaN);
               }
             });
           }
         })
-        .onComplete(asked ->
+        .onComplete(result ->
             env.after(
-                asked.succeeded() ? rest(period, env.nanos() - begun) : retry(),
-                () -> poll(name, call, request, listener)));
+                result.succeeded()
+                    ? nextDelay(pollInterval, env.nanos() - startNanos)
+                    : retryDelay(),
+                () -> poll(source, call, request, listener)));
   }
 
-  private static Duration rest(Duration least, long tookNanos) {
-    return Duration.ofNanos(Math.max(least.toNanos(), tookNanos * REST_FACTOR));
+  private static Duration nextDelay(Duration minimum, long elapsedNanos) {
+    return Duration.ofNanos(Math.max(minimum.toNanos(), elapsedNanos * BACKOFF_FACTOR));
   }
 
-  private Duration retry() {
-    return period.compareTo(RETRY) < 0 ? period : RETRY;
+  private Duration retryDelay() {
+    return pollInterval.compareTo(RETRY_DELAY) < 0 ? pollInterval : RETRY_DELAY;
   }
 
   /// Refreshes the queue metrics shortly after a heal ends. Refreshes are coalesced, and back off
   /// when the queue is slow to count.
-  private void queueMoved() {
-    if (lookingSoon) {
+  private void scheduleQueueRefresh() {
+    if (queueRefreshPending) {
       return;
     }
-    lookingSoon = true;
+    queueRefreshPending = true;
     env.after(
-        soon,
+        queueRefreshDelay,
         () -> {
-          long begun = env.nanos();
+          long startNanos = env.nanos();
           env.bus()
-              .request(CatalogHealContract.GET_QUEUE, new GetQueue(), TIMEOUT_MILLIS)
-              .onSuccess(this::queued)
+              .request(CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue(), TIMEOUT_MILLIS)
+              .onSuccess(this::recordHealQueue)
               .onFailure(cause -> LOG.debug("queue={}", cause.getMessage()))
               .onComplete(_ -> {
-                lookingSoon = false;
-                soon = rest(SOON, env.nanos() - begun);
+                queueRefreshPending = false;
+                queueRefreshDelay = nextDelay(MIN_QUEUE_REFRESH_DELAY, env.nanos() - startNanos);
               });
         });
   }
 
-  private void counted(Usage event) {
+  private void onUsage(Usage event) {
     usage.add(event);
   }
 
-  private void found(IssueFound event) {
-    var figure = BY_SEVERITY.get(event.issue().severity());
-    if (figure != null) {
-      set(figure, get(figure) + 1);
+  private void onIssueFound(IssueFound event) {
+    var metric = BY_SEVERITY.get(event.issue().severity());
+    if (metric != null) {
+      set(metric, get(metric) + 1);
     }
   }
 
@@ -190,89 +198,95 @@ final class MetricsCollector {
               Severity.MEDIUM, MetricDefinition.ISSUES_MEDIUM,
               Severity.LOW, MetricDefinition.ISSUES_LOW));
 
-  private void ended(ScanEnded event) {
+  private void onScanEnded(ScanEnded event) {
     if (event.status().equals("Completed")) {
       set(MetricDefinition.SCANS_COMPLETED, get(MetricDefinition.SCANS_COMPLETED) + 1);
     }
   }
 
   /// Ignores events until the full list is loaded, because the totals would be incomplete.
-  private void changed(OriginState origin) {
+  private void onOriginChanged(OriginState origin) {
     if (isKnown(MetricDefinition.ORIGINS)) {
       origins.put(origin.id(), origin);
-      sumOrigins();
+      updateOriginTotals();
     }
   }
 
-  private void lists(OriginContract.Origins all) {
+  private void recordOrigins(OriginContract.Origins response) {
     origins.clear();
-    all.origins().forEach(origin -> origins.put(origin.id(), origin));
-    sumOrigins();
+    response.origins().forEach(origin -> origins.put(origin.id(), origin));
+    updateOriginTotals();
   }
 
-  private void sumOrigins() {
+  private void updateOriginTotals() {
     var all = origins.values();
     set(MetricDefinition.ORIGINS, all.size());
     set(MetricDefinition.ORIGINS_HEALTHY, all.stream().filter(MetricsCollector::isHealthy).count());
-    var told = all.stream().filter(OriginMetricsWriter::tellsRoom).toList();
-    set(MetricDefinition.ORIGIN_BYTES, told.stream().mapToLong(OriginState::totalBytes).sum());
-    set(MetricDefinition.ORIGIN_FREE_BYTES, told.stream().mapToLong(OriginState::freeBytes).sum());
+    var withCapacity = all.stream().filter(OriginMetricsWriter::reportsCapacity).toList();
+    set(
+        MetricDefinition.ORIGIN_BYTES,
+        withCapacity.stream().mapToLong(OriginState::totalBytes).sum());
+    set(
+        MetricDefinition.ORIGIN_FREE_BYTES,
+        withCapacity.stream().mapToLong(OriginState::freeBytes).sum());
   }
 
   private static boolean isHealthy(OriginState origin) {
     return origin.health().equals("healthy") && origin.marker().equals("ours");
   }
 
-  private void stands(Standing standing) {
-    set(MetricDefinition.OBJECTS, standing.objects());
-    set(MetricDefinition.BYTES, standing.bytes());
-    set(MetricDefinition.BUCKETS, standing.buckets().size());
-    long lost = 0;
-    long bare = 0;
-    for (var bucket : standing.buckets()) {
-      for (var entry : bucket.objectsBySpare().entrySet()) {
+  private void recordDurability(DurabilityReport durability) {
+    set(MetricDefinition.OBJECTS, durability.objects());
+    set(MetricDefinition.BYTES, durability.bytes());
+    set(MetricDefinition.BUCKETS, durability.buckets().size());
+    long unreadable = 0;
+    long withoutSpare = 0;
+    for (var bucket : durability.buckets()) {
+      for (var entry : bucket.objectsByRedundancy().entrySet()) {
         if (entry.getKey().startsWith("-")) {
-          lost += entry.getValue();
+          unreadable += entry.getValue();
         } else if (entry.getKey().equals("0")) {
-          bare += entry.getValue();
+          withoutSpare += entry.getValue();
         }
       }
     }
-    set(MetricDefinition.OBJECTS_LOST, lost);
-    set(MetricDefinition.OBJECTS_BARE, bare);
+    set(MetricDefinition.OBJECTS_UNREADABLE, unreadable);
+    set(MetricDefinition.OBJECTS_WITHOUT_SPARE, withoutSpare);
   }
 
-  private void queued(Queue queue) {
+  private void recordHealQueue(HealQueueStats queue) {
     set(MetricDefinition.HEALS_DUE, queue.due());
     set(MetricDefinition.HEALS_WAITING, queue.waiting());
     set(MetricDefinition.HEALS_RUNNING, queue.running());
     set(MetricDefinition.HEALS_UNRECOVERABLE, queue.unrecoverable());
     set(MetricDefinition.HEALS_COMPLETED, queue.completed());
     set(MetricDefinition.HEALS_FAILED, queue.failed());
-    long tried = queue.completed() + queue.failed();
-    set(MetricDefinition.HEAL_SUCCESS_RATE, tried == 0 ? 1 : queue.completed() / (double) tried);
+    long attempts = queue.completed() + queue.failed();
+    set(
+        MetricDefinition.HEAL_SUCCESS_RATE,
+        attempts == 0 ? 1 : queue.completed() / (double) attempts);
   }
 
-  private void heals(Healing healing) {
-    set(MetricDefinition.SHARDS_REPAIRED, healing.shardsRepaired());
-    set(MetricDefinition.BYTES_REPAIRED, healing.bytesRepaired());
+  private void recordHealStats(HealStats stats) {
+    set(MetricDefinition.SHARDS_REPAIRED, stats.shardsRepaired());
+    set(MetricDefinition.BYTES_REPAIRED, stats.bytesRepaired());
   }
 
-  private void collects(Collection collection) {
-    var origins = collection.origins();
+  private void recordGcStats(GcReport stats) {
+    var origins = stats.origins();
     for (var origin : origins) {
       long bytes = origin.collectedBytes();
-      var before = collected.put(origin.originId(), bytes);
-      collectedBytes += before == null ? 0 : Math.max(0, bytes - before);
+      var previous = collectedBytesByOrigin.put(origin.originId(), bytes);
+      collectedBytes += previous == null ? 0 : Math.max(0, bytes - previous);
     }
     set(MetricDefinition.COLLECTED_BYTES, collectedBytes);
-    set(MetricDefinition.ORPHANS, origins.stream().mapToLong(OriginCollection::orphans).sum());
+    set(MetricDefinition.ORPHANS, origins.stream().mapToLong(OriginGcReport::orphans).sum());
     set(
         MetricDefinition.QUARANTINE_BYTES,
-        origins.stream().mapToLong(OriginCollection::quarantinedBytes).sum());
+        origins.stream().mapToLong(OriginGcReport::quarantinedBytes).sum());
   }
 
-  private void scans(ScanList list) {
+  private void recordScans(ScanList list) {
     set(MetricDefinition.SCANS_RUNNING, list.scans().size());
     set(
         MetricDefinition.SCAN_RATE,
@@ -282,43 +296,44 @@ final class MetricsCollector {
         list.scans().stream().mapToDouble(scan -> scan.progress().scanRateBps()).sum());
   }
 
-  private void set(MetricDefinition figure, long value) {
-    set(figure, (double) value);
+  private void set(MetricDefinition metric, long value) {
+    set(metric, (double) value);
   }
 
-  private void set(MetricDefinition figure, double value) {
-    if (teller != null) {
-      tellers.put(figure, teller);
+  private void set(MetricDefinition metric, double value) {
+    if (currentSource != null) {
+      sourceByMetric.put(metric, currentSource);
     }
-    now[figure.slot()] = value;
+    values[metric.slot()] = value;
   }
 
   /// Returns NaN if the value is unknown.
-  double get(MetricDefinition figure) {
-    return now[figure.slot()];
+  double get(MetricDefinition metric) {
+    return values[metric.slot()];
   }
 
-  private boolean isKnown(MetricDefinition figure) {
-    return !Double.isNaN(get(figure));
+  private boolean isKnown(MetricDefinition metric) {
+    return !Double.isNaN(get(metric));
   }
 
   double[] sample() {
-    return now.clone();
+    return values.clone();
   }
 
-  List<String> silent() {
-    return failures.entrySet().stream()
-        .filter(entry -> entry.getValue() >= TIMEOUT_FAILURES)
+  List<String> unavailableSources() {
+    return consecutiveFailures.entrySet().stream()
+        .filter(entry -> entry.getValue() >= FAILURE_THRESHOLD)
         .map(Map.Entry::getKey)
         .toList();
   }
 
   PrometheusTextWriter write() {
     var text = new PrometheusTextWriter();
-    for (var figure : MetricDefinition.values()) {
-      if (isKnown(figure)) {
-        text.family(MetricDefinition.PREFIX + figure.metric(), figure.kind().label(), figure.help())
-            .sample(figure.labels(), get(figure));
+    for (var metric : MetricDefinition.values()) {
+      if (isKnown(metric)) {
+        text.family(
+                MetricDefinition.PREFIX + metric.metricName(), metric.kind().label(), metric.help())
+            .sample(metric.labels(), get(metric));
       }
     }
     if (isKnown(MetricDefinition.ORIGINS)) {

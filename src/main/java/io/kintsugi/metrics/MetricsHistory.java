@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /// Fixed-size ring buffer of metric samples, used to compute counter increases over a period.
 @Pure
 final class MetricsHistory {
-  static final Duration KEPT = Duration.ofHours(24);
+  static final Duration RETENTION = Duration.ofHours(24);
 
   private final Instant[] times;
   private final double[][] samples;
@@ -31,29 +31,29 @@ final class MetricsHistory {
 
   /// Returns a counter's increase since `start`. As in Prometheus, a decrease is treated as a reset
   /// to zero.
-  double increase(MetricDefinition figure, Instant start, double now) {
-    double grown = 0;
-    @Nullable Double before = null;
+  double increase(MetricDefinition metric, Instant start, double currentValue) {
+    double total = 0;
+    @Nullable Double previous = null;
     for (int age = size; age >= 1; age--) {
-      int at = Math.floorMod(next - age, times.length);
-      double value = samples[at][figure.slot()];
+      int index = Math.floorMod(next - age, times.length);
+      double value = samples[index][metric.slot()];
       if (Double.isNaN(value)) {
         continue;
       }
-      if (times[at].isAfter(start)) {
+      if (times[index].isAfter(start)) {
         // Without a sample before the period, the first sample is the baseline.
-        grown += before == null ? 0 : step(before, value);
+        total += previous == null ? 0 : delta(previous, value);
       }
-      before = value;
+      previous = value;
     }
-    return grown + (before == null ? 0 : step(before, now));
+    return total + (previous == null ? 0 : delta(previous, currentValue));
   }
 
-  private static double step(double before, double after) {
-    return after >= before ? after - before : after;
+  private static double delta(double previous, double current) {
+    return current >= previous ? current - previous : current;
   }
 
-  @Nullable Instant oldest() {
+  @Nullable Instant oldestSampleTime() {
     return size == 0 ? null : times[Math.floorMod(next - size, times.length)];
   }
 }

@@ -19,57 +19,66 @@ import java.util.Map;
 final class MetricsResponseBuilder {
   private MetricsResponseBuilder() {}
 
-  static MetricValues to(QueryMetrics query, double[] now, MetricsHistory history, Instant end) {
-    long keptMillis = MetricsHistory.KEPT.toMillis();
-    if (query.periodMillis() < 1 || query.periodMillis() > keptMillis) {
+  static MetricValues build(
+      QueryMetrics query, double[] currentValues, MetricsHistory history, Instant end) {
+    long retentionMillis = MetricsHistory.RETENTION.toMillis();
+    if (query.periodMillis() < 1 || query.periodMillis() > retentionMillis) {
       throw invalid("period", "must be from 1ms to 24h, the metrics retention period");
     }
     var start = end.minus(Duration.ofMillis(query.periodMillis()));
     var values = new ArrayList<MetricValue>();
-    for (var figure : wanted(query.metrics())) {
-      double latest = now[figure.slot()];
+    for (var metric : resolveNames(query.metrics())) {
+      double latest = currentValues[metric.slot()];
       if (Double.isNaN(latest)) {
         continue;
       }
       double value =
-          switch (figure.kind()) {
+          switch (metric.kind()) {
             case GAUGE ->
-                figure == MetricDefinition.HEAL_SUCCESS_RATE
-                    ? successes(now, history, start)
+                metric == MetricDefinition.HEAL_SUCCESS_RATE
+                    ? healSuccessRate(currentValues, history, start)
                     : latest;
-            case COUNTER -> history.increase(figure, start, latest);
+            case COUNTER -> history.increase(metric, start, latest);
           };
-      values.add(new MetricValue(figure.metric(), value, figure.unit(), figure.labels()));
+      values.add(new MetricValue(metric.metricName(), value, metric.unit(), metric.labels()));
     }
     return new MetricValues(start, end, values);
   }
 
   /// Covers only the queried period, because a lifetime rate would hide recent failures.
-  private static double successes(double[] now, MetricsHistory history, Instant start) {
+  private static double healSuccessRate(
+      double[] currentValues, MetricsHistory history, Instant start) {
     double healed =
         history.increase(
-            MetricDefinition.HEALS_COMPLETED, start, now[MetricDefinition.HEALS_COMPLETED.slot()]);
+            MetricDefinition.HEALS_COMPLETED,
+            start,
+            currentValues[MetricDefinition.HEALS_COMPLETED.slot()]);
     double failed =
         history.increase(
-            MetricDefinition.HEALS_FAILED, start, now[MetricDefinition.HEALS_FAILED.slot()]);
+            MetricDefinition.HEALS_FAILED,
+            start,
+            currentValues[MetricDefinition.HEALS_FAILED.slot()]);
     return healed + failed == 0 ? 1 : healed / (healed + failed);
   }
 
-  private static Iterable<MetricDefinition> wanted(List<String> names) {
+  private static Iterable<MetricDefinition> resolveNames(List<String> names) {
     if (names.isEmpty()) {
       return Arrays.asList(MetricDefinition.values());
     }
-    var wanted = new LinkedHashSet<MetricDefinition>();
+    var selected = new LinkedHashSet<MetricDefinition>();
     var unknown = new ArrayList<String>();
     for (var name : names) {
-      MetricDefinition.named(name).ifPresentOrElse(wanted::addAll, () -> unknown.add(name));
+      MetricDefinition.findByName(name).ifPresentOrElse(selected::addAll, () -> unknown.add(name));
     }
     if (unknown.isEmpty()) {
-      return wanted;
+      return selected;
     }
     throw invalid(
         "metrics",
-        "contains unknown names: " + String.join(", ", unknown) + "; expected any of: " + String.join(", ", MetricDefinition.names()));
+        "contains unknown names: "
+            + String.join(", ", unknown)
+            + "; expected any of: "
+            + String.join(", ", MetricDefinition.names()));
   }
 
   private static KintsugiException invalid(String field, String message) {

@@ -3,7 +3,7 @@ package io.kintsugi.metrics;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
-import io.kintsugi.contract.MetricsContract.Scraped;
+import io.kintsugi.contract.MetricsContract.ScrapeResult;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
@@ -19,32 +19,33 @@ public final class MetricsVerticle extends VerticleBase {
   private static final long POLL_MILLIS = 5_000;
   private static final long SAMPLE_MILLIS = 10_000;
 
-  private @Nullable JvmMetrics process;
+  private @Nullable JvmMetrics jvmMetrics;
 
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
-    var poll = Duration.ofMillis(config().getLong("pollMillis", POLL_MILLIS));
-    var pause = Duration.ofMillis(config().getLong("sampleMillis", SAMPLE_MILLIS));
-    var figures = new JvmMetrics();
-    process = figures;
+    var pollInterval = Duration.ofMillis(config().getLong("pollMillis", POLL_MILLIS));
+    var sampleInterval = Duration.ofMillis(config().getLong("sampleMillis", SAMPLE_MILLIS));
+    var jvm = new JvmMetrics();
+    jvmMetrics = jvm;
     var history =
         new MetricsHistory(
-            Math.toIntExact(MetricsHistory.KEPT.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
-    var collector = new MetricsCollector(env, poll);
+            Math.toIntExact(MetricsHistory.RETENTION.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
+    var collector = new MetricsCollector(env, pollInterval);
     var bus = env.bus();
     bus.handle(
         MetricsContract.SCRAPE,
-        _ -> Future.succeededFuture(new Scraped(collector.write().with(figures.text()))));
+        _ -> Future.succeededFuture(new ScrapeResult(collector.write().with(jvm.scrape()))));
     bus.handle(MetricsContract.QUERY_METRICS, query -> query(env, collector, history, query));
     bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
     var directory = config().getString("catalogFolder");
     if (directory != null) {
       var path = Path.of(directory);
-      collector.watch(() -> vertx.executeBlocking(() -> Files.getFileStore(path).getUsableSpace()));
+      collector.pollCatalogFreeSpace(
+          () -> vertx.executeBlocking(() -> Files.getFileStore(path).getUsableSpace()));
     }
-    env.every(pause, () -> history.add(env.clock().instant(), collector.sample()));
+    env.every(sampleInterval, () -> history.add(env.clock().instant(), collector.sample()));
     return bus.registered();
   }
 
@@ -54,22 +55,24 @@ public final class MetricsVerticle extends VerticleBase {
       MetricsHistory history,
       QueryMetrics query) {
     return Future.succeededFuture(
-        MetricsResponseBuilder.to(query, collector.sample(), history, env.clock().instant()));
+        MetricsResponseBuilder.build(query, collector.sample(), history, env.clock().instant()));
   }
 
   private static SubsystemStatus status(RuntimeEnvironment env, MetricsCollector collector) {
-    var silent = collector.silent();
+    var unavailable = collector.unavailableSources();
     return new SubsystemStatus(
         "metrics",
         "Running",
         env.clock().instant(),
-        silent.isEmpty() ? null : "Metrics unavailable from: " + String.join(", ", silent));
+        unavailable.isEmpty()
+            ? null
+            : "Metrics unavailable from: " + String.join(", ", unavailable));
   }
 
   @Override
   public Future<?> stop() {
-    if (process != null) {
-      process.close();
+    if (jvmMetrics != null) {
+      jvmMetrics.close();
     }
     return Future.succeededFuture();
   }

@@ -14,7 +14,7 @@ final class OriginMetricsWriter {
   private OriginMetricsWriter() {}
 
   /// Capacity is unknown before the first probe, and some servers never report it.
-  static boolean tellsRoom(OriginState origin) {
+  static boolean reportsCapacity(OriginState origin) {
     return origin.totalBytes() > 0 && origin.totalBytes() < Long.MAX_VALUE;
   }
 
@@ -26,14 +26,20 @@ final class OriginMetricsWriter {
         "1 if the origin is healthy and belongs to this cluster",
         o -> o.health().equals("healthy") && o.marker().equals("ours") ? 1 : 0);
     each(
+        text, origins, "origin_writable", "1 if the origin is writable", o -> o.writable() ? 1 : 0);
+    var withCapacity = origins.stream().filter(OriginMetricsWriter::reportsCapacity).toList();
+    each(
         text,
-        origins,
-        "origin_writable",
-        "1 if the origin is writable",
-        o -> o.writable() ? 1 : 0);
-    var told = origins.stream().filter(OriginMetricsWriter::tellsRoom).toList();
-    each(text, told, "origin_capacity_bytes", "Capacity of the origin", OriginState::totalBytes);
-    each(text, told, "origin_free_bytes", "Free space of the origin", OriginState::freeBytes);
+        withCapacity,
+        "origin_capacity_bytes",
+        "Capacity of the origin",
+        OriginState::totalBytes);
+    each(
+        text,
+        withCapacity,
+        "origin_free_bytes",
+        "Free space of the origin",
+        OriginState::freeBytes);
     each(
         text,
         origins,

@@ -8,7 +8,7 @@ import java.util.regex.Pattern;
 /// and series beyond the limit are dropped and counted.
 final class UsageCounters {
   /// Bounds memory use; well above the number of series that the node produces.
-  private static final int SERIES_MAX = 2_000;
+  private static final int MAX_SERIES = 2_000;
 
   private static final Pattern SERIES =
       Pattern.compile("([a-z][a-z0-9_]{0,99})(?:\\{((?:[a-z_]+=\"[^\"\\\\\\n]{0,200}\",?)*)})?");
@@ -26,12 +26,12 @@ final class UsageCounters {
   private long dropped;
 
   void add(Usage usage) {
-    boolean known = SOURCE.matcher(usage.source()).matches();
+    boolean validSource = SOURCE.matcher(usage.source()).matches();
     usage
-        .counts()
+        .increments()
         .forEach((name, increment) -> {
           var series = SERIES.matcher(name);
-          if (!known || increment < 0 || !series.matches()) {
+          if (!validSource || increment < 0 || !series.matches()) {
             dropped++;
             return;
           }
@@ -41,7 +41,7 @@ final class UsageCounters {
                   MetricDefinition.PREFIX + usage.source() + "_" + series.group(1),
                   labels,
                   usage.source());
-          if (totals.containsKey(key) || totals.size() < SERIES_MAX) {
+          if (totals.containsKey(key) || totals.size() < MAX_SERIES) {
             totals.merge(key, increment, Long::sum);
           } else {
             dropped++;

@@ -4,10 +4,10 @@ import io.kintsugi.common.WriteSession;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.CopyObject;
 import io.kintsugi.contract.ObjectContract.CopyPart;
+import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
-import io.kintsugi.contract.ObjectContract.Stored;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.catalog.CatalogContract.Wanted;
+import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -30,116 +30,125 @@ import org.jspecify.annotations.Nullable;
 
 /// Copies objects and parts by reading verified data from the source and writing new segments.
 final class CopyObjectHandler {
-  private static final int TRIES_MAX = 5;
+  private static final int MAX_SELF_COPY_ATTEMPTS = 5;
 
-  private final DataPathContext shop;
-  private final GetObjectHandler gets;
-  private final WriteJobFactory jobs;
-  private final WritePipeline writes;
-  private final ObjectCommitter commits;
+  private final DataPathContext context;
+  private final GetObjectHandler getHandler;
+  private final WriteJobFactory jobFactory;
+  private final WritePipeline writePipeline;
+  private final ObjectCommitter committer;
 
   /// The copies whose callers still wait for a response.
-  private final Set<String> awaited = new HashSet<>();
+  private final Set<String> activeRequestIds = new HashSet<>();
 
   CopyObjectHandler(
-      DataPathContext shop,
-      GetObjectHandler gets,
-      WriteJobFactory jobs,
-      WritePipeline writes,
-      ObjectCommitter commits) {
-    this.shop = shop;
-    this.gets = gets;
-    this.jobs = jobs;
-    this.writes = writes;
-    this.commits = commits;
-    shop.env()
+      DataPathContext context,
+      GetObjectHandler getHandler,
+      WriteJobFactory jobFactory,
+      WritePipeline writePipeline,
+      ObjectCommitter committer) {
+    this.context = context;
+    this.getHandler = getHandler;
+    this.jobFactory = jobFactory;
+    this.writePipeline = writePipeline;
+    this.committer = committer;
+    context
+        .env()
         .bus()
-        .subscribe(ObjectContract.COPY_FORSAKEN, forsaken -> awaited.remove(forsaken.requestId()));
+        .subscribe(
+            ObjectContract.COPY_ABANDONED,
+            abandoned -> activeRequestIds.remove(abandoned.requestId()));
   }
 
-  Future<Stored> copyObject(CopyObject copy) {
+  Future<ObjectStored> copyObject(CopyObject request) {
     var stored =
-        isOfItself(copy)
-            ? describeAnew(copy, TRIES_MAX)
-            : source(copy).compose(entry -> copyObject(copy, entry, copy.condition()));
-    return awaiting(copy.requestId(), stored);
+        isSelfCopy(request)
+            ? replaceMetadata(request, MAX_SELF_COPY_ATTEMPTS)
+            : findSource(request).compose(entry -> copyObject(request, entry, request.condition()));
+    return trackRequest(request.requestId(), stored);
   }
 
-  private <A> Future<A> awaiting(@Nullable String requestId, Future<A> response) {
+  private <A> Future<A> trackRequest(@Nullable String requestId, Future<A> response) {
     if (requestId != null) {
-      awaited.add(requestId);
-      response.onComplete(_ -> awaited.remove(requestId));
+      activeRequestIds.add(requestId);
+      response.onComplete(_ -> activeRequestIds.remove(requestId));
     }
     return response;
   }
 
-  private static boolean isOfItself(CopyObject copy) {
-    return copy.sourceVersionId() == null
-        && copy.sourceBucket().equals(copy.bucket())
-        && copy.sourceKey().equals(copy.key());
+  private static boolean isSelfCopy(CopyObject request) {
+    return request.sourceVersionId() == null
+        && request.sourceBucket().equals(request.bucket())
+        && request.sourceKey().equals(request.key());
   }
 
   /// Copies an object onto itself. The commit is conditional on the ETag that was read, so that a
   /// concurrent overwrite or delete is not undone.
-  private Future<Stored> describeAnew(CopyObject copy, int tries) {
-    return source(copy)
-        .compose(entry -> require(entry, copy.condition()))
+  private Future<ObjectStored> replaceMetadata(CopyObject request, int attemptsLeft) {
+    return findSource(request)
+        .compose(entry -> checkPrecondition(entry, request.condition()))
         .compose(entry ->
-            copyObject(copy, entry, new WritePrecondition(entry.info().etag(), null))
+            copyObject(request, entry, new WritePrecondition(entry.info().etag(), null))
                 .recover(cause -> {
                   if (!KintsugiException.from(cause).is(FailureCode.PRECONDITION_FAILED)) {
                     return Future.failedFuture(cause);
                   }
-                  return tries > 1
-                      ? describeAnew(copy, tries - 1)
+                  return attemptsLeft > 1
+                      ? replaceMetadata(request, attemptsLeft - 1)
                       : Future.failedFuture(
                           KintsugiException.of(
-                              FailureCode.CONFLICT, "Cannot copy the object onto itself because it is being modified concurrently. Retry the request."));
+                              FailureCode.CONFLICT,
+                              "Cannot copy the object onto itself because it is being modified"
+                                  + " concurrently. Retry the request."));
                 }));
   }
 
-  private Future<ObjectEntry> source(CopyObject copy) {
-    return gets.find(copy.sourceBucket(), copy.sourceKey(), copy.sourceVersionId(), null)
-        .compose(entry -> require(entry, copy.sourceCondition()));
+  private Future<ObjectEntry> findSource(CopyObject request) {
+    return getHandler
+        .find(request.sourceBucket(), request.sourceKey(), request.sourceVersionId(), null)
+        .compose(entry -> checkPrecondition(entry, request.sourceCondition()));
   }
 
-  private Future<Stored> copyObject(
-      CopyObject copy, ObjectEntry entry, WritePrecondition condition) {
-    var info = copy.info() == null ? entry.info() : copy.info();
-    return jobs.object(copy.bucket(), copy.key(), entry.info().sizeBytes(), info)
-        .compose(job -> copyObject(job, entry, condition, copy.requestId()));
+  private Future<ObjectStored> copyObject(
+      CopyObject request, ObjectEntry entry, WritePrecondition condition) {
+    var info = request.info() == null ? entry.info() : request.info();
+    return jobFactory
+        .forObject(request.bucket(), request.key(), entry.info().sizeBytes(), info)
+        .compose(job -> copyObject(job, entry, condition, request.requestId()));
   }
 
-  private Future<Stored> copyObject(
+  private Future<ObjectStored> copyObject(
       WriteJob job, ObjectEntry entry, WritePrecondition condition, @Nullable String requestId) {
-    var whole = new SegmentRangeResolver.Satisfiable(0, entry.info().sizeBytes());
-    return writes.write(
+    var fullRange = new SegmentRangeResolver.Satisfiable(0, entry.info().sizeBytes());
+    return writePipeline.write(
         job,
-        new Read<Stored>(entry, whole, requestId) {
+        new CopySourceBody<ObjectStored>(entry, fullRange, requestId) {
           @Override
-          public Future<Stored> commit(ObjectDataWriter.Written written, WriteSession.Hold hold) {
-            return commits
-                .commitObject(job, written, condition, hold, this::isAwaited)
+          public Future<ObjectStored> commit(
+              ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
+            return committer
+                .commitObject(job, result, condition, reservation, this::isCallerWaiting)
                 .map(stored ->
-                    new Stored(
+                    new ObjectStored(
                         stored.versionId(), stored.info(), stored.publicId(), entry.publicId()));
           }
         });
   }
 
-  Future<PartStored> copyPart(CopyPart copy) {
+  Future<PartStored> copyPart(CopyPart request) {
     var stored =
-        gets.find(
-                copy.sourceBucket(),
-                copy.sourceKey(),
-                copy.sourceVersionId(),
-                new Wanted(copy.first(), copy.last(), null))
-            .compose(entry -> require(entry, copy.sourceCondition()))
-            .compose(entry -> requireWithin(entry, copy.last()))
+        getHandler
+            .find(
+                request.sourceBucket(),
+                request.sourceKey(),
+                request.sourceVersionId(),
+                new RequestedRange(request.first(), request.last(), null))
+            .compose(entry -> checkPrecondition(entry, request.sourceCondition()))
+            .compose(entry -> requireWithin(entry, request.last()))
             .compose(entry ->
-                GetObjectHandler.range(entry, copy.first(), copy.last(), null)
-                    .compose(range -> copyPart(copy, entry, range)));
-    return awaiting(copy.requestId(), stored);
+                GetObjectHandler.resolveRange(entry, request.first(), request.last(), null)
+                    .compose(range -> copyPart(request, entry, range)));
+    return trackRequest(request.requestId(), stored);
   }
 
   /// Unlike a GET, a part copy must not silently truncate its range.
@@ -147,57 +156,69 @@ final class CopyObjectHandler {
     long sizeBytes = entry.info().sizeBytes();
     return last == null || last < sizeBytes
         ? Future.succeededFuture(entry)
-        : Future.failedFuture(GetObjectHandler.outside(sizeBytes, "The copy range extends beyond the source object"));
+        : Future.failedFuture(
+            GetObjectHandler.invalidRange(
+                sizeBytes, "The copy range extends beyond the source object"));
   }
 
   private Future<PartStored> copyPart(
-      CopyPart copy, ObjectEntry entry, SegmentRangeResolver.Satisfiable range) {
-    return jobs.part(copy.bucket(), copy.key(), copy.uploadId(), copy.number(), range.lengthBytes())
+      CopyPart request, ObjectEntry entry, SegmentRangeResolver.Satisfiable range) {
+    return jobFactory
+        .forPart(
+            request.bucket(),
+            request.key(),
+            request.uploadId(),
+            request.number(),
+            range.lengthBytes())
         .compose(job ->
-            writes.write(
+            writePipeline.write(
                 job,
-                new Read<PartStored>(entry, range, copy.requestId()) {
+                new CopySourceBody<PartStored>(entry, range, request.requestId()) {
                   @Override
                   public Future<PartStored> commit(
-                      ObjectDataWriter.Written written, WriteSession.Hold hold) {
-                    return commits
-                        .commitPart(job, written, hold, this::isAwaited)
+                      ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
+                    return committer
+                        .commitPart(job, result, reservation, this::isCallerWaiting)
                         .map(part ->
                             new PartStored(part.etag(), part.sizeBytes(), entry.publicId()));
                   }
                 }));
   }
 
-  private static Future<ObjectEntry> require(
+  private static Future<ObjectEntry> checkPrecondition(
       ObjectEntry entry, @Nullable WritePrecondition condition) {
-    if (condition == null || holds(condition, entry.info().etag())) {
+    if (condition == null || matches(condition, entry.info().etag())) {
       return Future.succeededFuture(entry);
     }
     return Future.failedFuture(
         KintsugiException.of(
-            FailureCode.PRECONDITION_FAILED, "The copy source does not match the precondition", "what", "source"));
+            FailureCode.PRECONDITION_FAILED,
+            "The copy source does not match the precondition",
+            "what",
+            "source"));
   }
 
-  private static boolean holds(WritePrecondition condition, String etag) {
+  private static boolean matches(WritePrecondition condition, String etag) {
     var match = condition.ifMatch();
     var noneMatch = condition.ifNoneMatch();
     return (match == null || match.equals("*") || match.equals(etag))
         && (noneMatch == null || (!noneMatch.equals("*") && !noneMatch.equals(etag)));
   }
 
-  private abstract class Read<A> implements WritePipeline.Body<A> {
+  private abstract class CopySourceBody<A> implements WritePipeline.Body<A> {
     private final ObjectEntry entry;
     private final SegmentRangeResolver.Satisfiable range;
     private final @Nullable String requestId;
 
-    Read(ObjectEntry entry, SegmentRangeResolver.Satisfiable range, @Nullable String requestId) {
+    CopySourceBody(
+        ObjectEntry entry, SegmentRangeResolver.Satisfiable range, @Nullable String requestId) {
       this.entry = entry;
       this.range = range;
       this.requestId = requestId;
     }
 
-    boolean isAwaited() {
-      return requestId == null || awaited.contains(requestId);
+    boolean isCallerWaiting() {
+      return requestId == null || activeRequestIds.contains(requestId);
     }
 
     @Override
@@ -206,37 +227,38 @@ final class CopyObjectHandler {
     }
 
     @Override
-    public Future<Void> feed(ObjectDataWriter writer) {
-      var reader = new ObjectDataReader(shop, entry, range.offset(), range.lengthBytes());
-      Promise<Void> fed = Promise.promise();
-      advance(reader, writer, fed);
-      return fed.future().onComplete(_ -> reader.close());
+    public Future<Void> writeTo(ObjectDataWriter writer) {
+      var reader = new ObjectDataReader(context, entry, range.offset(), range.lengthBytes());
+      Promise<Void> transferred = Promise.promise();
+      copyNextStripe(reader, writer, transferred);
+      return transferred.future().onComplete(_ -> reader.close());
     }
 
     /// Uses callbacks because a chain of futures would grow with the object size.
-    private void advance(ObjectDataReader reader, ObjectDataWriter writer, Promise<Void> fed) {
+    private void copyNextStripe(
+        ObjectDataReader reader, ObjectDataWriter writer, Promise<Void> transferred) {
       reader
           .next()
-          .onSuccess(pieces -> {
-            if (!isAwaited()) {
-              fed.fail(ObjectCommitter.forsaken());
-            } else if (pieces.isEmpty()) {
-              CrashPoint.COPY_READ.pass();
-              fed.complete();
+          .onSuccess(buffers -> {
+            if (!isCallerWaiting()) {
+              transferred.fail(ObjectCommitter.abandonedError());
+            } else if (buffers.isEmpty()) {
+              CrashPoint.COPY_READ.hit();
+              transferred.complete();
             } else {
-              write(pieces, 0, writer)
-                  .onSuccess(_ -> advance(reader, writer, fed))
-                  .onFailure(fed::fail);
+              write(buffers, 0, writer)
+                  .onSuccess(_ -> copyNextStripe(reader, writer, transferred))
+                  .onFailure(transferred::fail);
             }
           })
-          .onFailure(fed::fail);
+          .onFailure(transferred::fail);
     }
 
-    private Future<Void> write(List<Buffer> pieces, int at, ObjectDataWriter writer) {
-      if (at == pieces.size()) {
+    private Future<Void> write(List<Buffer> buffers, int index, ObjectDataWriter writer) {
+      if (index == buffers.size()) {
         return Future.succeededFuture();
       }
-      return writer.write(pieces.get(at)).compose(_ -> write(pieces, at + 1, writer));
+      return writer.write(buffers.get(index)).compose(_ -> write(buffers, index + 1, writer));
     }
   }
 }

@@ -4,11 +4,11 @@ import io.kintsugi.common.CacheWriteTee;
 import io.kintsugi.common.OfflineCacheClient;
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.contract.ObjectContract.GetObject;
-import io.kintsugi.contract.ObjectContract.Reading;
+import io.kintsugi.contract.ObjectContract.ObjectOpened;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.catalog.CatalogContract.Wanted;
+import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -28,66 +28,70 @@ import org.jspecify.annotations.Nullable;
 /// first stripe is verified, so that an unreadable object yields an error instead of a truncated
 /// body.
 final class GetObjectHandler {
-  private final DataPathContext shop;
-  private final OfflineCacheClient copies;
+  private final DataPathContext context;
+  private final OfflineCacheClient cache;
 
-  GetObjectHandler(DataPathContext shop) {
-    this.shop = shop;
-    copies = new OfflineCacheClient(shop.env());
+  GetObjectHandler(DataPathContext context) {
+    this.context = context;
+    cache = new OfflineCacheClient(context.env());
   }
 
-  Future<Reading> getObject(GetObject get) {
+  Future<ObjectOpened> getObject(GetObject request) {
     return find(
-            get.bucket(),
-            get.key(),
-            get.versionId(),
-            new Wanted(get.first(), get.last(), get.suffixBytes()))
+            request.bucket(),
+            request.key(),
+            request.versionId(),
+            new RequestedRange(request.first(), request.last(), request.suffixBytes()))
         .compose(entry ->
-            range(entry, get.first(), get.last(), get.suffixBytes())
-                .compose(range -> read(entry, range, get.into())));
+            resolveRange(entry, request.first(), request.last(), request.suffixBytes())
+                .compose(range -> read(entry, range, request.destination())));
   }
 
   /// Tries the cache first if the origins are known to be down, to avoid waiting for all retries.
-  private Future<Reading> read(
-      ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket into) {
-    return isOutOfReach(entry)
-        ? copy(entry, range, into).recover(_ -> open(entry, range, into))
-        : open(entry, range, into)
+  private Future<ObjectOpened> read(
+      ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket destination) {
+    return hasTooFewReachableShards(entry)
+        ? readFromCache(entry, range, destination)
+            .recover(_ -> readFromShards(entry, range, destination))
+        : readFromShards(entry, range, destination)
             .recover(cause ->
-                OfflineCacheClient.mayReplace(KintsugiException.from(cause))
-                    ? copy(entry, range, into).recover(_ -> Future.failedFuture(cause))
+                OfflineCacheClient.allowsFallback(KintsugiException.from(cause))
+                    ? readFromCache(entry, range, destination)
+                        .recover(_ -> Future.failedFuture(cause))
                     : Future.failedFuture(cause));
   }
 
-  private boolean isOutOfReach(ObjectEntry entry) {
+  private boolean hasTooFewReachableShards(ObjectEntry entry) {
     return entry.segments().stream()
         .anyMatch(segment ->
             segment.locations().stream()
-                    .filter(location -> location.landed() && !isIll(location.originId()))
+                    .filter(location -> location.durable() && !isUnhealthy(location.originId()))
                     .map(ShardLocation::index)
                     .distinct()
                     .count()
                 < segment.layout().k());
   }
 
-  private boolean isIll(String originId) {
-    var state = shop.origins().find(originId);
+  private boolean isUnhealthy(String originId) {
+    var state = context.origins().find(originId);
     return state != null && OriginRank.of(state).tier() == OriginRank.Tier.UNHEALTHY;
   }
 
   /// @param range limits the returned segments, or null for the entire object
   Future<ObjectEntry> find(
-      String bucket, String key, @Nullable String versionId, @Nullable Wanted wanted) {
-    return shop.origins()
-        .ready()
+      String bucket, String key, @Nullable String versionId, @Nullable RequestedRange range) {
+    return context
+        .origins()
+        .ensureLoaded()
         .compose(_ ->
-            shop.env()
+            context
+                .env()
                 .bus()
                 .request(
-                    CatalogContract.FIND_OBJECT, new FindObject(bucket, key, versionId, wanted)));
+                    CatalogContract.FIND_OBJECT, new FindObject(bucket, key, versionId, range)));
   }
 
-  static Future<SegmentRangeResolver.Satisfiable> range(
+  static Future<SegmentRangeResolver.Satisfiable> resolveRange(
       ObjectEntry entry, @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
     long sizeBytes = entry.info().sizeBytes();
     return switch (SegmentRangeResolver.resolve(sizeBytes, first, last, suffixBytes)) {
@@ -95,48 +99,49 @@ final class GetObjectHandler {
       case SegmentRangeResolver.Malformed(String reason) ->
           Future.failedFuture(KintsugiException.of(FailureCode.INVALID_REQUEST, reason));
       case SegmentRangeResolver.Unsatisfiable() ->
-          Future.failedFuture(outside(sizeBytes, "The requested range is outside the object"));
+          Future.failedFuture(invalidRange(sizeBytes, "The requested range is outside the object"));
     };
   }
 
-  static KintsugiException outside(long sizeBytes, String text) {
+  static KintsugiException invalidRange(long sizeBytes, String text) {
     return KintsugiException.of(FailureCode.INVALID_RANGE, text, "size", Long.toString(sizeBytes));
   }
 
-  private Future<Reading> copy(
-      ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket into) {
-    return copies
-        .read(entry.versionId(), range.offset(), range.lengthBytes(), into)
-        .map(copy ->
-            new Reading(
+  private Future<ObjectOpened> readFromCache(
+      ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket destination) {
+    return cache
+        .read(entry.versionId(), range.offset(), range.lengthBytes(), destination)
+        .map(cached ->
+            new ObjectOpened(
                 entry.versionId(),
                 entry.info(),
                 range.offset(),
                 range.lengthBytes(),
                 entry.publicId(),
-                copy.stored()));
+                cached.storedAt()));
   }
 
-  private Future<Reading> open(
-      ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket into) {
-    var reader = new ObjectDataReader(shop, entry, range.offset(), range.lengthBytes());
-    return shop.admission()
-        .enter(ObjectDataReader.memoryBytes(entry, range.lengthBytes()))
+  private Future<ObjectOpened> readFromShards(
+      ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket destination) {
+    var reader = new ObjectDataReader(context, entry, range.offset(), range.lengthBytes());
+    return context
+        .memoryLimiter()
+        .acquire(ObjectDataReader.memoryBytes(entry, range.lengthBytes()))
         .compose(permit -> {
           return reader
               .next()
               .compose(first ->
-                  tee(entry, range)
+                  openCacheTee(entry, range)
                       .map(tee -> {
-                        var sink = shop.env().streams().connect(into);
-                        var outflow = new Outflow(reader, sink, tee.orElse(null));
+                        var sink = context.env().streams().connect(destination);
+                        var pump = new ResponsePump(reader, sink, tee.orElse(null));
                         sink.done()
                             .onComplete(_ -> {
                               reader.close();
                               permit.release();
                             });
-                        outflow.start(first);
-                        return new Reading(
+                        pump.start(first);
+                        return new ObjectOpened(
                             entry.versionId(),
                             entry.info(),
                             range.offset(),
@@ -151,12 +156,12 @@ final class GetObjectHandler {
   }
 
   /// Only complete reads are cached.
-  private Future<Optional<CacheWriteTee>> tee(
+  private Future<Optional<CacheWriteTee>> openCacheTee(
       ObjectEntry entry, SegmentRangeResolver.Satisfiable range) {
     long sizeBytes = entry.info().sizeBytes();
-    boolean whole = range.offset() == 0 && range.lengthBytes() == sizeBytes;
-    return whole
-        ? copies.tee(entry.versionId(), sizeBytes, () -> isRemote(entry))
+    boolean fullRead = range.offset() == 0 && range.lengthBytes() == sizeBytes;
+    return fullRead
+        ? cache.openTee(entry.versionId(), sizeBytes, () -> isRemote(entry))
         : OfflineCacheClient.NO_TEE;
   }
 
@@ -165,24 +170,24 @@ final class GetObjectHandler {
         .flatMap(segment -> segment.locations().stream())
         .map(ShardLocation::originId)
         .distinct()
-        .map(shop.origins()::find)
+        .map(context.origins()::find)
         .anyMatch(state -> state != null && !state.kind().equals("local"));
   }
 
   /// Streams data from the reader to the client and the cache, with backpressure.
-  private static final class Outflow {
+  private static final class ResponsePump {
     private final ObjectDataReader reader;
     private final ByteStreamSink sink;
     private final @Nullable CacheWriteTee tee;
-    private boolean over;
+    private boolean closed;
 
-    Outflow(ObjectDataReader reader, ByteStreamSink sink, @Nullable CacheWriteTee tee) {
+    ResponsePump(ObjectDataReader reader, ByteStreamSink sink, @Nullable CacheWriteTee tee) {
       this.reader = reader;
       this.sink = sink;
       this.tee = tee;
       sink.done()
           .onComplete(_ -> {
-            over = true;
+            closed = true;
             if (tee != null) {
               tee.abort("The read was aborted");
             }
@@ -193,11 +198,11 @@ final class GetObjectHandler {
       send(first);
     }
 
-    private void send(List<Buffer> pieces) {
-      if (over) {
+    private void send(List<Buffer> buffers) {
+      if (closed) {
         return;
       }
-      if (pieces.isEmpty()) {
+      if (buffers.isEmpty()) {
         if (tee != null) {
           tee.end();
         }
@@ -206,27 +211,27 @@ final class GetObjectHandler {
       }
       if (tee != null) {
         // Two receivers share these buffers, so neither may return them to the pool.
-        pieces.forEach(BufferLease::keep);
-        tee.write(pieces);
+        buffers.forEach(BufferLease::detach);
+        tee.write(buffers);
       }
-      pieces.forEach(sink::write);
+      buffers.forEach(sink::write);
       if (sink.writeQueueFull()) {
-        sink.drainHandler(_ -> advanceWhenTaken());
+        sink.drainHandler(_ -> readNextWhenCacheReady());
       } else {
-        advanceWhenTaken();
+        readNextWhenCacheReady();
       }
     }
 
-    private void advanceWhenTaken() {
+    private void readNextWhenCacheReady() {
       if (tee == null) {
-        advance();
+        readNext();
       } else {
-        tee.whenTaken(this::advance);
+        tee.whenWritable(this::readNext);
       }
     }
 
-    private void advance() {
-      if (!over) {
+    private void readNext() {
+      if (!closed) {
         reader
             .next()
             .onSuccess(this::send)

@@ -32,17 +32,17 @@ import org.jspecify.annotations.Nullable;
 ///   of the heap.
 /// - `packs`: false to store every shard in its own file.
 public final class ObjectVerticle extends VerticleBase {
-  private static final int HEAP_SHARE = 4;
+  private static final int HEAP_DIVISOR = 4;
 
-  private final DataPathConfig settings;
+  private final DataPathConfig dataPathConfig;
   private @Nullable WriteSessionManager sessions;
 
   public ObjectVerticle() {
-    this(DataPathConfig.USUAL);
+    this(DataPathConfig.DEFAULT);
   }
 
-  ObjectVerticle(DataPathConfig settings) {
-    this.settings = settings;
+  ObjectVerticle(DataPathConfig dataPathConfig) {
+    this.dataPathConfig = dataPathConfig;
   }
 
   @Override
@@ -51,59 +51,65 @@ public final class ObjectVerticle extends VerticleBase {
     return vertx
         .fileSystem()
         .readFile(Objects.requireNonNull(config().getString("keyFile"), "keyFile is not set"))
-        .map(ObjectVerticle::key)
-        .compose(key -> answer(env, key));
+        .map(ObjectVerticle::parseKey)
+        .compose(key -> registerHandlers(env, key));
   }
 
-  private static ClusterKey key(Buffer file) {
+  private static ClusterKey parseKey(Buffer file) {
     return ClusterKey.parse(file.toString().strip());
   }
 
-  private Future<Void> answer(RuntimeEnvironment env, ClusterKey key) {
-    var opened = new WriteSessionManager(env, "object");
-    sessions = opened;
-    var places = new PackPlacementCache(env);
+  private Future<Void> registerHandlers(RuntimeEnvironment env, ClusterKey key) {
+    var sessionManager = new WriteSessionManager(env, "object");
+    sessions = sessionManager;
+    var packPlacements = new PackPlacementCache(env);
     var origins = new OriginStateCache(env);
-    var hedges = new HedgedReadController(env, origins, settings.slowReadMillis() * 1_000_000);
-    hedges.start();
-    var shop =
+    var hedging =
+        new HedgedReadController(env, origins, dataPathConfig.slowReadMillis() * 1_000_000);
+    hedging.start();
+    var dataPath =
         new DataPathContext(
             env,
-            config().getBoolean("packs", true) ? settings : settings.withoutPacks(),
+            config().getBoolean("packs", true) ? dataPathConfig : dataPathConfig.withoutPacks(),
             key,
-            opened,
+            sessionManager,
             new BucketConfigCache(env),
             origins,
-            hedges,
-            places,
-            new PackWriteBatcher(env, places),
+            hedging,
+            packPlacements,
+            new PackWriteBatcher(env, packPlacements),
             new MemoryLimiter(env, budgetBytes()));
-    var jobs = new WriteJobFactory(env);
-    var writes = new WritePipeline(shop);
-    var commits = new ObjectCommitter(shop);
-    var gets = new GetObjectHandler(shop);
-    var puts = new PutObjectHandler(shop, jobs, writes, commits);
-    var copies = new CopyObjectHandler(shop, gets, jobs, writes, commits);
+    var jobFactory = new WriteJobFactory(env);
+    var writePipeline = new WritePipeline(dataPath);
+    var committer = new ObjectCommitter(dataPath);
+    var getHandler = new GetObjectHandler(dataPath);
+    var putHandler = new PutObjectHandler(dataPath, jobFactory, writePipeline, committer);
+    var copyHandler =
+        new CopyObjectHandler(dataPath, getHandler, jobFactory, writePipeline, committer);
     var load = new ForegroundLoadReporter(env);
     load.start();
     var bus = env.bus();
     bus.handle(
         ObjectContract.PUT_OBJECT,
-        load.timing(puts::putObject, put -> put.sizeBytes() <= ForegroundLoadReporter.SHORT_BYTES));
+        load.instrument(
+            putHandler::putObject,
+            put -> put.sizeBytes() <= ForegroundLoadReporter.MAX_TIMED_BODY_BYTES));
     bus.handle(
         ObjectContract.PUT_PART,
-        load.timing(puts::putPart, part -> part.sizeBytes() <= ForegroundLoadReporter.SHORT_BYTES));
-    bus.handle(ObjectContract.GET_OBJECT, load.timing(gets::getObject, _ -> true));
-    bus.handle(ObjectContract.COPY_OBJECT, copies::copyObject);
-    bus.handle(ObjectContract.COPY_PART, copies::copyPart);
-    bus.handle(ObjectContract.RELAY_SEGMENT, new RestripeHandler(shop)::relay);
+        load.instrument(
+            putHandler::putPart,
+            part -> part.sizeBytes() <= ForegroundLoadReporter.MAX_TIMED_BODY_BYTES));
+    bus.handle(ObjectContract.GET_OBJECT, load.instrument(getHandler::getObject, _ -> true));
+    bus.handle(ObjectContract.COPY_OBJECT, copyHandler::copyObject);
+    bus.handle(ObjectContract.COPY_PART, copyHandler::copyPart);
+    bus.handle(ObjectContract.RESTRIPE_SEGMENT, new RestripeHandler(dataPath)::restripe);
     // Open a session ahead of the first PUT, which tries again if the catalog is not ready yet.
-    opened.take();
+    sessionManager.acquire();
     return bus.registered();
   }
 
   private long budgetBytes() {
-    long share = Runtime.getRuntime().maxMemory() / HEAP_SHARE / context.getInstanceCount();
+    long share = Runtime.getRuntime().maxMemory() / HEAP_DIVISOR / context.getInstanceCount();
     return config().getLong("streamBudgetBytes", share);
   }
 

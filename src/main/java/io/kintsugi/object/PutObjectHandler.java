@@ -2,10 +2,10 @@ package io.kintsugi.object;
 
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
 import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.ObjectContract.PutPart;
-import io.kintsugi.contract.ObjectContract.Stored;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.ByteStreamSource;
@@ -26,81 +26,102 @@ import java.util.Set;
 /// Stores objects and parts from streamed request bodies. A body gets no credit until its first
 /// segment is ready for writing.
 final class PutObjectHandler {
-  private final DataPathContext shop;
-  private final WriteJobFactory jobs;
-  private final WritePipeline writes;
-  private final ObjectCommitter commits;
+  private final DataPathContext context;
+  private final WriteJobFactory jobFactory;
+  private final WritePipeline writePipeline;
+  private final ObjectCommitter committer;
 
   /// The bodies whose callers still wait for a response.
-  private final Set<StreamOffer> awaited = new HashSet<>();
+  private final Set<StreamOffer> activeBodies = new HashSet<>();
 
   PutObjectHandler(
-      DataPathContext shop, WriteJobFactory jobs, WritePipeline writes, ObjectCommitter commits) {
-    this.shop = shop;
-    this.jobs = jobs;
-    this.writes = writes;
-    this.commits = commits;
-    shop.env()
+      DataPathContext context,
+      WriteJobFactory jobFactory,
+      WritePipeline writePipeline,
+      ObjectCommitter committer) {
+    this.context = context;
+    this.jobFactory = jobFactory;
+    this.writePipeline = writePipeline;
+    this.committer = committer;
+    context
+        .env()
         .bus()
-        .subscribe(ObjectContract.PUT_FORSAKEN, forsaken -> awaited.remove(forsaken.body()));
+        .subscribe(
+            ObjectContract.PUT_ABANDONED, abandoned -> activeBodies.remove(abandoned.body()));
   }
 
-  Future<Stored> putObject(PutObject put) {
+  Future<ObjectStored> putObject(PutObject request) {
     var info =
         new ObjectInfo(
-            put.sizeBytes(), "", put.contentType(), put.headers(), put.metadata(), Instant.EPOCH);
-    awaited.add(put.body());
-    return jobs.object(put.bucket(), put.key(), put.sizeBytes(), info)
+            request.sizeBytes(),
+            "",
+            request.contentType(),
+            request.headers(),
+            request.metadata(),
+            Instant.EPOCH);
+    activeBodies.add(request.body());
+    return jobFactory
+        .forObject(request.bucket(), request.key(), request.sizeBytes(), info)
         .compose(job ->
-            writes.write(
+            writePipeline.write(
                 job,
-                new Sent<Stored>(put.body()) {
+                new StreamedBody<ObjectStored>(request.body()) {
                   @Override
-                  public Future<Stored> commit(
-                      ObjectDataWriter.Written written, WriteSession.Hold hold) {
-                    return commits.commitObject(
-                        job, written, put.condition(), hold, () -> awaited.contains(put.body()));
+                  public Future<ObjectStored> commit(
+                      ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
+                    return committer.commitObject(
+                        job,
+                        result,
+                        request.condition(),
+                        reservation,
+                        () -> activeBodies.contains(request.body()));
                   }
                 }))
-        .onComplete(_ -> awaited.remove(put.body()));
+        .onComplete(_ -> activeBodies.remove(request.body()));
   }
 
-  Future<PartStored> putPart(PutPart put) {
-    awaited.add(put.body());
-    return jobs.part(put.bucket(), put.key(), put.uploadId(), put.number(), put.sizeBytes())
+  Future<PartStored> putPart(PutPart request) {
+    activeBodies.add(request.body());
+    return jobFactory
+        .forPart(
+            request.bucket(),
+            request.key(),
+            request.uploadId(),
+            request.number(),
+            request.sizeBytes())
         .compose(job ->
-            writes.write(
+            writePipeline.write(
                 job,
-                new Sent<PartStored>(put.body()) {
+                new StreamedBody<PartStored>(request.body()) {
                   @Override
                   public Future<PartStored> commit(
-                      ObjectDataWriter.Written written, WriteSession.Hold hold) {
-                    return commits.commitPart(
-                        job, written, hold, () -> awaited.contains(put.body()));
+                      ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation) {
+                    return committer.commitPart(
+                        job, result, reservation, () -> activeBodies.contains(request.body()));
                   }
                 }))
-        .onComplete(_ -> awaited.remove(put.body()));
+        .onComplete(_ -> activeBodies.remove(request.body()));
   }
 
-  private abstract class Sent<A> implements WritePipeline.Body<A> {
+  private abstract class StreamedBody<A> implements WritePipeline.Body<A> {
     private final StreamOffer offer;
 
-    Sent(StreamOffer offer) {
+    StreamedBody(StreamOffer offer) {
       this.offer = offer;
     }
 
     @Override
-    public Future<Void> feed(ObjectDataWriter writer) {
-      var body = shop.env().streams().accept(offer, StreamTransport.OBJECT_WINDOW_BYTES);
+    public Future<Void> writeTo(ObjectDataWriter writer) {
+      var body = context.env().streams().accept(offer, StreamTransport.OBJECT_WINDOW_BYTES);
       Promise<Void> ended = Promise.promise();
       body.exceptionHandler(ended::tryFail);
       body.endHandler(_ -> ended.tryComplete());
-      body.handler(bytes -> hand(bytes, body, writer, ended));
+      body.handler(bytes -> onData(bytes, body, writer, ended));
       return ended.future().onFailure(cause -> body.cancel(KintsugiException.from(cause)));
     }
 
     /// Pauses the body while the writer is busy, which also defers the end of the stream.
-    private void hand(
+    private void onData(
         Buffer bytes, ByteStreamSource body, ObjectDataWriter writer, Promise<Void> ended) {
       var ready = writer.write(bytes);
       if (ready.succeeded()) {

@@ -2,8 +2,8 @@ package io.kintsugi.object;
 
 import io.kintsugi.common.PlacementHash;
 import io.kintsugi.common.WriteSession;
-import io.kintsugi.contract.ObjectContract.Relaid;
-import io.kintsugi.contract.ObjectContract.RelaySegment;
+import io.kintsugi.contract.ObjectContract.RestripeResult;
+import io.kintsugi.contract.ObjectContract.RestripeSegment;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
@@ -15,9 +15,9 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
-import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -52,97 +52,113 @@ import org.slf4j.LoggerFactory;
 /// has passed.
 final class RestripeHandler {
   private static final Logger LOG = LoggerFactory.getLogger(RestripeHandler.class);
-  private static final int STRIPES_HELD = 4;
-  private static final int FOOTER_GUESS_BYTES = 1024;
+  private static final int BUFFERED_STRIPES = 4;
+  private static final int ESTIMATED_FOOTER_BYTES = 1024;
 
   /// Restriping never degrades the layout, because the result might be no wider than the original.
   private static final String REFUSE = "refuse";
 
-  private final DataPathContext shop;
+  private final DataPathContext context;
   private final ManifestReader manifests;
 
-  RestripeHandler(DataPathContext shop) {
-    this.shop = shop;
-    manifests = new ManifestReader(shop);
+  RestripeHandler(DataPathContext context) {
+    this.context = context;
+    manifests = new ManifestReader(context);
   }
 
-  Future<Relaid> relay(RelaySegment request) {
-    return shop.origins()
-        .ready()
-        .compose(_ -> shop.buckets().get(request.bucket()))
+  Future<RestripeResult> restripe(RestripeSegment request) {
+    return context
+        .origins()
+        .ensureLoaded()
+        .compose(_ -> context.buckets().get(request.bucket()))
         .compose(bucket -> {
-          var kept = RedundancyPolicy.of(bucket);
-          var geometry = kept.geometry(request.segment().sizeBytes());
-          var wanted = new ErasureLayout(geometry.k(), geometry.m());
-          return isWideEnough(request, wanted)
-              ? Future.succeededFuture(new Relaid(Relaid.UNNEEDED))
+          var redundancy = RedundancyPolicy.of(bucket);
+          var geometry = redundancy.geometry(request.segment().sizeBytes());
+          var targetLayout = new ErasureLayout(geometry.k(), geometry.m());
+          return isWideEnough(request, targetLayout)
+              ? Future.succeededFuture(new RestripeResult(RestripeResult.UNNEEDED))
               : manifests
                   .read(request.segment())
-                  .compose(manifest -> place(request, kept, wanted, manifest));
+                  .compose(manifest -> selectOrigins(request, redundancy, targetLayout, manifest));
         });
   }
 
   /// For replicated segments, counts the actual locations, because some replicas may have been
   /// dropped.
-  private static boolean isWideEnough(RelaySegment request, ErasureLayout wanted) {
+  private static boolean isWideEnough(RestripeSegment request, ErasureLayout targetLayout) {
     var segment = request.segment();
     var layout = segment.layout();
-    return wanted.shards() <= (layout.k() == 1 ? segment.locations().size() : layout.shards());
+    return targetLayout.shards()
+        <= (layout.k() == 1 ? segment.locations().size() : layout.shards());
   }
 
-  private Future<Relaid> place(
-      RelaySegment request, RedundancyPolicy kept, ErasureLayout wanted, SegmentManifest manifest) {
+  private Future<RestripeResult> selectOrigins(
+      RestripeSegment request,
+      RedundancyPolicy redundancy,
+      ErasureLayout targetLayout,
+      SegmentManifest manifest) {
     var segment = request.segment();
-    long spread = kept.isByKey() ? keySpread(manifest) : WriteId.parse(segment.writeId()).counter();
-    var question =
-        new Place(
-            wanted.shards(),
+    long spread =
+        redundancy.isPlacedByKey()
+            ? placementHash(manifest)
+            : WriteId.parse(segment.writeId()).counter();
+    var placeRequest =
+        new PlacementRequest(
+            targetLayout.shards(),
             List.of(),
-            kept.bucket().strategy(),
-            new StripeLayout(new ErasureGeometry(wanted.k(), wanted.m()), segment.sizeBytes())
-                .shardFileBytes(FOOTER_GUESS_BYTES),
+            redundancy.bucket().strategy(),
+            new StripeLayout(
+                    new ErasureGeometry(targetLayout.k(), targetLayout.m()), segment.sizeBytes())
+                .shardFileBytes(ESTIMATED_FOOTER_BYTES),
             spread);
-    return shop.env()
+    return context
+        .env()
         .bus()
-        .request(OriginContract.PLACE, question)
+        .request(OriginContract.PLACE_SHARDS, placeRequest)
         .compose(placement ->
-            switch (WriteLayoutDecision.decide(wanted, REFUSE, placement)) {
+            switch (WriteLayoutDecision.decide(targetLayout, REFUSE, placement)) {
               case WriteLayoutDecision.Refuse(String reason) ->
                   Future.failedFuture(
                       KintsugiException.of(FailureCode.UNAVAILABLE, reason, "what", "origins"));
               case WriteLayoutDecision.Write write ->
                   isWideEnough(request, write.layout())
-                      ? Future.succeededFuture(new Relaid(Relaid.UNNEEDED))
-                      : admit(
+                      ? Future.succeededFuture(new RestripeResult(RestripeResult.UNNEEDED))
+                      : rewriteAndSwap(
                           request,
-                          new Anew(
-                              kept.bucket(), manifest, safe(request, write), placement.origins()));
+                          new RestripePlan(
+                              redundancy.bucket(),
+                              manifest,
+                              raiseQuorum(request, write),
+                              placement.origins()));
             });
   }
 
   /// The swap retires the old segment, so the new one must immediately tolerate as many losses,
   /// even if the normal write quorum is lower.
-  private static WriteLayoutDecision.Write safe(
-      RelaySegment request, WriteLayoutDecision.Write write) {
+  private static WriteLayoutDecision.Write raiseQuorum(
+      RestripeSegment request, WriteLayoutDecision.Write write) {
     var old = request.segment();
-    var sound =
-        old.locations().stream().filter(ShardLocation::landed).map(ShardLocation::index).distinct();
-    int spare = (int) sound.count() - old.layout().k();
+    var durableIndexes =
+        old.locations().stream()
+            .filter(ShardLocation::durable)
+            .map(ShardLocation::index)
+            .distinct();
+    int spare = (int) durableIndexes.count() - old.layout().k();
     var layout = write.layout();
-    int needed = Math.min(layout.shards(), layout.k() + spare);
-    return new WriteLayoutDecision.Write(layout, Math.max(write.needed(), needed));
+    int quorum = Math.min(layout.shards(), layout.k() + spare);
+    return new WriteLayoutDecision.Write(layout, Math.max(write.quorum(), quorum));
   }
 
   /// Returns the hash of the original write. It comes from the manifest, because completing an
   /// upload renumbers its segments.
-  private static long keySpread(SegmentManifest manifest) {
+  private static long placementHash(SegmentManifest manifest) {
     var draft = manifest.draft();
     var upload = draft.upload();
     int number = draft.segment().ordinal() + (upload == null ? 0 : upload.part());
     return PlacementHash.of(draft.bucket(), draft.key(), number);
   }
 
-  private record Anew(
+  private record RestripePlan(
       Bucket bucket,
       SegmentManifest manifest,
       WriteLayoutDecision.Write write,
@@ -162,30 +178,32 @@ final class RestripeHandler {
     }
   }
 
-  private Future<Relaid> admit(RelaySegment request, Anew anew) {
-    var source = entry(request);
-    int shards = anew.write().layout().shards();
-    long heldBytes = (long) shards * STRIPES_HELD * StripeLayout.BLOCK_BYTES;
-    return shop.admission()
-        .enter(heldBytes + ObjectDataReader.memoryBytes(source, request.segment().sizeBytes()))
+  private Future<RestripeResult> rewriteAndSwap(RestripeSegment request, RestripePlan plan) {
+    var source = toObjectEntry(request);
+    int shards = plan.write().layout().shards();
+    long bufferBytes = (long) shards * BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES;
+    return context
+        .memoryLimiter()
+        .acquire(bufferBytes + ObjectDataReader.memoryBytes(source, request.segment().sizeBytes()))
         .compose(permit ->
-            shop.sessions()
-                .take()
+            context
+                .sessions()
+                .acquire()
                 .compose(session -> {
-                  var hold = session.hold();
+                  var reservation = session.reserve();
                   // Starting from a future ensures that a thrown exception also releases the
                   // reservation.
                   return Future.succeededFuture()
-                      .compose(_ -> write(source, anew, hold))
+                      .compose(_ -> write(source, plan, reservation))
                       .compose(segment -> requireWider(request, segment))
-                      .onFailure(_ -> hold.release())
-                      .compose(segment -> swap(request, segment, hold));
+                      .onFailure(_ -> reservation.release())
+                      .compose(segment -> swap(request, segment, reservation));
                 })
                 .onComplete(_ -> permit.release()));
   }
 
   /// Presents the segment as a single-segment object for the reader.
-  private static ObjectEntry entry(RelaySegment request) {
+  private static ObjectEntry toObjectEntry(RestripeSegment request) {
     var segment = request.segment();
     var info =
         new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), java.time.Instant.EPOCH);
@@ -194,147 +212,164 @@ final class RestripeHandler {
   }
 
   /// Packed segments are placed again when they are sent, which can narrow their layout.
-  private static Future<Segment> requireWider(RelaySegment request, Segment anew) {
-    return isWideEnough(request, anew.layout())
+  private static Future<Segment> requireWider(RestripeSegment request, Segment rewritten) {
+    return isWideEnough(request, rewritten.layout())
         ? Future.failedFuture(
             KintsugiException.of(
                 FailureCode.UNAVAILABLE,
                 "Cannot widen the segment: origins became unwritable during the restripe",
                 "what",
                 "origins"))
-        : Future.succeededFuture(anew);
+        : Future.succeededFuture(rewritten);
   }
 
-  private Future<Segment> write(ObjectEntry source, Anew anew, WriteSession.Hold hold) {
-    var manifest = anew.manifest();
-    var draft = anew.draft(hold.first());
-    var sum = new EtagHasher(shop.env());
+  private Future<Segment> write(
+      ObjectEntry source, RestripePlan plan, WriteSession.Reservation reservation) {
+    var manifest = plan.manifest();
+    var draft = plan.draft(reservation.writeId());
+    var etagHasher = new EtagHasher(context.env());
     boolean small =
         draft.geometry().k() == 1
-            && draft.segment().sizeBytes() <= shop.settings().packedBytesMax();
+            && draft.segment().sizeBytes() <= context.config().maxPackedBytes();
     SegmentSink writer =
         small
             ? new SmallSegmentWriter(
-                shop,
+                context,
                 draft,
-                anew.bucket(),
-                keySpread(manifest),
-                hold.session(),
-                sum,
-                anew.write().needed())
+                plan.bucket(),
+                placementHash(manifest),
+                reservation.session(),
+                etagHasher,
+                plan.write().quorum())
             : new StripedSegmentWriter(
-                shop, draft, anew.origins(), anew.write().needed(), hold.session(), sum);
+                context,
+                draft,
+                plan.origins(),
+                plan.write().quorum(),
+                reservation.session(),
+                etagHasher);
     var reader =
         new ObjectDataReader(
-            shop, source, source.segments().getFirst().offset(), source.info().sizeBytes());
-    Promise<Void> fed = Promise.promise();
-    advance(reader, writer, fed);
-    return fed.future()
+            context, source, source.segments().getFirst().offset(), source.info().sizeBytes());
+    Promise<Void> transferred = Promise.promise();
+    copyNextStripe(reader, writer, transferred);
+    return transferred
+        .future()
         .onComplete(_ -> reader.close())
-        .compose(_ -> sum.finish())
-        .compose(md5 -> requireSame(manifest, md5))
+        .compose(_ -> etagHasher.finish())
+        .compose(md5 -> verifyMd5(manifest, md5))
         .compose(_ -> writer.finish(manifest.etag(), manifest.partMd5()))
         .onFailure(cause -> writer.abort(KintsugiException.from(cause)))
-        .compose(this::verified);
+        .compose(this::verifyShards);
   }
 
   /// Compares the data with the manifest's MD5, which covers parts and single-segment objects.
-  private static Future<Void> requireSame(SegmentManifest manifest, String md5) {
+  private static Future<Void> verifyMd5(SegmentManifest manifest, String md5) {
     var segment = manifest.draft().segment();
     var etag = segment.last() && segment.offset() == 0 ? manifest.etag() : null;
-    var told = manifest.partMd5() == null ? etag : manifest.partMd5();
-    return told == null || told.contains("-") || told.equals(md5)
+    var expectedMd5 = manifest.partMd5() == null ? etag : manifest.partMd5();
+    return expectedMd5 == null || expectedMd5.contains("-") || expectedMd5.equals(md5)
         ? Future.succeededFuture()
         : Future.failedFuture(
             KintsugiException.of(
-                FailureCode.CORRUPT, "Cannot restripe the segment: its data does not match the MD5 in its manifest"));
+                FailureCode.CORRUPT,
+                "Cannot restripe the segment: its data does not match the MD5 in its manifest"));
   }
 
   /// Uses callbacks because a chain of futures would grow with the segment size.
-  private static void advance(ObjectDataReader reader, SegmentSink writer, Promise<Void> fed) {
+  private static void copyNextStripe(
+      ObjectDataReader reader, SegmentSink writer, Promise<Void> transferred) {
     reader
         .next()
-        .onSuccess(pieces -> {
-          if (pieces.isEmpty()) {
-            fed.complete();
+        .onSuccess(buffers -> {
+          if (buffers.isEmpty()) {
+            transferred.complete();
           } else {
-            give(pieces, 0, writer)
-                .onSuccess(_ -> advance(reader, writer, fed))
-                .onFailure(fed::fail);
+            writeBuffers(buffers, 0, writer)
+                .onSuccess(_ -> copyNextStripe(reader, writer, transferred))
+                .onFailure(transferred::fail);
           }
         })
-        .onFailure(fed::fail);
+        .onFailure(transferred::fail);
   }
 
-  private static Future<Void> give(List<Buffer> pieces, int at, SegmentSink writer) {
-    if (at == pieces.size()) {
+  private static Future<Void> writeBuffers(List<Buffer> buffers, int index, SegmentSink writer) {
+    if (index == buffers.size()) {
       return Future.succeededFuture();
     }
-    writer.take(pieces.get(at), 0);
-    return writer.ready().compose(_ -> give(pieces, at + 1, writer));
+    writer.append(buffers.get(index), 0);
+    return writer.whenWritable().compose(_ -> writeBuffers(buffers, index + 1, writer));
   }
 
   /// Reads back every durable shard.
-  private Future<Segment> verified(Segment segment) {
-    var looks =
+  private Future<Segment> verifyShards(Segment segment) {
+    var verifications =
         segment.locations().stream()
-            .filter(ShardLocation::landed)
-            .map(at -> look(segment, at))
+            .filter(ShardLocation::durable)
+            .map(location -> verifyShard(segment, location))
             .toList();
-    return Future.all(looks).map(_ -> segment);
+    return Future.all(verifications).map(_ -> segment);
   }
 
-  private Future<Void> look(Segment segment, ShardLocation at) {
+  private Future<Void> verifyShard(Segment segment, ShardLocation location) {
     var name =
-        StoragePaths.shard(
-            WriteId.parse(segment.writeId()), at.index(), WriteId.parse(at.attemptId()));
-    return shop.env()
+        StoragePaths.shardPath(
+            WriteId.parse(segment.writeId()),
+            location.index(),
+            WriteId.parse(location.attemptId()));
+    return context
+        .env()
         .bus()
         .request(
-            OriginContract.VERIFY_SHARD.at(at.originId()),
-            new VerifyShard(name, at.incarnation(), Depth.DEEP, at.packed()))
+            OriginContract.VERIFY_SHARD.at(location.originId()),
+            new VerifyShard(name, location.incarnation(), VerifyDepth.DEEP, location.packed()))
         .compose(finding ->
-            finding.evidence() == ShardStatus.HEALTHY
+            finding.status() == ShardStatus.HEALTHY
                     && segment.footerSha256().equals(finding.footerSha256())
                 ? Future.succeededFuture()
                 : Future.failedFuture(
                     KintsugiException.of(
                         FailureCode.UNAVAILABLE,
-                        "Read-back verification failed on origin " + at.originId() + ": " + finding.evidence(),
+                        "Read-back verification failed on origin "
+                            + location.originId()
+                            + ": "
+                            + finding.status(),
                         "what",
                         "origin")));
   }
 
-  private Future<Relaid> swap(RelaySegment request, Segment segment, WriteSession.Hold hold) {
-    var session = hold.session();
-    var question =
+  private Future<RestripeResult> swap(
+      RestripeSegment request, Segment segment, WriteSession.Reservation reservation) {
+    var session = reservation.session();
+    var swapRequest =
         new SwapSegment(
             session.sessionId(),
             request.taskId(),
             request.attempt(),
             request.segment().writeId(),
             segment);
-    return DeadlineRetry.whileUnknown(
-            shop.env(),
-            shop.settings().commitMillis(),
-            () -> shop.env().bus().request(CatalogRestripeContract.SWAP_SEGMENT, question))
-        .onSuccess(_ -> hold.release())
+    return DeadlineRetry.run(
+            context.env(),
+            context.config().commitMillis(),
+            () -> context.env().bus().request(CatalogRestripeContract.SWAP_SEGMENT, swapRequest))
+        .onSuccess(_ -> reservation.release())
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
-          if (DeadlineRetry.isUnknown(failure)) {
+          if (DeadlineRetry.isOutcomeUnknown(failure)) {
             // The swap may have committed, so the low-water mark must not pass it.
-            shop.sessions().retire(session);
+            context.sessions().retire(session);
             return;
           }
-          hold.release();
+          reservation.release();
           if ("session".equals(failure.detail("what"))) {
-            shop.sessions().lose(session, failure.text());
+            context.sessions().invalidate(session, failure.text());
           }
         })
-        .map(swapped -> told(request, segment, swapped));
+        .map(swapped -> toResult(request, segment, swapped));
   }
 
-  private static Relaid told(RelaySegment request, Segment segment, SegmentSwapped swapped) {
+  private static RestripeResult toResult(
+      RestripeSegment request, Segment segment, SegmentSwapped swapped) {
     LOG.atInfo()
         .addKeyValue("bucket", request.bucket())
         .addKeyValue("object", request.key())
@@ -345,6 +380,6 @@ final class RestripeHandler {
             segment.layout(),
             segment.writeId(),
             swapped.swapped());
-    return new Relaid(swapped.swapped() ? Relaid.RELAID : Relaid.GONE);
+    return new RestripeResult(swapped.swapped() ? RestripeResult.RESTRIPED : RestripeResult.GONE);
   }
 }

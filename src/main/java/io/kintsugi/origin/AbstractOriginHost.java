@@ -22,94 +22,99 @@ import org.jspecify.annotations.Nullable;
 /// requests common to shard and file origins.
 abstract class AbstractOriginHost<O extends MonitoredOrigin> extends VerticleBase
     implements HostedOrigin {
-  private final OriginConfig settings;
-  private final OriginConfig.Member member;
+  private final OriginConfig originConfig;
+  private final OriginConfig.LiveConfig liveConfig;
   private final StorageDriver driver;
-  private final OriginIoStats tally = new OriginIoStats();
-  private @Nullable OriginContext means;
-  private @Nullable O served;
+  private final OriginIoStats ioStats = new OriginIoStats();
+  private @Nullable OriginContext originContext;
+  private @Nullable O hostedOrigin;
 
-  AbstractOriginHost(OriginConfig settings, OriginConfig.Member member, StorageDriver driver) {
-    this.settings = settings;
-    this.member = member;
+  AbstractOriginHost(
+      OriginConfig originConfig, OriginConfig.LiveConfig liveConfig, StorageDriver driver) {
+    this.originConfig = originConfig;
+    this.liveConfig = liveConfig;
     this.driver = driver;
   }
 
   /// Creates the origin without probing it.
-  abstract O make(OriginContext means);
+  abstract O createOrigin(OriginContext originContext);
 
   /// Runs the first probe and registers the role-specific request handlers.
-  abstract Future<?> serve(OriginContext means, O origin);
+  abstract Future<?> startOrigin(OriginContext originContext, O origin);
 
-  OriginConfig.Member member() {
-    return member;
+  OriginConfig.LiveConfig liveConfig() {
+    return liveConfig;
   }
 
-  OriginIoStats tally() {
-    return tally;
+  OriginIoStats ioStats() {
+    return ioStats;
   }
 
   @Override
   public final Future<?> start() {
-    var given = OriginContext.of(vertx, context, config(), settings, member, driver);
-    means = given;
-    var origin = make(given);
-    served = origin;
+    var newContext =
+        OriginContext.create(vertx, context, config(), originConfig, liveConfig, driver);
+    originContext = newContext;
+    var origin = createOrigin(newContext);
+    hostedOrigin = origin;
     // Restore the override before the first state is published.
-    return new HealthOverride(given.env(), origin)
-        .recall()
-        .compose(forced ->
-            serve(given, origin)
+    return new HealthOverride(newContext.env(), origin)
+        .restore()
+        .compose(healthOverride ->
+            startOrigin(newContext, origin)
                 .compose(_ -> {
-                  answer(given, origin, forced);
-                  return given.env().bus().registered();
+                  registerCommonHandlers(newContext, origin, healthOverride);
+                  return newContext.env().bus().registered();
                 }));
   }
 
-  private void answer(OriginContext given, O origin, HealthOverride forced) {
-    var bus = given.env().bus();
-    var id = member.id();
-    bus.handle(OriginRegistryContract.COUNT_WORK.at(id), _ -> Future.succeededFuture(tally.work()));
+  private void registerCommonHandlers(
+      OriginContext originContext, O origin, HealthOverride healthOverride) {
+    var bus = originContext.env().bus();
+    var id = liveConfig.id();
+    bus.handle(
+        OriginRegistryContract.GET_IO_COUNTERS.at(id),
+        _ -> Future.succeededFuture(ioStats.snapshot()));
     bus.handle(OriginContract.CHECK_ORIGIN.at(id), _ -> origin.check());
     bus.handle(OriginContract.REPLACE_ORIGIN.at(id), _ -> origin.replace());
     bus.handle(
         OriginHealthContract.GET_ORIGIN_HEALTH.at(id),
-        _ -> Future.succeededFuture(origin.health()));
-    bus.handle(OriginHealthContract.FORCE_HEALTH.at(id), forced::say);
+        _ -> Future.succeededFuture(origin.healthReport()));
+    bus.handle(OriginHealthContract.FORCE_HEALTH.at(id), healthOverride::set);
   }
 
   @Override
   public Future<?> stop() {
-    if (served != null) {
-      served.vitals().close();
+    if (hostedOrigin != null) {
+      hostedOrigin.healthTracker().close();
     }
-    if (means != null) {
-      means.close();
+    if (originContext != null) {
+      originContext.close();
     }
     return Future.succeededFuture();
   }
 
   @Override
-  public final Future<@Nullable OriginState> apply(OriginDefinition definition) {
+  public final Future<@Nullable OriginState> updateDefinition(OriginDefinition definition) {
     Promise<@Nullable OriginState> applied = Promise.promise();
     var caller = vertx.getOrCreateContext();
     context.runOnContext(_ -> {
-      member.become(definition);
-      var state = served == null ? null : served.state();
+      liveConfig.update(definition);
+      var state = hostedOrigin == null ? null : hostedOrigin.state();
       caller.runOnContext(_ -> applied.complete(state));
-      if (served != null) {
-        served.check();
+      if (hostedOrigin != null) {
+        hostedOrigin.check();
       }
     });
     return applied.future();
   }
 
   @Override
-  public final void probeEvery(Duration interval) {
+  public final void setProbeInterval(Duration interval) {
     context.runOnContext(_ -> {
-      member.probeEvery(interval);
-      if (served != null) {
-        served.check();
+      liveConfig.setProbeInterval(interval);
+      if (hostedOrigin != null) {
+        hostedOrigin.check();
       }
     });
   }

@@ -21,35 +21,38 @@ final class FileOriginHost extends AbstractOriginHost<FileOrigin> {
   private final Consumer<OriginState> listener;
 
   FileOriginHost(
-      OriginConfig settings,
-      OriginConfig.Member member,
+      OriginConfig originConfig,
+      OriginConfig.LiveConfig liveConfig,
       StorageDriver driver,
       Consumer<OriginState> listener) {
-    super(settings, member, driver);
+    super(originConfig, liveConfig, driver);
     this.listener = listener;
   }
 
   @Override
-  FileOrigin make(OriginContext means) {
-    return new FileOrigin(means, listener);
+  FileOrigin createOrigin(OriginContext originContext) {
+    return new FileOrigin(originContext, listener);
   }
 
   @Override
-  Future<?> serve(OriginContext means, FileOrigin place) {
-    var bus = means.env().bus();
-    var id = place.id();
-    var listing = new FileLister(place);
-    bus.handle(OriginFileReadContract.LIST_FILES.at(id), listing::list);
-    bus.handle(OriginFileReadContract.FIND_FILE.at(id), listing::find);
+  Future<?> startOrigin(OriginContext originContext, FileOrigin origin) {
+    var bus = originContext.env().bus();
+    var id = origin.id();
+    var lister = new FileLister(origin);
+    bus.handle(OriginFileReadContract.LIST_FILES.at(id), lister::list);
+    bus.handle(OriginFileReadContract.FIND_FILE.at(id), lister::find);
     bus.handle(
         OriginFileReadContract.READ_FILE.at(id),
-        request -> tally().read(request.lengthBytes(), FileRangeReader.start(place, request)));
+        request ->
+            ioStats().trackRead(request.lengthBytes(), FileRangeReader.start(origin, request)));
     bus.handle(
         OriginFileReadContract.HASH_FILE.at(id),
-        request -> tally().read(request.stamp().sizeBytes(), FileHasher.start(place, request)));
-    new FileWriteHandler(place, tally()).answer(id);
-    new FileSyncRequestHandler(place).open();
-    TempFileSweeper.ofFiles(place.env(), place, means.threads()).start();
-    return bus.registered().compose(_ -> place.check());
+        request ->
+            ioStats()
+                .trackRead(request.fingerprint().sizeBytes(), FileHasher.start(origin, request)));
+    new FileWriteHandler(origin, ioStats()).registerHandlers(id);
+    new FileSyncRequestHandler(origin).registerHandlers();
+    TempFileSweeper.forFileOrigin(origin.env(), origin, originContext.ioExecutor()).start();
+    return bus.registered().compose(_ -> origin.check());
   }
 }

@@ -3,7 +3,7 @@ package io.kintsugi.origin;
 import static io.kintsugi.contract.origin.OriginContract.CHECK_ORIGIN;
 import static io.kintsugi.contract.origin.OriginContract.LIST_ORIGINS;
 import static io.kintsugi.contract.origin.OriginContract.ORIGIN_CHANGED;
-import static io.kintsugi.contract.origin.OriginContract.PLACE;
+import static io.kintsugi.contract.origin.OriginContract.PLACE_SHARDS;
 import static io.kintsugi.contract.origin.OriginContract.REPLACE_ORIGIN;
 import static io.kintsugi.contract.origin.OriginFileReadContract.FILE_ORIGIN_CHANGED;
 import static io.kintsugi.contract.origin.OriginFileReadContract.LIST_FILE_ORIGINS;
@@ -33,7 +33,7 @@ import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.config.S3DriverFactory;
 import io.kintsugi.origin.placement.PoolManager;
 import io.kintsugi.origin.registry.CredentialReloader;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Mark;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.MarkerState;
 import io.kintsugi.origin.registry.OriginPreflightCheck;
 import io.kintsugi.origin.registry.OriginRegistry;
 import io.kintsugi.origin.registry.OriginViewBuilder;
@@ -60,94 +60,103 @@ public final class OriginVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(OriginVerticle.class);
 
   /// The longest delay before changes that others made in the catalog take effect.
-  private static final Duration RELOAD = Duration.ofSeconds(10);
+  private static final Duration RELOAD_INTERVAL = Duration.ofSeconds(10);
 
-  private final DriverFactory kinds;
+  private final DriverFactory driverFactory;
   private final Map<String, OriginState> states = new TreeMap<>();
-  private @Nullable OriginRegistry known;
-  private boolean down;
+  private @Nullable OriginRegistry originRegistry;
+  private boolean allUnhealthy;
 
   public OriginVerticle() {
     this(LocalDriver::new);
   }
 
-  OriginVerticle(Function<Path, StorageDriver> directories) {
-    kinds = DriverFactory.ofDirectories(directories);
+  OriginVerticle(Function<Path, StorageDriver> localDriverFactory) {
+    driverFactory = DriverFactory.withLocalDriver(localDriverFactory);
   }
 
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
-    var settings = OriginConfig.parse(config());
-    kinds.with(OriginKind.S3, S3DriverFactory.maker(vertx));
-    NetworkShareDriverFactory.makers(kinds);
-    return key(settings.keyFile()).compose(keys -> start(env, settings, keys));
+    var originConfig = OriginConfig.parse(config());
+    driverFactory.register(OriginKind.S3, S3DriverFactory.provider(vertx));
+    NetworkShareDriverFactory.registerProviders(driverFactory);
+    return loadKeyRing(originConfig.keyFile()).compose(keys -> start(env, originConfig, keys));
   }
 
-  private Future<Void> start(RuntimeEnvironment env, OriginConfig settings, KeyRing keys) {
-    Runnable news = () -> noteAll(env);
+  private Future<Void> start(RuntimeEnvironment env, OriginConfig originConfig, KeyRing keys) {
+    Runnable onStateChanged = () -> publishStateChanges(env);
     var registry =
         new OriginRegistry(
             env,
             vertx,
             config(),
-            kinds,
+            driverFactory,
             keys,
-            (member, driver, ear) -> {
-              Consumer<OriginState> told = state -> context.runOnContext(_ -> ear.accept(state));
-              return member.holdsFiles()
-                  ? new FileOriginHost(settings, member, driver, told)
-                  : new ShardOriginHost(settings, member, keys, driver, told);
+            (liveConfig, driver, listener) -> {
+              Consumer<OriginState> contextListener =
+                  state -> context.runOnContext(_ -> listener.accept(state));
+              return liveConfig.holdsFiles()
+                  ? new FileOriginHost(originConfig, liveConfig, driver, contextListener)
+                  : new ShardOriginHost(originConfig, liveConfig, keys, driver, contextListener);
             },
-            news);
-    known = registry;
-    return UnconfiguredOriginCheck.look(env, settings.origins())
-        .compose(_ -> registry.start(settings.origins()))
+            onStateChanged);
+    originRegistry = registry;
+    return UnconfiguredOriginCheck.run(env, originConfig.origins())
+        .compose(_ -> registry.start(originConfig.origins()))
         .compose(_ -> {
-          requireKey(registry.states());
-          var views = new OriginViewBuilder(env, registry, news);
-          var pool = new PoolManager(env, settings.pool(), registry, views);
-          var trial = new OriginPreflightCheck(env, context, settings.checkTimeout(), keys);
-          answer(env, registry, pool);
-          new RegistryRequestHandler(env, registry, trial, views).open();
+          requireMatchingKey(registry.shardStates());
+          var views = new OriginViewBuilder(env, registry, onStateChanged);
+          var pool = new PoolManager(env, originConfig.pool(), registry, views);
+          var preflightCheck =
+              new OriginPreflightCheck(env, context, originConfig.checkTimeout(), keys);
+          registerHandlers(env, registry, pool);
+          new RegistryRequestHandler(env, registry, preflightCheck, views).registerHandlers();
           views.start();
           pool.start();
-          var renewal = new CredentialReloader(env, vertx, registry);
-          renewal.look();
-          env.every(RELOAD, () -> reload(registry, renewal));
-          env.bus().subscribe(CatalogJournalContract.GUARD_MOVED, _ -> reload(registry, renewal));
-          news.run();
+          var credentialReloader = new CredentialReloader(env, vertx, registry);
+          credentialReloader.checkAll();
+          env.every(RELOAD_INTERVAL, () -> reload(registry, credentialReloader));
+          env.bus()
+              .subscribe(
+                  CatalogJournalContract.FENCE_CHANGED, _ -> reload(registry, credentialReloader));
+          onStateChanged.run();
           return env.bus().registered();
         });
   }
 
   /// Fails startup if the cluster key is wrong. If the key verifies any marker, it is correct and
   /// the other markers are damaged.
-  private static void requireKey(List<OriginState> origins) {
-    if (origins.stream().anyMatch(origin -> origin.marker().equals(Mark.OURS.word()))) {
+  private static void requireMatchingKey(List<OriginState> origins) {
+    if (origins.stream().anyMatch(origin -> origin.marker().equals(MarkerState.OURS.label()))) {
       return;
     }
     origins.stream()
-        .filter(origin -> origin.marker().equals(Mark.KEY_MISMATCH.word()))
+        .filter(origin -> origin.marker().equals(MarkerState.KEY_MISMATCH.label()))
         .findFirst()
         .ifPresent(origin -> {
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "Cannot start origin " + origin.id() + " at " + origin.path() + ": " + origin.reason(),
+              "Cannot start origin "
+                  + origin.id()
+                  + " at "
+                  + origin.path()
+                  + ": "
+                  + origin.reason(),
               "what",
               "keyFile");
         });
   }
 
-  private static void reload(OriginRegistry registry, CredentialReloader renewal) {
-    renewal.look();
+  private static void reload(OriginRegistry registry, CredentialReloader credentialReloader) {
+    credentialReloader.checkAll();
     registry
         .reload()
-        .onFailure(
-            cause -> LOG.debug("Failed to reload origins error={}", KintsugiException.from(cause).text()));
+        .onFailure(cause ->
+            LOG.debug("Failed to reload origins error={}", KintsugiException.from(cause).text()));
   }
 
-  private Future<KeyRing> key(Path file) {
+  private Future<KeyRing> loadKeyRing(Path file) {
     return vertx
         .fileSystem()
         .readFile(file.toString())
@@ -158,10 +167,10 @@ public final class OriginVerticle extends VerticleBase {
                     "Cannot read the cluster key: " + cause.getMessage(),
                     "what",
                     "keyFile")))
-        .map(OriginVerticle::parse);
+        .map(OriginVerticle::parseKeyRing);
   }
 
-  private static KeyRing parse(Buffer content) {
+  private static KeyRing parseKeyRing(Buffer content) {
     try {
       return KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip()));
     } catch (IllegalArgumentException e) {
@@ -170,19 +179,20 @@ public final class OriginVerticle extends VerticleBase {
     }
   }
 
-  private void noteAll(RuntimeEnvironment env) {
-    var registry = known;
+  private void publishStateChanges(RuntimeEnvironment env) {
+    var registry = originRegistry;
     if (registry != null) {
-      states.keySet().removeIf(id -> !registry.has(id));
-      registry.states().forEach(state -> note(env, ORIGIN_CHANGED, state));
-      registry.fileStates().forEach(state -> note(env, FILE_ORIGIN_CHANGED, state));
-      tellWhetherDown(env, registry.states());
+      states.keySet().removeIf(id -> !registry.contains(id));
+      registry.shardStates().forEach(state -> publishIfChanged(env, ORIGIN_CHANGED, state));
+      registry.fileStates().forEach(state -> publishIfChanged(env, FILE_ORIGIN_CHANGED, state));
+      publishIfAllUnhealthy(env, registry.shardStates());
     }
   }
 
-  private void note(RuntimeEnvironment env, Topic<OriginState> topic, OriginState state) {
-    var before = states.put(state.id(), state);
-    if (before == null || !isSame(before, state)) {
+  private void publishIfChanged(
+      RuntimeEnvironment env, Topic<OriginState> topic, OriginState state) {
+    var previous = states.put(state.id(), state);
+    if (previous == null || !isEquivalent(previous, state)) {
       LOG.info(
           "Origin state changed origin={} health={} marker={} writable={} reason={}",
           state.id(),
@@ -195,49 +205,55 @@ public final class OriginVerticle extends VerticleBase {
   }
 
   /// Publishes one event per outage of all shard origins.
-  private void tellWhetherDown(RuntimeEnvironment env, List<OriginState> ofShards) {
-    boolean isDown = OriginRouter.isDown(ofShards);
-    if (isDown && !down) {
-      var origins = OriginRouter.order(ofShards);
+  private void publishIfAllUnhealthy(RuntimeEnvironment env, List<OriginState> shardOrigins) {
+    boolean isDown = OriginRouter.areAllUnhealthy(shardOrigins);
+    if (isDown && !allUnhealthy) {
+      var origins = OriginRouter.order(shardOrigins);
       LOG.error("All origins are unhealthy fallbackOrder={}", origins);
       env.bus()
           .publish(
               OriginHealthContract.ALL_ORIGINS_UNHEALTHY,
               new AllOriginsUnhealthy(origins, env.clock().instant()));
     }
-    down = isDown;
+    allUnhealthy = isDown;
   }
 
   /// Ignores free space and latency, which change constantly.
-  private static boolean isSame(OriginState a, OriginState b) {
+  private static boolean isEquivalent(OriginState a, OriginState b) {
     return a.health().equals(b.health())
         && a.marker().equals(b.marker())
         && a.writable() == b.writable()
         && a.domain().equals(b.domain())
         && a.priority() == b.priority()
         && a.flags().equals(b.flags())
-        && String.valueOf(a.braked()).equals(String.valueOf(b.braked()))
+        && String.valueOf(a.safeModeReason()).equals(String.valueOf(b.safeModeReason()))
         && String.valueOf(a.incarnation()).equals(String.valueOf(b.incarnation()));
   }
 
-  private void answer(RuntimeEnvironment env, OriginRegistry registry, PoolManager pool) {
+  private void registerHandlers(RuntimeEnvironment env, OriginRegistry registry, PoolManager pool) {
     var bus = env.bus();
-    bus.handle(LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.states())));
+    bus.handle(LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.shardStates())));
     bus.handle(LIST_FILE_ORIGINS, _ -> Future.succeededFuture(new Origins(registry.fileStates())));
-    bus.handle(PLACE, wanted -> Future.succeededFuture(pool.place(wanted)));
-    bus.handle(CHECK_ORIGIN, request -> pass(env, CHECK_ORIGIN, request.originId(), request));
+    bus.handle(PLACE_SHARDS, request -> Future.succeededFuture(pool.place(request)));
     bus.handle(
-        GET_ORIGIN_HEALTH, request -> pass(env, GET_ORIGIN_HEALTH, request.originId(), request));
-    bus.handle(FORCE_HEALTH, request -> pass(env, FORCE_HEALTH, request.originId(), request));
-    bus.handle(REPLACE_ORIGIN, request -> pass(env, REPLACE_ORIGIN, request.originId(), request));
+        CHECK_ORIGIN, request -> forwardToOrigin(env, CHECK_ORIGIN, request.originId(), request));
+    bus.handle(
+        GET_ORIGIN_HEALTH,
+        request -> forwardToOrigin(env, GET_ORIGIN_HEALTH, request.originId(), request));
+    bus.handle(
+        FORCE_HEALTH, request -> forwardToOrigin(env, FORCE_HEALTH, request.originId(), request));
+    bus.handle(
+        REPLACE_ORIGIN,
+        request -> forwardToOrigin(env, REPLACE_ORIGIN, request.originId(), request));
   }
 
-  private <Q extends Record, A extends Record> Future<A> pass(
-      RuntimeEnvironment env, RpcMethod<Q, A> call, String originId, Q request) {
+  private <Q extends Record, A extends Record> Future<A> forwardToOrigin(
+      RuntimeEnvironment env, RpcMethod<Q, A> method, String originId, Q request) {
     if (!states.containsKey(originId)) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.NOT_FOUND, "Origin " + originId + " does not exist", "what", "origin"));
+          KintsugiException.of(
+              FailureCode.NOT_FOUND, "Origin " + originId + " does not exist", "what", "origin"));
     }
-    return env.bus().request(call.at(originId), request);
+    return env.bus().request(method.at(originId), request);
   }
 }

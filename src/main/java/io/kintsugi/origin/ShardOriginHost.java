@@ -1,22 +1,22 @@
 package io.kintsugi.origin;
 
-import static io.kintsugi.contract.origin.OriginContract.LIST_LEAVES;
-import static io.kintsugi.contract.origin.OriginContract.LIST_PACKED;
+import static io.kintsugi.contract.origin.OriginContract.LIST_PACKED_SHARDS;
 import static io.kintsugi.contract.origin.OriginContract.LIST_PACKS;
+import static io.kintsugi.contract.origin.OriginContract.LIST_PARTITIONS;
 import static io.kintsugi.contract.origin.OriginContract.READ_RECORDS;
 import static io.kintsugi.contract.origin.OriginContract.READ_SHARD;
-import static io.kintsugi.contract.origin.OriginContract.VERIFY_EXTENT;
+import static io.kintsugi.contract.origin.OriginContract.VERIFY_PARTITION;
 import static io.kintsugi.contract.origin.OriginContract.VERIFY_RECORDS;
 import static io.kintsugi.contract.origin.OriginContract.VERIFY_SHARD;
 import static io.kintsugi.contract.origin.OriginContract.WRITE_RECORDS;
 import static io.kintsugi.contract.origin.OriginContract.WRITE_SHARD;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginContract.Leaves;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Partitions;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.ShardOpened;
-import io.kintsugi.contract.origin.OriginContract.VerifyExtent;
+import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginJournalContract;
@@ -62,127 +62,130 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   private final KeyRing keys;
   private final Consumer<OriginState> listener;
   private @Nullable PackStore packs;
-  private @Nullable OriginWatcher watch;
+  private @Nullable OriginWatcher watcher;
 
   ShardOriginHost(
-      OriginConfig settings,
-      OriginConfig.Member member,
+      OriginConfig originConfig,
+      OriginConfig.LiveConfig liveConfig,
       KeyRing keys,
       StorageDriver driver,
       Consumer<OriginState> listener) {
-    super(settings, member, driver);
+    super(originConfig, liveConfig, driver);
     this.keys = keys;
     this.listener = listener;
   }
 
   @Override
-  ShardOrigin make(OriginContext means) {
-    return new ShardOrigin(means, keys, this::note);
+  ShardOrigin createOrigin(OriginContext originContext) {
+    return new ShardOrigin(originContext, keys, this::onStateChanged);
   }
 
   @Override
-  Future<?> serve(OriginContext means, ShardOrigin origin) {
-    var env = means.env();
+  Future<?> startOrigin(OriginContext originContext, ShardOrigin origin) {
+    var env = originContext.env();
     return origin
         .start()
         .compose(state -> {
-          var names = new SelfWriteFilter(env);
-          var terms = WatchConfig.of(member().settings());
-          var watching = new OriginWatcher(context, origin, means.threads(), terms, names);
-          watch = watching;
-          watching.note(state);
-          var opened = new PackStore(origin);
-          packs = opened;
-          answer(env, origin, opened, names);
-          TempFileSweeper.ofShards(env, origin, means.threads()).start();
+          var selfWrites = new SelfWriteFilter(env);
+          var watchConfig = WatchConfig.parse(liveConfig().settings());
+          var newWatcher =
+              new OriginWatcher(
+                  context, origin, originContext.ioExecutor(), watchConfig, selfWrites);
+          watcher = newWatcher;
+          newWatcher.onStateChanged(state);
+          var packStore = new PackStore(origin);
+          packs = packStore;
+          registerHandlers(env, origin, packStore, selfWrites);
+          TempFileSweeper.forShardOrigin(env, origin, originContext.ioExecutor()).start();
           return env.bus().registered();
         });
   }
 
-  private void note(OriginState state) {
-    if (watch != null) {
-      watch.note(state);
+  private void onStateChanged(OriginState state) {
+    if (watcher != null) {
+      watcher.onStateChanged(state);
     }
     listener.accept(state);
   }
 
   @Override
   public Future<?> stop() {
-    if (watch != null) {
-      watch.close();
+    if (watcher != null) {
+      watcher.close();
     }
-    Future<Void> ended = packs == null ? Future.succeededFuture() : packs.close();
-    return ended.eventually(() -> super.stop().mapEmpty());
+    Future<Void> packsClosed = packs == null ? Future.succeededFuture() : packs.close();
+    return packsClosed.eventually(() -> super.stop().mapEmpty());
   }
 
-  private void answer(
-      RuntimeEnvironment env, ShardOrigin origin, PackStore packs, SelfWriteFilter own) {
+  private void registerHandlers(
+      RuntimeEnvironment env, ShardOrigin origin, PackStore packs, SelfWriteFilter selfWrites) {
     var bus = env.bus();
-    var id = member().id();
+    var id = liveConfig().id();
     bus.handle(
         WRITE_SHARD.at(id),
         request -> {
           origin.requireWritable(request.incarnation());
-          return own.writing(
+          return selfWrites.trackWrite(
               request.name(),
               () ->
-                  tally()
-                      .written(
+                  ioStats()
+                      .trackWrite(
                           request.sizeBytes(),
-                          origin.guarded(
+                          origin.withCircuitBreaker(
                               IoOperationType.WRITE, () -> ShardWriter.start(origin, request))));
         });
     bus.handle(
         WRITE_RECORDS.at(id),
         request -> {
           origin.requireWritable(request.incarnation());
-          return tally()
-              .written(
-                  PackStore.bytes(request),
-                  origin.guarded(IoOperationType.WRITE, () -> packs.write(request)));
+          return ioStats()
+              .trackWrite(
+                  PackStore.totalBytes(request),
+                  origin.withCircuitBreaker(IoOperationType.WRITE, () -> packs.write(request)));
         });
     bus.handle(
         READ_SHARD.at(id),
         request -> {
           origin.requireReadable(request.incarnation());
-          Supplier<Future<ShardOpened>> reading =
+          Supplier<Future<ShardOpened>> read =
               () -> ShardReader.start(origin, packs.handles(), request);
-          return tally()
-              .read(
+          return ioStats()
+              .trackRead(
                   request.lengthBytes(),
                   request.lastResort()
-                      ? reading.get()
-                      : origin.guarded(IoOperationType.READ, reading));
+                      ? read.get()
+                      : origin.withCircuitBreaker(IoOperationType.READ, read));
         });
     bus.handle(
         READ_RECORDS.at(id),
         request -> {
           origin.requireReadable(request.incarnation());
-          return origin.guarded(IoOperationType.READ, () -> PackBatchReader.of(origin, request));
+          return origin.withCircuitBreaker(
+              IoOperationType.READ, () -> PackBatchReader.readAll(origin, request));
         });
     bus.handle(VERIFY_SHARD.at(id), request -> verify(origin, request));
-    bus.handle(VERIFY_EXTENT.at(id), request -> verify(origin, request));
-    bus.handle(LIST_LEAVES.at(id), request -> leaves(origin, request.incarnation()));
-    bus.handle(LIST_PACKS.at(id), request -> listed(origin, () -> packs.list(request)));
-    bus.handle(LIST_PACKED.at(id), request -> PackRecordLister.at(origin, request));
-    bus.handle(VERIFY_RECORDS.at(id), request -> PackVerifier.at(origin, request));
-    var clearing = new ShardRemover(origin, packs::isOpen, packs.handles()::close);
+    bus.handle(VERIFY_PARTITION.at(id), request -> verify(origin, request));
+    bus.handle(LIST_PARTITIONS.at(id), request -> listPartitions(origin, request.incarnation()));
+    bus.handle(LIST_PACKS.at(id), request -> listWithRetry(origin, () -> packs.list(request)));
+    bus.handle(LIST_PACKED_SHARDS.at(id), request -> PackRecordLister.list(origin, request));
+    bus.handle(VERIFY_RECORDS.at(id), request -> PackVerifier.verify(origin, request));
+    var remover = new ShardRemover(origin, packs::isOpen, packs.handles()::close);
     bus.handle(
-        OriginGcContract.REMOVE_NAMES.at(id),
-        request -> own.clearing(request.names(), () -> clearing.remove(request)));
+        OriginGcContract.REMOVE_PATHS.at(id),
+        request -> selfWrites.trackRemoval(request.names(), () -> remover.remove(request)));
     bus.handle(
-        OriginGcContract.QUARANTINE_NAMES.at(id),
-        request -> own.clearing(request.names(), () -> clearing.quarantine(request)));
+        OriginGcContract.QUARANTINE_PATHS.at(id),
+        request -> selfWrites.trackRemoval(request.names(), () -> remover.quarantine(request)));
     bus.handle(
-        OriginGcContract.RESTORE_NAMES.at(id),
-        request -> own.clearing(request.names(), () -> clearing.restore(request)));
-    bus.handle(OriginGcContract.LIST_QUARANTINE.at(id), clearing::list);
+        OriginGcContract.RESTORE_PATHS.at(id),
+        request -> selfWrites.trackRemoval(request.names(), () -> remover.restore(request)));
+    bus.handle(OriginGcContract.LIST_QUARANTINE.at(id), remover::list);
     bus.handle(
         OriginGcContract.COPY_RECORDS.at(id),
-        request -> PackRecordCopier.at(origin, packs, request));
+        request -> PackRecordCopier.copy(origin, packs, request));
     bus.handle(
-        OriginGcContract.BRAKE_ORIGIN.at(id),
-        request -> Future.succeededFuture(origin.brake(request.reason())));
+        OriginGcContract.SET_SAFE_MODE.at(id),
+        request -> Future.succeededFuture(origin.setSafeMode(request.reason())));
     var journal = new JournalFileStore(origin);
     bus.handle(OriginJournalContract.LIST_JOURNAL.at(id), _ -> journal.list());
     bus.handle(OriginJournalContract.READ_JOURNAL.at(id), journal::read);
@@ -191,54 +194,68 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   }
 
   private static Future<ShardFinding> verify(ShardOrigin origin, VerifyShard request) {
-    var packed = request.packed();
-    if (packed != null) {
-      ShardHandle.requirePlace(packed);
+    var packLocation = request.packLocation();
+    if (packLocation != null) {
+      ShardHandle.requireValidLocation(packLocation);
     }
-    origin.requireOurs(request.incarnation());
+    origin.requireOwned(request.incarnation());
     if (request.bytesPerSecond() < 0) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + request.bytesPerSecond());
+          FailureCode.INVALID_REQUEST,
+          "Rate limit must not be negative: " + request.bytesPerSecond());
     }
-    var pace = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
-    return ShardVerifier.at(
-        origin, ShardVerifier.parse(request.name()), packed, request.depth(), pace);
+    var rateLimiter = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
+    return ShardVerifier.verify(
+        origin,
+        ShardVerifier.parseName(request.name()),
+        packLocation,
+        request.depth(),
+        rateLimiter);
   }
 
-  private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyExtent request) {
-    origin.requireOurs(request.incarnation());
-    if (!StoragePaths.isLeaf(request.leaf()) || request.bytesPerSecond() < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid partition " + request.leaf() + " or rate limit " + request.bytesPerSecond());
+  private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request) {
+    origin.requireOwned(request.incarnation());
+    if (!StoragePaths.isPartition(request.partition()) || request.bytesPerSecond() < 0) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST,
+          "Invalid partition "
+              + request.partition()
+              + " or rate limit "
+              + request.bytesPerSecond());
     }
-    new PartitionVerifier(origin, request, origin.env().streams().connect(request.into())).start();
+    new PartitionVerifier(origin, request, origin.env().streams().connect(request.ticket()))
+        .start();
     return Future.succeededFuture(new EmptyResponse());
   }
 
-  private static Future<Leaves> leaves(ShardOrigin origin, String incarnation) {
-    origin.requireOurs(incarnation);
-    return listed(
+  private static Future<Partitions> listPartitions(ShardOrigin origin, String incarnation) {
+    origin.requireOwned(incarnation);
+    return listWithRetry(
         origin,
         () ->
             origin
-                .open(() -> leaves(origin.driver()), _ -> {})
-                .recover(cause -> Future.failedFuture(origin.fail(IoOperationType.LIST, cause)))
-                .map(Leaves::new));
+                .runChecked(() -> listPartitions(origin.driver()), _ -> {})
+                .recover(
+                    cause -> Future.failedFuture(origin.recordFailure(IoOperationType.LIST, cause)))
+                .map(Partitions::new));
   }
 
   /// A listing cannot fail over to another origin, so it is retried here. Callers do not retry.
-  private static <T> Future<T> listed(ShardOrigin origin, Supplier<Future<T>> listing) {
+  private static <T> Future<T> listWithRetry(ShardOrigin origin, Supplier<Future<T>> listing) {
     return RetryPolicy.run(
-        origin.env(), RetryPolicy.DELAYS, () -> origin.guarded(IoOperationType.LIST, listing));
+        origin.env(),
+        RetryPolicy.DELAYS,
+        () -> origin.withCircuitBreaker(IoOperationType.LIST, listing));
   }
 
-  private static List<String> leaves(StorageDriver driver) throws DriverException {
+  private static List<String> listPartitions(StorageDriver driver) throws DriverException {
     try {
       return driver.list(StoragePaths.OBJECTS).stream()
-          .filter(StoragePaths::isLeaf)
+          .filter(StoragePaths::isPartition)
           .sorted()
           .toList();
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return List.of();
       }
       throw e;

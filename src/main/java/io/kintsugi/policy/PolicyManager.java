@@ -12,7 +12,7 @@ import io.kintsugi.contract.PolicyContract.StopSystem;
 import io.kintsugi.contract.PolicyContract.SystemState;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
-import io.kintsugi.contract.catalog.CatalogJournalContract.GuardState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
@@ -40,7 +40,7 @@ final class PolicyManager {
 
   private final RuntimeEnvironment env;
   private @Nullable Policies policies;
-  private Future<?> last = Future.succeededFuture();
+  private Future<?> lastUpdate = Future.succeededFuture();
 
   PolicyManager(RuntimeEnvironment env) {
     this.env = env;
@@ -52,44 +52,44 @@ final class PolicyManager {
     return bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
         .compose(cluster ->
             bus.request(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows())
-                .compose(rows -> adopt("ahm-" + cluster.clusterId().substring(0, 8), rows)))
-        .compose(_ -> remap())
-        .recover(PolicyManager::unlessHeld);
+                .compose(rows -> applyRows("ahm-" + cluster.clusterId().substring(0, 8), rows)))
+        .compose(_ -> remapHealPriorities())
+        .recover(PolicyManager::ignoreIfFenced);
   }
 
-  private Future<Void> adopt(String systemId, PolicyRows rows) {
+  private Future<Void> applyRows(String systemId, PolicyRows rows) {
     var defaults = PolicyValidator.defaults(systemId, env.clock().instant());
     var byName = new TreeMap<String, CatalogPolicyContract.PolicyRow>();
     rows.rows().forEach(row -> byName.put(row.name(), row));
     var scan = byName.get("scan");
     var heal = byName.get("heal");
     var system = byName.get("system");
-    var adopted =
+    var loaded =
         new Policies(
             scan == null ? defaults.scan() : JsonCodec.decode(scan.json(), ScanPolicy.class),
             heal == null ? defaults.heal() : JsonCodec.decode(heal.json(), HealPolicy.class),
             system == null
                 ? defaults.system()
                 : JsonCodec.decode(system.json(), SystemState.class));
-    policies = adopted;
-    return (scan == null ? save("scan", adopted.scan(), 0) : Future.<Void>succeededFuture())
-        .compose(_ -> heal == null ? save("heal", adopted.heal(), 0) : Future.succeededFuture())
+    policies = loaded;
+    return (scan == null ? save("scan", loaded.scan(), 0) : Future.<Void>succeededFuture())
+        .compose(_ -> heal == null ? save("heal", loaded.heal(), 0) : Future.succeededFuture())
         .compose(
-            _ -> system == null ? save("system", adopted.system(), 0) : Future.succeededFuture());
+            _ -> system == null ? save("system", loaded.system(), 0) : Future.succeededFuture());
   }
 
   /// Reloads when the catalog fence is lifted, replacing the defaults used in the meantime.
-  void guardMoved(GuardState guard) {
-    if (guard.isFree()) {
+  void onFenceChanged(FenceState fence) {
+    if (fence.isUnfenced()) {
       load()
           .onSuccess(_ -> publish())
-          .onFailure(
-              cause -> LOG.warn("Failed to load policies error={}", KintsugiException.from(cause).text()));
+          .onFailure(cause ->
+              LOG.warn("Failed to load policies error={}", KintsugiException.from(cause).text()));
     }
   }
 
   /// A fenced catalog rejects writes; the defaults apply until the fence is lifted.
-  private static Future<Void> unlessHeld(Throwable cause) {
+  private static Future<Void> ignoreIfFenced(Throwable cause) {
     return "catalog".equals(KintsugiException.from(cause).detail("what"))
         ? Future.succeededFuture()
         : Future.failedFuture(cause);
@@ -111,70 +111,71 @@ final class PolicyManager {
   }
 
   Future<Policies> changeScan(ChangeScanPolicy change) {
-    return inTurn(() -> {
-      var old = policies();
-      requireVersion("scan", change.ifVersion(), old.scan().version());
-      var scan = PolicyValidator.change(old.scan(), change);
-      refuse(PolicyValidator.objections(scan));
-      return save("scan", scan, old.scan().version())
-          .compose(_ -> become(new Policies(scan, old.heal(), old.system())));
+    return enqueueUpdate(() -> {
+      var current = policies();
+      requireVersion("scan", change.expectedVersion(), current.scan().version());
+      var scan = PolicyValidator.applyChange(current.scan(), change);
+      requireValid(PolicyValidator.validate(scan));
+      return save("scan", scan, current.scan().version())
+          .compose(_ -> applyAndPublish(new Policies(scan, current.heal(), current.system())));
     });
   }
 
   Future<Policies> changeHeal(ChangeHealPolicy change) {
-    return inTurn(() -> {
-      var old = policies();
-      requireVersion("heal", change.ifVersion(), old.heal().version());
-      var heal = PolicyValidator.change(old.heal(), change);
-      refuse(PolicyValidator.objections(heal));
-      return save("heal", heal, old.heal().version())
-          .compose(_ -> become(new Policies(old.scan(), heal, old.system())))
-          .compose(next -> remap().map(next));
+    return enqueueUpdate(() -> {
+      var current = policies();
+      requireVersion("heal", change.expectedVersion(), current.heal().version());
+      var heal = PolicyValidator.applyChange(current.heal(), change);
+      requireValid(PolicyValidator.validate(heal));
+      return save("heal", heal, current.heal().version())
+          .compose(_ -> applyAndPublish(new Policies(current.scan(), heal, current.system())))
+          .compose(next -> remapHealPriorities().map(next));
     });
   }
 
   Future<Policies> startSystem(StartSystem start) {
-    return inTurn(() -> {
-      var old = policies();
-      var scan = PolicyValidator.start(old.scan(), start);
-      var heal = PolicyValidator.start(old.heal(), start);
-      var system = PolicyValidator.start(old.system(), start, env.clock().instant());
-      var objections = new java.util.ArrayList<>(PolicyValidator.objections(scan));
-      objections.addAll(PolicyValidator.objections(heal));
-      objections.addAll(PolicyValidator.objections(system));
-      refuse(objections);
-      return (scan.equals(old.scan())
+    return enqueueUpdate(() -> {
+      var current = policies();
+      var scan = PolicyValidator.applyStart(current.scan(), start);
+      var heal = PolicyValidator.applyStart(current.heal(), start);
+      var system = PolicyValidator.applyStart(current.system(), start, env.clock().instant());
+      var violations = new java.util.ArrayList<>(PolicyValidator.validate(scan));
+      violations.addAll(PolicyValidator.validate(heal));
+      violations.addAll(PolicyValidator.validate(system));
+      requireValid(violations);
+      return (scan.equals(current.scan())
               ? Future.<Void>succeededFuture()
-              : save("scan", scan, old.scan().version()))
+              : save("scan", scan, current.scan().version()))
           .compose(_ ->
-              heal.equals(old.heal())
+              heal.equals(current.heal())
                   ? Future.succeededFuture()
-                  : save("heal", heal, old.heal().version()))
-          .compose(_ -> save("system", system, old.system().version()))
-          .compose(_ -> become(new Policies(scan, heal, system)));
+                  : save("heal", heal, current.heal().version()))
+          .compose(_ -> save("system", system, current.system().version()))
+          .compose(_ -> applyAndPublish(new Policies(scan, heal, system)));
     });
   }
 
   Future<Policies> stopSystem(StopSystem request) {
-    return inTurn(() -> {
-      var old = policies();
-      var system = PolicyValidator.stop(old.system());
-      return save("system", system, old.system().version())
-          .compose(_ -> become(new Policies(old.scan(), old.heal(), system)));
+    return enqueueUpdate(() -> {
+      var current = policies();
+      var system = PolicyValidator.applyStop(current.system());
+      return save("system", system, current.system().version())
+          .compose(_ -> applyAndPublish(new Policies(current.scan(), current.heal(), system)));
     });
   }
 
   /// Runs an update after the previous one. If it may have been partly saved, the policies are
   /// reloaded from the catalog.
-  private Future<Policies> inTurn(Supplier<Future<Policies>> change) {
-    var mine =
-        last.transform(_ -> attempt(change))
-            .recover(cause -> readAgain(KintsugiException.from(cause)));
-    last = mine;
-    return mine;
+  private Future<Policies> enqueueUpdate(Supplier<Future<Policies>> change) {
+    var update =
+        lastUpdate
+            .transform(_ -> runCatching(change))
+            .recover(cause -> reloadAfterFailure(KintsugiException.from(cause)));
+    lastUpdate = update;
+    return update;
   }
 
-  private static Future<Policies> attempt(Supplier<Future<Policies>> change) {
+  private static Future<Policies> runCatching(Supplier<Future<Policies>> change) {
     try {
       return change.get();
     } catch (KintsugiException failure) {
@@ -182,14 +183,14 @@ final class PolicyManager {
     }
   }
 
-  private Future<Policies> readAgain(KintsugiException failure) {
+  private Future<Policies> reloadAfterFailure(KintsugiException failure) {
     return switch (failure.code()) {
       case INVALID_REQUEST, VALIDATION_ERROR, PRECONDITION_FAILED -> Future.failedFuture(failure);
       default -> load().transform(_ -> Future.failedFuture(failure));
     };
   }
 
-  private Future<Policies> become(Policies next) {
+  private Future<Policies> applyAndPublish(Policies next) {
     policies = next;
     LOG.info(
         "Policies changed scan=v{} heal=v{} system={}",
@@ -200,15 +201,15 @@ final class PolicyManager {
     return Future.succeededFuture(next);
   }
 
-  private Future<Void> save(String name, Record policy, long replaces) {
+  private Future<Void> save(String name, Record policy, long expectedVersion) {
     return env.bus()
         .request(
             CatalogPolicyContract.SAVE_POLICY_ROW,
-            new SavePolicyRow(name, JsonCodec.text(policy), replaces))
+            new SavePolicyRow(name, JsonCodec.encodeToString(policy), expectedVersion))
         .mapEmpty();
   }
 
-  private Future<Void> remap() {
+  private Future<Void> remapHealPriorities() {
     var mapping = policies().heal().priorityMapping();
     return env.bus()
         .request(
@@ -220,24 +221,25 @@ final class PolicyManager {
         .mapEmpty();
   }
 
-  private static void requireVersion(String name, @Nullable Long wanted, long version) {
-    if (wanted != null && wanted != version) {
+  private static void requireVersion(String name, @Nullable Long expectedVersion, long version) {
+    if (expectedVersion != null && expectedVersion != version) {
       throw new KintsugiException(
           FailureCode.PRECONDITION_FAILED,
-          "The %s policy is at version %d, not %d. Fetch it again and retry.".formatted(name, version, wanted),
+          "The %s policy is at version %d, not %d. Fetch it again and retry."
+              .formatted(name, version, expectedVersion),
           Map.of("what", "policy", "version", Long.toString(version)));
     }
   }
 
-  private static void refuse(List<PolicyValidator.Objection> objections) {
-    if (objections.isEmpty()) {
+  private static void requireValid(List<PolicyValidator.Violation> violations) {
+    if (violations.isEmpty()) {
       return;
     }
     var details = new TreeMap<String, String>();
-    for (var objection : objections) {
-      details.merge(objection.field(), objection.message(), (a, b) -> a + "; " + b);
+    for (var violation : violations) {
+      details.merge(violation.field(), violation.message(), (a, b) -> a + "; " + b);
     }
-    var first = objections.getFirst();
+    var first = violations.getFirst();
     throw new KintsugiException(
         details.size() == 1 ? FailureCode.INVALID_REQUEST : FailureCode.VALIDATION_ERROR,
         first.field() + " " + first.message(),

@@ -22,16 +22,16 @@ import org.jspecify.annotations.Nullable;
 @Pure
 final class PolicyValidator {
   static final Set<String> MODES = Set.of("Quick", "Normal", "Deep");
-  static final Set<String> MAPPED =
+  static final Set<String> BUCKET_CLASSES =
       Set.of("critical_buckets", "important_buckets", "standard_buckets");
-  private static final long INTERVAL_MIN_MILLIS = Duration.ofMinutes(1).toMillis();
-  private static final long INTERVAL_MAX_MILLIS = Duration.ofDays(366).toMillis();
-  private static final int WORKERS_MAX = 256;
-  private static final int QUEUE_MAX = 10_000_000;
-  private static final int BUCKETS_MAX = 1_000;
+  private static final long MIN_INTERVAL_MILLIS = Duration.ofMinutes(1).toMillis();
+  private static final long MAX_INTERVAL_MILLIS = Duration.ofDays(366).toMillis();
+  private static final int MAX_WORKERS = 256;
+  private static final int MAX_QUEUE_SIZE = 10_000_000;
+  private static final int MAX_PRIORITY_BUCKETS = 1_000;
   private static final String BUCKET_NAME = "\\.?[a-z0-9][a-z0-9.-]{1,62}";
 
-  record Objection(String field, String message) {}
+  record Violation(String field, String message) {}
 
   private PolicyValidator() {}
 
@@ -53,41 +53,41 @@ final class PolicyValidator {
         new SystemState(1, systemId, "Running", now, 10_000, 1_000));
   }
 
-  static ScanPolicy change(ScanPolicy old, ChangeScanPolicy change) {
+  static ScanPolicy applyChange(ScanPolicy old, ChangeScanPolicy change) {
     return new ScanPolicy(
         old.version() + 1,
-        or(change.defaultScanMode(), old.defaultScanMode()),
-        or(change.defaultScanIntervalMillis(), old.defaultScanIntervalMillis()),
-        or(change.deepScanProbability(), old.deepScanProbability()),
-        or(change.bandwidthLimitMbps(), old.bandwidthLimitMbps()),
-        or(change.concurrentScanners(), old.concurrentScanners()),
-        or(change.skipSystemObjects(), old.skipSystemObjects()),
-        or(change.priorityBuckets(), old.priorityBuckets()));
+        orElse(change.defaultScanMode(), old.defaultScanMode()),
+        orElse(change.defaultScanIntervalMillis(), old.defaultScanIntervalMillis()),
+        orElse(change.deepScanProbability(), old.deepScanProbability()),
+        orElse(change.bandwidthLimitMbps(), old.bandwidthLimitMbps()),
+        orElse(change.concurrentScanners(), old.concurrentScanners()),
+        orElse(change.skipSystemObjects(), old.skipSystemObjects()),
+        orElse(change.priorityBuckets(), old.priorityBuckets()));
   }
 
-  static HealPolicy change(HealPolicy old, ChangeHealPolicy change) {
+  static HealPolicy applyChange(HealPolicy old, ChangeHealPolicy change) {
     var mapping = new TreeMap<>(old.priorityMapping());
     if (change.priorityMapping() != null) {
       mapping.putAll(change.priorityMapping());
     }
     return new HealPolicy(
         old.version() + 1,
-        or(change.maxConcurrentHeals(), old.maxConcurrentHeals()),
-        or(change.emergencyHealTimeoutMillis(), old.emergencyHealTimeoutMillis()),
-        or(change.autoHealEnabled(), old.autoHealEnabled()),
-        or(change.healVerificationRequired(), old.healVerificationRequired()),
+        orElse(change.maxConcurrentHeals(), old.maxConcurrentHeals()),
+        orElse(change.emergencyHealTimeoutMillis(), old.emergencyHealTimeoutMillis()),
+        orElse(change.autoHealEnabled(), old.autoHealEnabled()),
+        orElse(change.healVerificationRequired(), old.healVerificationRequired()),
         mapping,
         old.maxWorkers(),
         old.queueCapacity(),
-        or(change.rebuildAfterMillis(), old.rebuildAfter()));
+        orElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()));
   }
 
   /// Returns `old` unchanged if the request has no scan settings.
-  static ScanPolicy start(ScanPolicy old, StartSystem start) {
+  static ScanPolicy applyStart(ScanPolicy old, StartSystem start) {
     if (start.defaultScanMode() == null && start.scanIntervalMillis() == null) {
       return old;
     }
-    return change(
+    return applyChange(
         old,
         new ChangeScanPolicy(
             null,
@@ -101,7 +101,7 @@ final class PolicyValidator {
   }
 
   /// Returns `old` unchanged if the request has no heal settings.
-  static HealPolicy start(HealPolicy old, StartSystem start) {
+  static HealPolicy applyStart(HealPolicy old, StartSystem start) {
     if (start.maxWorkers() == null && start.queueCapacity() == null) {
       return old;
     }
@@ -112,23 +112,23 @@ final class PolicyValidator {
         old.autoHealEnabled(),
         old.healVerificationRequired(),
         old.priorityMapping(),
-        or(start.maxWorkers(), old.maxWorkers()),
-        or(start.queueCapacity(), old.queueCapacity()),
+        orElse(start.maxWorkers(), old.maxWorkers()),
+        orElse(start.queueCapacity(), old.queueCapacity()),
         old.rebuildAfterMillis());
   }
 
-  static SystemState start(SystemState old, StartSystem start, Instant now) {
+  static SystemState applyStart(SystemState old, StartSystem start, Instant now) {
     boolean running = old.status().equals("Running");
     return new SystemState(
         old.version() + 1,
         old.systemId(),
         "Running",
         running ? old.startedAt() : now,
-        or(start.eventBufferSize(), old.eventBufferSize()),
-        or(start.maxConcurrentOperations(), old.maxConcurrentOperations()));
+        orElse(start.eventBufferSize(), old.eventBufferSize()),
+        orElse(start.maxConcurrentOperations(), old.maxConcurrentOperations()));
   }
 
-  static SystemState stop(SystemState old) {
+  static SystemState applyStop(SystemState old) {
     return new SystemState(
         old.version() + 1,
         old.systemId(),
@@ -138,107 +138,113 @@ final class PolicyValidator {
         old.maxConcurrentOperations());
   }
 
-  private static <T> T or(@Nullable T wanted, T old) {
-    return wanted == null ? old : wanted;
+  private static <T> T orElse(@Nullable T requested, T old) {
+    return requested == null ? old : requested;
   }
 
-  static List<Objection> objections(ScanPolicy policy) {
-    var list = new ArrayList<Objection>();
-    mode(list, policy.defaultScanMode());
-    interval(list, "default_scan_interval", policy.defaultScanIntervalMillis());
+  static List<Violation> validate(ScanPolicy policy) {
+    var violations = new ArrayList<Violation>();
+    checkMode(violations, policy.defaultScanMode());
+    checkInterval(violations, "default_scan_interval", policy.defaultScanIntervalMillis());
     double probability = policy.deepScanProbability();
     check(
-        list, probability >= 0 && probability <= 1, "deep_scan_probability", "must be from 0 to 1");
+        violations,
+        probability >= 0 && probability <= 1,
+        "deep_scan_probability",
+        "must be from 0 to 1");
     long megabytes = policy.bandwidthLimitMbps();
     check(
-        list,
+        violations,
         megabytes >= 0 && megabytes <= 1_000_000,
         "bandwidth_limit_mbps",
         "must be 0 (no limit) to 1000000");
-    range(list, "concurrent_scanners", policy.concurrentScanners(), 1, 64);
+    checkRange(violations, "concurrent_scanners", policy.concurrentScanners(), 1, 64);
     var buckets = policy.priorityBuckets();
     check(
-        list,
-        buckets.size() <= BUCKETS_MAX,
+        violations,
+        buckets.size() <= MAX_PRIORITY_BUCKETS,
         "priority_buckets",
-        "must have at most " + BUCKETS_MAX + " names");
+        "must have at most " + MAX_PRIORITY_BUCKETS + " names");
     for (var bucket : buckets) {
       check(
-          list,
+          violations,
           bucket.matches(BUCKET_NAME),
           "priority_buckets",
           "'" + bucket + "' is not a bucket name");
     }
-    return list;
+    return violations;
   }
 
-  static List<Objection> objections(HealPolicy policy) {
-    var list = new ArrayList<Objection>();
-    range(list, "max_concurrent_heals", policy.maxConcurrentHeals(), 1, WORKERS_MAX);
-    range(list, "heal.max_workers", policy.maxWorkers(), 1, WORKERS_MAX);
-    range(list, "heal.queue_capacity", policy.queueCapacity(), 1, QUEUE_MAX);
+  static List<Violation> validate(HealPolicy policy) {
+    var violations = new ArrayList<Violation>();
+    checkRange(violations, "max_concurrent_heals", policy.maxConcurrentHeals(), 1, MAX_WORKERS);
+    checkRange(violations, "heal.max_workers", policy.maxWorkers(), 1, MAX_WORKERS);
+    checkRange(violations, "heal.queue_capacity", policy.queueCapacity(), 1, MAX_QUEUE_SIZE);
     long timeoutMillis = policy.emergencyHealTimeoutMillis();
     check(
-        list,
+        violations,
         timeoutMillis >= 1_000 && timeoutMillis <= Duration.ofDays(1).toMillis(),
         "emergency_heal_timeout",
         "must be from 1s to 24h");
-    long rebuildMillis = policy.rebuildAfter();
+    long rebuildMillis = policy.effectiveRebuildAfterMillis();
     check(
-        list,
+        violations,
         rebuildMillis == HealPolicy.NEVER
-            || (rebuildMillis >= 1_000 && rebuildMillis <= INTERVAL_MAX_MILLIS),
+            || (rebuildMillis >= 1_000 && rebuildMillis <= MAX_INTERVAL_MILLIS),
         "rebuild_after",
         "must be from 1s to 366d, or never");
     for (var name : policy.priorityMapping().keySet()) {
       check(
-          list,
-          MAPPED.contains(name),
+          violations,
+          BUCKET_CLASSES.contains(name),
           "priority_mapping",
           "'" + name + "' is not one of critical_buckets, important_buckets, standard_buckets");
     }
-    return list;
+    return violations;
   }
 
-  static List<Objection> objections(SystemState system) {
-    var list = new ArrayList<Objection>();
-    range(list, "coordinator.event_buffer_size", system.eventBufferSize(), 1, QUEUE_MAX);
-    range(
-        list,
+  static List<Violation> validate(SystemState system) {
+    var violations = new ArrayList<Violation>();
+    checkRange(
+        violations, "coordinator.event_buffer_size", system.eventBufferSize(), 1, MAX_QUEUE_SIZE);
+    checkRange(
+        violations,
         "coordinator.max_concurrent_operations",
         system.maxConcurrentOperations(),
         1,
         1_000_000);
-    return list;
+    return violations;
   }
 
-  private static void mode(List<Objection> list, String mode) {
+  private static void checkMode(List<Violation> violations, String mode) {
     check(
-        list,
+        violations,
         MODES.contains(mode),
         "default_scan_mode",
         "must be Quick, Normal or Deep, not " + mode);
   }
 
-  private static void interval(List<Objection> list, String field, long millis) {
+  private static void checkInterval(List<Violation> violations, String field, long millis) {
     check(
-        list,
-        millis >= INTERVAL_MIN_MILLIS && millis <= INTERVAL_MAX_MILLIS,
+        violations,
+        millis >= MIN_INTERVAL_MILLIS && millis <= MAX_INTERVAL_MILLIS,
         field,
         "must be from 1m to 366d");
   }
 
-  private static void range(List<Objection> list, String field, long value, long min, long max) {
+  private static void checkRange(
+      List<Violation> violations, String field, long value, long min, long max) {
     check(
-        list,
+        violations,
         value >= min && value <= max,
         field,
         "must be %d to %d, not %d".formatted(min, max, value));
   }
 
-  private static void check(List<Objection> list, boolean holds, String field, String message) {
-    if (!holds) {
-      list.add(new Objection(field, message));
+  private static void check(
+      List<Violation> violations, boolean valid, String field, String message) {
+    if (!valid) {
+      violations.add(new Violation(field, message));
     }
   }
 }

@@ -11,19 +11,19 @@ public final class PolicyVerticle extends VerticleBase {
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
-    var keeper = new PolicyManager(env);
-    return keeper
+    var manager = new PolicyManager(env);
+    return manager
         .load()
         .compose(_ -> {
           var bus = env.bus();
-          bus.subscribe(CatalogJournalContract.GUARD_MOVED, keeper::guardMoved);
-          bus.handle(PolicyContract.GET_POLICIES, keeper::get);
-          bus.handle(PolicyContract.CHANGE_SCAN_POLICY, keeper::changeScan);
-          bus.handle(PolicyContract.CHANGE_HEAL_POLICY, keeper::changeHeal);
-          bus.handle(PolicyContract.START_SYSTEM, keeper::startSystem);
-          bus.handle(PolicyContract.STOP_SYSTEM, keeper::stopSystem);
+          bus.subscribe(CatalogJournalContract.FENCE_CHANGED, manager::onFenceChanged);
+          bus.handle(PolicyContract.GET_POLICIES, manager::get);
+          bus.handle(PolicyContract.CHANGE_SCAN_POLICY, manager::changeScan);
+          bus.handle(PolicyContract.CHANGE_HEAL_POLICY, manager::changeHeal);
+          bus.handle(PolicyContract.START_SYSTEM, manager::startSystem);
+          bus.handle(PolicyContract.STOP_SYSTEM, manager::stopSystem);
           return bus.registered();
         })
-        .onSuccess(_ -> keeper.publish());
+        .onSuccess(_ -> manager.publish());
   }
 }

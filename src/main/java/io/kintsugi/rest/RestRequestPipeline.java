@@ -36,33 +36,33 @@ import org.slf4j.LoggerFactory;
 final class RestRequestPipeline {
   private static final Logger LOG = LoggerFactory.getLogger(RestRequestPipeline.class);
   private static final String JSON = "application/json";
-  private static final String LIMIT = "body.limit";
+  private static final String BODY_LIMIT_KEY = "body.limit";
   private static final String REQUEST_ID = "X-Request-Id";
   private static final int BAD_REQUEST = 400;
   private static final int NOT_FOUND = 404;
   private static final int METHOD_NOT_ALLOWED = 405;
   private static final int TOO_LARGE = 413;
   private static final int UNSUPPORTED_TYPE = 415;
-  private static final int OUR_FAULT = 500;
+  private static final int SERVER_ERROR = 500;
 
   private static final ErrorResponse BADLY_ENCODED =
       ErrorResponse.of(
           BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "The path or query is badly encoded");
 
   private final RuntimeEnvironment env;
-  private final HttpRequestMetrics tally;
+  private final HttpRequestMetrics metrics;
 
-  RestRequestPipeline(RuntimeEnvironment env, HttpRequestMetrics tally) {
+  RestRequestPipeline(RuntimeEnvironment env, HttpRequestMetrics metrics) {
     this.env = env;
-    this.tally = tally;
+    this.metrics = metrics;
   }
 
-  void arrive(RoutingContext context) {
-    var trace = TraceContext.fresh();
+  void onRequestStart(RoutingContext context) {
+    var trace = TraceContext.newId();
     TraceContext.set(trace);
     context.response().putHeader(REQUEST_ID, trace).putHeader("X-Content-Type-Options", "nosniff");
-    long begun = env.nanos();
-    context.addEndHandler(_ -> leave(context, begun));
+    long startNanos = env.nanos();
+    context.addEndHandler(_ -> onRequestEnd(context, startNanos));
     if (isDecodable(context)) {
       context.next();
     } else {
@@ -79,11 +79,11 @@ final class RestRequestPipeline {
     }
   }
 
-  private void leave(RoutingContext context, long begun) {
+  private void onRequestEnd(RoutingContext context, long startNanos) {
     var request = context.request();
-    long nanos = env.nanos() - begun;
+    long nanos = env.nanos() - startNanos;
     int status = context.response().getStatusCode();
-    tally.request(request.method().name(), status, nanos);
+    metrics.recordRequest(request.method().name(), status, nanos);
     LOG.debug(
         "Request completed: method={} path={} status={} micros={}",
         request.method(),
@@ -92,16 +92,17 @@ final class RestRequestPipeline {
         nanos / 1_000);
   }
 
-  void admit(RoutingContext context, RestRoute route) {
+  void checkAccess(RoutingContext context, RestRoute route) {
     var request = context.request();
-    context.put(LIMIT, route.takes().limitBytes());
+    context.put(BODY_LIMIT_KEY, route.bodyType().limitBytes());
     try {
       if (route.access() == RestRoute.Access.LOCAL) {
         if (!LocalAccessPolicy.isLocal(request)) {
           throw KintsugiException.of(
               FailureCode.AUTH_ERROR, "Only local clients may call this endpoint without a token");
         }
-        LocalAccessPolicy.requireOurs(request.authority(), request.getHeader(HttpHeaders.ORIGIN));
+        LocalAccessPolicy.requireLocalHostAndOrigin(
+            request.authority(), request.getHeader(HttpHeaders.ORIGIN));
       }
       context.next();
     } catch (KintsugiException failure) {
@@ -109,12 +110,12 @@ final class RestRequestPipeline {
     }
   }
 
-  void refuseUnread(RoutingContext context, KintsugiException why) {
-    failUnread(context, ErrorResponse.of(why));
+  void rejectBeforeBody(RoutingContext context, KintsugiException failure) {
+    failAndClose(context, ErrorResponse.of(failure));
   }
 
   /// Invokes the route for the request's method, or responds with 405.
-  void answer(RoutingContext context, Map<String, RestRoute> byMethod) {
+  void dispatch(RoutingContext context, Map<String, RestRoute> byMethod) {
     var method = context.request().method().name();
     var route = byMethod.get(method.equals("HEAD") ? "GET" : method);
     if (route == null) {
@@ -125,11 +126,11 @@ final class RestRequestPipeline {
                   METHOD_NOT_ALLOWED,
                   RestErrorCode.INVALID_REQUEST,
                   "Method " + method + " is not allowed for this path. Allowed: " + allowed)
-              .with("allow", allowed)
-              .header("Allow", allowed));
+              .withDetail("allow", allowed)
+              .withHeader("Allow", allowed));
       return;
     }
-    if (route.takes() == RestRoute.Takes.JSON && !isJson(context)) {
+    if (route.bodyType() == RestRoute.BodyType.JSON && !isJson(context)) {
       fail(
           context,
           ErrorResponse.of(
@@ -138,22 +139,22 @@ final class RestRequestPipeline {
               "The body must be JSON. Add the header Content-Type: application/json"));
       return;
     }
-    var asked = new RestRequest(context);
-    attempt(route, asked)
+    var request = new RestRequest(context);
+    invokeHandler(route, request)
         .onSuccess(reply -> send(context, reply))
         .onFailure(cause -> {
-          var response = told(context, asked.subject(), cause);
-          if (route.takes() == RestRoute.Takes.STREAM && !context.request().isEnded()) {
-            failUnread(context, response);
+          var response = mapAndLogFailure(context, request.logContext(), cause);
+          if (route.bodyType() == RestRoute.BodyType.STREAM && !context.request().isEnded()) {
+            failAndClose(context, response);
           } else {
             fail(context, response);
           }
         });
   }
 
-  private static Future<RestResponse> attempt(RestRoute route, RestRequest asked) {
+  private static Future<RestResponse> invokeHandler(RestRoute route, RestRequest request) {
     try {
-      return route.response().apply(asked);
+      return route.handler().apply(request);
     } catch (RuntimeException e) {
       return Future.failedFuture(e);
     }
@@ -168,22 +169,22 @@ final class RestRequestPipeline {
       return false;
     }
     int parameters = type.indexOf(';');
-    var bare = (parameters < 0 ? type : type.substring(0, parameters)).strip();
-    return bare.toLowerCase(Locale.ROOT).equals(JSON);
+    var mediaType = (parameters < 0 ? type : type.substring(0, parameters)).strip();
+    return mediaType.toLowerCase(Locale.ROOT).equals(JSON);
   }
 
   /// Only server errors are logged.
-  private static ErrorResponse told(
-      RoutingContext context, Map<String, String> subject, Throwable cause) {
+  private static ErrorResponse mapAndLogFailure(
+      RoutingContext context, Map<String, String> logContext, Throwable cause) {
     // Vert.x decodes the query lazily.
     if (cause instanceof HttpException http && http.getStatusCode() == BAD_REQUEST) {
       return BADLY_ENCODED;
     }
     var response = ErrorResponse.of(cause);
-    if (response.status() >= OUR_FAULT) {
+    if (response.status() >= SERVER_ERROR) {
       var event = response.isUnexpected() ? LOG.atError().setCause(cause) : LOG.atWarn();
-      for (var known : subject.entrySet()) {
-        event = event.addKeyValue(known.getKey(), known.getValue());
+      for (var entry : logContext.entrySet()) {
+        event = event.addKeyValue(entry.getKey(), entry.getValue());
       }
       var failure = KintsugiException.from(cause);
       event
@@ -198,34 +199,34 @@ final class RestRequestPipeline {
     return response;
   }
 
-  void lost(RoutingContext context, Iterable<RestRoute> routes) {
+  void onUnknownPath(RoutingContext context, Iterable<RestRoute> routes) {
     var path = context.request().path();
     var served = new java.util.ArrayList<String>();
     routes.forEach(route -> served.add(route.path()));
-    var near = String.join(", ", PathSuggester.to(path == null ? "" : path, served));
+    var suggestions = String.join(", ", PathSuggester.suggest(path == null ? "" : path, served));
     fail(
         context,
         ErrorResponse.of(
-                NOT_FOUND, RestErrorCode.NOT_FOUND, "Unknown path. Similar paths: " + near)
-            .with("what", "path")
-            .with("nearest", near));
+                NOT_FOUND, RestErrorCode.NOT_FOUND, "Unknown path. Similar paths: " + suggestions)
+            .withDetail("what", "path")
+            .withDetail("nearest", suggestions));
   }
 
-  void refused(RoutingContext context) {
+  void onRouterFailure(RoutingContext context) {
     switch (context.statusCode()) {
       case TOO_LARGE ->
-          failUnread(
+          failAndClose(
               context,
               ErrorResponse.of(
                       TOO_LARGE,
                       RestErrorCode.INVALID_REQUEST,
-                      "The body exceeds the limit of " + context.get(LIMIT) + " bytes")
-                  .with("limit_bytes", String.valueOf(context.<Long>get(LIMIT))));
+                      "The body exceeds the limit of " + context.get(BODY_LIMIT_KEY) + " bytes")
+                  .withDetail("limit_bytes", String.valueOf(context.<Long>get(BODY_LIMIT_KEY))));
       case BAD_REQUEST -> fail(context, BADLY_ENCODED);
       default -> {
         var cause = context.failure();
         var thrown = cause == null ? new IllegalStateException("router") : cause;
-        fail(context, told(context, Map.of(), thrown));
+        fail(context, mapAndLogFailure(context, Map.of(), thrown));
       }
     }
   }
@@ -241,7 +242,7 @@ final class RestRequestPipeline {
         headers.forEach(response::putHeader);
         end(response, JSON, ResponseEnvelope.success(data, env.clock().instant()).toBuffer());
       }
-      case RestResponse.Bare(_, var body) -> end(response, JSON, body.toBuffer());
+      case RestResponse.RawJson(_, var body) -> end(response, JSON, body.toBuffer());
       case RestResponse.Text(_, var type, var text) -> end(response, type, Buffer.buffer(text));
       case RestResponse.Bytes(_, var bytes, var headers) -> {
         headers.forEach(response::putHeader);
@@ -257,7 +258,7 @@ final class RestRequestPipeline {
             .endOnFailure(false)
             .to(response)
             .onFailure(cause -> {
-              if (!hasLeft(cause)) {
+              if (!isClientDisconnect(cause)) {
                 LOG.warn(
                     "Response aborted: path={} error={}",
                     context.request().path(),
@@ -270,15 +271,15 @@ final class RestRequestPipeline {
     }
   }
 
-  private static boolean hasLeft(Throwable cause) {
+  private static boolean isClientDisconnect(Throwable cause) {
     return cause instanceof VertxException || cause instanceof IOException;
   }
 
   /// Sends an error for a request whose body is unread. HTTP/1 must close the connection; HTTP/2
   /// ends only the stream and forbids the Connection header.
-  private void failUnread(RoutingContext context, ErrorResponse error) {
-    boolean alone = context.request().version() != HttpVersion.HTTP_2;
-    fail(context, alone ? error.header("Connection", "close") : error);
+  private void failAndClose(RoutingContext context, ErrorResponse error) {
+    boolean http1 = context.request().version() != HttpVersion.HTTP_2;
+    fail(context, http1 ? error.withHeader("Connection", "close") : error);
   }
 
   private void fail(RoutingContext context, ErrorResponse error) {
@@ -286,18 +287,15 @@ final class RestRequestPipeline {
     if (response.ended() || response.closed()) {
       return;
     }
-    end(response, error, error.body(env.clock().instant()));
+    end(response, error, error.toJson(env.clock().instant()));
   }
 
-  void garbled(HttpServerRequest request) {
+  void onInvalidRequest(HttpServerRequest request) {
     var error =
-        ErrorResponse.of(
-                BAD_REQUEST,
-                RestErrorCode.INVALID_REQUEST,
-                "Malformed HTTP request")
-            .header("Connection", "close");
+        ErrorResponse.of(BAD_REQUEST, RestErrorCode.INVALID_REQUEST, "Malformed HTTP request")
+            .withHeader("Connection", "close");
     var response = request.response();
-    end(response, error, error.body(env.clock().instant()));
+    end(response, error, error.toJson(env.clock().instant()));
     request.connection().close();
   }
 

@@ -42,7 +42,7 @@ import org.slf4j.LoggerFactory;
 /// Serves the REST API and publishes its port in the shared map `kintsugi.ports`.
 public final class RestVerticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(RestVerticle.class);
-  private static final int PORT = 9_000;
+  private static final int DEFAULT_PORT = 9_000;
   private static final int IDLE_SECONDS = 120;
 
   @Override
@@ -86,24 +86,26 @@ public final class RestVerticle extends VerticleBase {
 
   private Future<Integer> listen(
       RuntimeEnvironment env, List<String> hosts, List<RestRoute> routes) {
-    var edge = new RestRequestPipeline(env, new HttpRequestMetrics(env, "rest"));
-    var router = router(env, edge, routes);
+    var pipeline = new RestRequestPipeline(env, new HttpRequestMetrics(env, "rest"));
+    var router = router(env, pipeline, routes);
     var options =
         new HttpServerOptions()
             .setIdleTimeout(IDLE_SECONDS)
             .setHandle100ContinueAutomatically(true);
-    return new HttpListeners(vertx, options, hosts, "--http-port", router, edge::garbled)
-        .listen(config().getInteger("port", PORT));
+    return new HttpListeners(
+            vertx, options, hosts, "--http-port", router, pipeline::onInvalidRequest)
+        .listen(config().getInteger("port", DEFAULT_PORT));
   }
 
-  private Router router(RuntimeEnvironment env, RestRequestPipeline edge, List<RestRoute> routes) {
+  private Router router(
+      RuntimeEnvironment env, RestRequestPipeline pipeline, List<RestRoute> routes) {
     var router = Router.router(vertx);
-    var room =
+    var memoryLimiter =
         new BlockMemoryLimiter(
             env,
-            config().getLong("blockBudgetBytes", BlockMemoryLimiter.usualBytes()),
-            edge::refuseUnread);
-    router.route().handler(edge::arrive).failureHandler(edge::refused);
+            config().getLong("blockBudgetBytes", BlockMemoryLimiter.defaultBudgetBytes()),
+            pipeline::rejectBeforeBody);
+    router.route().handler(pipeline::onRequestStart).failureHandler(pipeline::onRouterFailure);
     var byPath = new LinkedHashMap<String, Map<String, RestRoute>>();
     for (var route : routes) {
       byPath
@@ -112,24 +114,24 @@ public final class RestVerticle extends VerticleBase {
     }
     byPath.forEach((pattern, byMethod) -> {
       var first = byMethod.values().iterator().next();
-      router.route(pattern).handler(context -> edge.admit(context, first));
-      if (first.takes() == RestRoute.Takes.BYTES) {
-        router.route(pattern).handler(room::admit);
+      router.route(pattern).handler(context -> pipeline.checkAccess(context, first));
+      if (first.bodyType() == RestRoute.BodyType.BYTES) {
+        router.route(pattern).handler(memoryLimiter::admit);
       }
-      if (first.takes() != RestRoute.Takes.STREAM) {
-        router.route(pattern).handler(RestVerticle::takeNoForm);
+      if (first.bodyType() != RestRoute.BodyType.STREAM) {
+        router.route(pattern).handler(RestVerticle::disableFormDecoding);
         router
             .route(pattern)
-            .handler(BodyHandler.create(false).setBodyLimit(first.takes().limitBytes()));
+            .handler(BodyHandler.create(false).setBodyLimit(first.bodyType().limitBytes()));
       }
-      router.route(pattern).handler(context -> edge.answer(context, byMethod));
+      router.route(pattern).handler(context -> pipeline.dispatch(context, byMethod));
     });
-    router.route().last().handler(context -> edge.lost(context, routes));
+    router.route().last().handler(context -> pipeline.onUnknownPath(context, routes));
     return router;
   }
 
   /// Keeps BodyHandler from decoding raw bodies as forms, which is curl's default content type.
-  private static void takeNoForm(RoutingContext context) {
+  private static void disableFormDecoding(RoutingContext context) {
     var headers = context.request().headers();
     var type = headers.get(HttpHeaders.CONTENT_TYPE);
     if (type != null && type.toLowerCase(Locale.ROOT).contains("form")) {

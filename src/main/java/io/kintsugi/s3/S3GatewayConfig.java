@@ -21,7 +21,7 @@ record S3GatewayConfig(
     @Nullable String secretKey,
     String region,
     long idleMillis,
-    long quietMillis,
+    long keepAliveMillis,
     @Nullable String domain) {
   private static final String DEVELOPMENT_SECRET = "kintsugi-secret";
 
@@ -34,14 +34,14 @@ record S3GatewayConfig(
       throw new IllegalArgumentException(
           "S3 requires accessKey and exactly one of secretFile and secretKey");
     }
-    if (idleMillis < 1 || quietMillis < 1) {
+    if (idleMillis < 1 || keepAliveMillis < 1) {
       throw new IllegalArgumentException("idleMillis and quietMillis must be positive");
     }
   }
 
-  static S3GatewayConfig of(JsonObject json) {
+  static S3GatewayConfig parse(JsonObject json) {
     return new S3GatewayConfig(
-        hosts(json),
+        parseHosts(json),
         json.getInteger("port", 9001),
         json.getString("accessKey", ""),
         json.getString("secretFile"),
@@ -53,11 +53,11 @@ record S3GatewayConfig(
   }
 
   /// Returns whether the secret is the publicly known development default.
-  boolean isKeyKnown() {
+  boolean usesDevelopmentSecret() {
     return DEVELOPMENT_SECRET.equals(secretKey);
   }
 
-  private static List<String> hosts(JsonObject json) {
+  private static List<String> parseHosts(JsonObject json) {
     var host = json.getString("host");
     return host != null
         ? List.of(host)

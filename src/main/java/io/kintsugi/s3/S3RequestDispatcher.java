@@ -42,84 +42,91 @@ import org.jspecify.annotations.Nullable;
 /// Authenticates S3 requests, parses their operation and routes them to a handler. It also closes
 /// idle connections.
 final class S3RequestDispatcher {
-  private static final Duration LOOK_PERIOD = Duration.ofSeconds(1);
+  private static final Duration IDLE_CHECK_INTERVAL = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;
   private final S3GatewayConfig config;
   private final S3Credentials credentials;
-  private final HttpRequestMetrics tally;
-  private final BucketHandlers buckets;
-  private final VersioningHandlers versioning;
-  private final ListHandlers lists;
-  private final GetHandlers reads;
-  private final PutHandlers stores;
-  private final CopyHandlers copies;
-  private final DeleteHandlers deletes;
-  private final MultipartHandlers uploads;
-  private final FederatedBucketCache mounts;
-  private final TreeCopyHandlers treeCopies;
-  private final TreeHandlers trees;
+  private final HttpRequestMetrics metrics;
+  private final BucketHandlers bucketHandlers;
+  private final VersioningHandlers versioningHandlers;
+  private final ListHandlers listHandlers;
+  private final GetHandlers getHandlers;
+  private final PutHandlers putHandlers;
+  private final CopyHandlers copyHandlers;
+  private final DeleteHandlers deleteHandlers;
+  private final MultipartHandlers multipartHandlers;
+  private final FederatedBucketCache federatedBuckets;
+  private final TreeCopyHandlers treeCopyHandlers;
+  private final TreeHandlers treeHandlers;
   private final Map<HttpConnection, ConnectionIdleTracker> connections = new HashMap<>();
 
   S3RequestDispatcher(RuntimeEnvironment env, S3GatewayConfig config, S3Credentials credentials) {
     this.env = env;
     this.config = config;
     this.credentials = credentials;
-    tally = new HttpRequestMetrics(env, "s3");
-    mounts = new FederatedBucketCache(env);
-    buckets = new BucketHandlers(env, config.region(), mounts);
-    versioning = new VersioningHandlers(env);
-    lists = new ListHandlers(env);
-    reads = new GetHandlers(env, new ShardedObjectSource(env));
-    stores = new PutHandlers(env);
-    var timeout = new KeepAliveResponse(env, Duration.ofMillis(config.quietMillis()));
-    copies = new CopyHandlers(env, timeout);
-    deletes = new DeleteHandlers(env);
-    uploads = new MultipartHandlers(env, timeout);
-    var treeStores = new TreeWriteHandlers(env, stores);
-    treeCopies = new TreeCopyHandlers(env, mounts, treeStores, timeout);
-    trees =
+    metrics = new HttpRequestMetrics(env, "s3");
+    federatedBuckets = new FederatedBucketCache(env);
+    bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);
+    versioningHandlers = new VersioningHandlers(env);
+    listHandlers = new ListHandlers(env);
+    getHandlers = new GetHandlers(env, new ShardedObjectSource(env));
+    putHandlers = new PutHandlers(env);
+    var keepAlive = new KeepAliveResponse(env, Duration.ofMillis(config.keepAliveMillis()));
+    copyHandlers = new CopyHandlers(env, keepAlive);
+    deleteHandlers = new DeleteHandlers(env);
+    multipartHandlers = new MultipartHandlers(env, keepAlive);
+    var treeWriteHandlers = new TreeWriteHandlers(env, putHandlers);
+    treeCopyHandlers = new TreeCopyHandlers(env, federatedBuckets, treeWriteHandlers, keepAlive);
+    treeHandlers =
         new TreeHandlers(
             env,
             config.region(),
-            treeStores,
-            treeCopies,
-            new TreeMultipartHandlers(env, treeStores, treeCopies, stores, uploads, timeout));
-    env.every(LOOK_PERIOD, this::look);
+            treeWriteHandlers,
+            treeCopyHandlers,
+            new TreeMultipartHandlers(
+                env,
+                treeWriteHandlers,
+                treeCopyHandlers,
+                putHandlers,
+                multipartHandlers,
+                keepAlive));
+    env.every(IDLE_CHECK_INTERVAL, this::checkIdleConnections);
   }
 
-  void connected(HttpConnection connection) {
+  void onConnection(HttpConnection connection) {
     connections.put(connection, new ConnectionIdleTracker(env, connection));
     connection.closeHandler(_ -> connections.remove(connection));
   }
 
-  private void look() {
+  private void checkIdleConnections() {
     long now = env.nanos();
     long idleNanos = Duration.ofMillis(config.idleMillis()).toNanos();
-    for (var activity : new ArrayList<>(connections.values())) {
-      activity.look(now, idleNanos);
+    for (var idleTracker : new ArrayList<>(connections.values())) {
+      idleTracker.checkIdle(now, idleNanos);
     }
   }
 
-  void requested(HttpServerRequest request) {
+  void onRequest(HttpServerRequest request) {
     request.pause();
     var connection = request.connection();
-    var activity =
+    var idleTracker =
         connections.computeIfAbsent(connection, _ -> new ConnectionIdleTracker(env, connection));
-    activity.ours();
-    activity.onIdle(() -> ChannelAccess.cut(connection));
-    var exchange = new S3Exchange(env, request, activity, tally);
+    idleTracker.suspend();
+    idleTracker.onIdle(() -> ChannelAccess.forceClose(connection));
+    var exchange = new S3Exchange(env, request, idleTracker, metrics);
     try {
-      if (config.isKeyKnown()) {
-        LocalAccessPolicy.refusePages(request, config.domain());
+      if (config.usesDevelopmentSecret()) {
+        LocalAccessPolicy.rejectCrossOriginRequests(request, config.domain());
       }
       var head =
-          S3RequestHead.of(request.method().name(), request.uri(), request.headers().entries());
-      var admission =
-          AuthenticatedRequest.of(head, credentials, config.region(), env.clock().instant());
-      var operation = S3OperationParser.parse(admission.head(), hostBucket(head));
-      exchange.asks(operation);
-      route(new S3RequestContext(exchange, admission), operation).onFailure(exchange::fail);
+          S3RequestHead.parse(request.method().name(), request.uri(), request.headers().entries());
+      var authenticated =
+          AuthenticatedRequest.authenticate(
+              head, credentials, config.region(), env.clock().instant());
+      var operation = S3OperationParser.parse(authenticated.head(), hostBucket(head));
+      exchange.setOperation(operation);
+      route(new S3RequestContext(exchange, authenticated), operation).onFailure(exchange::fail);
     } catch (RuntimeException e) {
       exchange.fail(e);
     }
@@ -138,24 +145,25 @@ final class S3RequestDispatcher {
     return name.endsWith(suffix) ? name.substring(0, name.length() - suffix.length()) : null;
   }
 
-  private Future<Void> route(S3RequestContext requested, S3Operation operation) {
-    if (!takesBody(operation)) {
-      requested.exchange().request().resume();
+  private Future<Void> route(S3RequestContext context, S3Operation operation) {
+    if (!hasBody(operation)) {
+      context.exchange().request().resume();
     }
     var bucket = operation.bucket();
-    if (bucket != null && mounts.has(bucket)) {
-      return trees.handle(requested, operation);
+    if (bucket != null && federatedBuckets.contains(bucket)) {
+      return treeHandlers.handle(context, operation);
     }
-    if (operation instanceof S3Operation.CopyObject copy && mounts.has(copy.source().bucket())) {
-      return treeCopies.object(requested, copy);
+    if (operation instanceof S3Operation.CopyObject copy
+        && federatedBuckets.contains(copy.source().bucket())) {
+      return treeCopyHandlers.copyObject(context, copy);
     }
     if (operation instanceof S3Operation.UploadPartCopy copy
-        && mounts.has(copy.source().bucket())) {
-      return treeCopies.part(requested, copy, copy.bucket(), copy.key());
+        && federatedBuckets.contains(copy.source().bucket())) {
+      return treeCopyHandlers.copyPart(context, copy, copy.bucket(), copy.key());
     }
-    var handled = handle(requested, operation);
+    var handled = handle(context, operation);
     return isRead(operation)
-        ? handled.recover(cause -> laterHeard(requested, operation, cause))
+        ? handled.recover(cause -> retryAsFederated(context, operation, cause))
         : handled;
   }
 
@@ -167,52 +175,54 @@ final class S3RequestDispatcher {
   }
 
   /// Retries a read of an unknown bucket, because a new federated bucket may not be cached yet.
-  private Future<Void> laterHeard(
-      S3RequestContext requested, S3Operation operation, Throwable cause) {
+  private Future<Void> retryAsFederated(
+      S3RequestContext context, S3Operation operation, Throwable cause) {
     var bucket = operation.bucket();
     if (bucket == null
         || cause instanceof S3GatewayException
         || !"bucket".equals(KintsugiException.from(cause).detail("what"))) {
       return Future.failedFuture(cause);
     }
-    return mounts
+    return federatedBuckets
         .load()
         .compose(_ ->
-            mounts.has(bucket) ? trees.handle(requested, operation) : Future.failedFuture(cause));
+            federatedBuckets.contains(bucket)
+                ? treeHandlers.handle(context, operation)
+                : Future.failedFuture(cause));
   }
 
-  private Future<Void> handle(S3RequestContext requested, S3Operation operation) {
+  private Future<Void> handle(S3RequestContext context, S3Operation operation) {
     return switch (operation) {
-      case S3Operation.ListBuckets _ -> buckets.list(requested);
-      case S3Operation.CreateBucket create -> buckets.create(requested, create);
-      case S3Operation.HeadBucket(var bucket) -> buckets.head(requested, bucket);
-      case S3Operation.DeleteBucket(var bucket) -> buckets.delete(requested, bucket);
-      case S3Operation.GetBucketLocation(var bucket) -> buckets.location(requested, bucket);
-      case S3Operation.GetBucketVersioning(var bucket) -> versioning.get(requested, bucket);
-      case S3Operation.PutBucketVersioning(var bucket) -> versioning.put(requested, bucket);
-      case S3Operation.GetBucketSetting get -> buckets.setting(requested, get);
-      case S3Operation.GetObjectSetting get -> reads.setting(requested, get);
-      case S3Operation.DeleteObjectTagging delete -> buckets.deleteTagging(requested, delete);
-      case S3Operation.ListObjectsV1 list -> lists.v1(requested, list);
-      case S3Operation.ListObjectsV2 list -> lists.v2(requested, list);
-      case S3Operation.ListObjectVersions list -> lists.versions(requested, list);
-      case S3Operation.GetObject get -> reads.get(requested, get);
-      case S3Operation.GetObjectAttributes get -> reads.attributes(requested, get);
-      case S3Operation.PutObject put -> stores.putObject(requested, put);
-      case S3Operation.UploadPart put -> stores.uploadPart(requested, put);
-      case S3Operation.CopyObject copy -> copies.object(requested, copy);
-      case S3Operation.UploadPartCopy copy -> copies.part(requested, copy);
-      case S3Operation.DeleteObject delete -> deletes.one(requested, delete);
-      case S3Operation.DeleteObjects(var bucket) -> deletes.many(requested, bucket);
-      case S3Operation.CreateUpload create -> uploads.create(requested, create);
-      case S3Operation.CompleteUpload complete -> uploads.complete(requested, complete);
-      case S3Operation.AbortUpload abort -> uploads.abort(requested, abort);
-      case S3Operation.ListParts list -> uploads.parts(requested, list);
-      case S3Operation.ListUploads list -> uploads.list(requested, list);
+      case S3Operation.ListBuckets _ -> bucketHandlers.list(context);
+      case S3Operation.CreateBucket create -> bucketHandlers.create(context, create);
+      case S3Operation.HeadBucket(var bucket) -> bucketHandlers.head(context, bucket);
+      case S3Operation.DeleteBucket(var bucket) -> bucketHandlers.delete(context, bucket);
+      case S3Operation.GetBucketLocation(var bucket) -> bucketHandlers.getLocation(context, bucket);
+      case S3Operation.GetBucketVersioning(var bucket) -> versioningHandlers.get(context, bucket);
+      case S3Operation.PutBucketVersioning(var bucket) -> versioningHandlers.put(context, bucket);
+      case S3Operation.GetBucketSetting get -> bucketHandlers.getSetting(context, get);
+      case S3Operation.GetObjectSetting get -> getHandlers.getSetting(context, get);
+      case S3Operation.DeleteObjectTagging delete -> bucketHandlers.deleteTagging(context, delete);
+      case S3Operation.ListObjectsV1 list -> listHandlers.listV1(context, list);
+      case S3Operation.ListObjectsV2 list -> listHandlers.listV2(context, list);
+      case S3Operation.ListObjectVersions list -> listHandlers.listVersions(context, list);
+      case S3Operation.GetObject get -> getHandlers.get(context, get);
+      case S3Operation.GetObjectAttributes get -> getHandlers.getAttributes(context, get);
+      case S3Operation.PutObject put -> putHandlers.putObject(context, put);
+      case S3Operation.UploadPart put -> putHandlers.uploadPart(context, put);
+      case S3Operation.CopyObject copy -> copyHandlers.copyObject(context, copy);
+      case S3Operation.UploadPartCopy copy -> copyHandlers.copyPart(context, copy);
+      case S3Operation.DeleteObject delete -> deleteHandlers.deleteObject(context, delete);
+      case S3Operation.DeleteObjects(var bucket) -> deleteHandlers.deleteObjects(context, bucket);
+      case S3Operation.CreateUpload create -> multipartHandlers.create(context, create);
+      case S3Operation.CompleteUpload complete -> multipartHandlers.complete(context, complete);
+      case S3Operation.AbortUpload abort -> multipartHandlers.abort(context, abort);
+      case S3Operation.ListParts list -> multipartHandlers.listParts(context, list);
+      case S3Operation.ListUploads list -> multipartHandlers.listUploads(context, list);
     };
   }
 
-  private static boolean takesBody(S3Operation operation) {
+  private static boolean hasBody(S3Operation operation) {
     return operation instanceof S3Operation.PutObject
         || operation instanceof S3Operation.UploadPart
         || operation instanceof S3Operation.CreateBucket

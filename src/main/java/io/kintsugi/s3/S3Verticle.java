@@ -17,15 +17,15 @@ public final class S3Verticle extends VerticleBase {
   private static final Logger LOG = LoggerFactory.getLogger(S3Verticle.class);
 
   private static final int RECEIVE_BYTES = 128 * 1024;
-  private static final int HEADERS_BYTES_MAX = 32 * 1024;
+  private static final int MAX_HEADER_BYTES = 32 * 1024;
 
   /// Fits a fully percent-encoded 1024-byte key and a presigned query.
-  private static final int REQUEST_LINE_BYTES_MAX = 16 * 1024;
+  private static final int MAX_REQUEST_LINE_BYTES = 16 * 1024;
 
   @Override
   public Future<?> start() {
-    var config = S3GatewayConfig.of(config());
-    return secret(config)
+    var config = S3GatewayConfig.parse(config());
+    return loadSecret(config)
         .compose(secret -> listen(config, secret))
         .onSuccess(port -> {
           vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("s3", port);
@@ -35,23 +35,24 @@ public final class S3Verticle extends VerticleBase {
 
   private Future<Integer> listen(S3GatewayConfig config, String secret) {
     var env = VertxEnvironment.of(vertx, config());
-    var edge = new S3RequestDispatcher(env, config, new S3Credentials(config.accessKey(), secret));
+    var dispatcher =
+        new S3RequestDispatcher(env, config, new S3Credentials(config.accessKey(), secret));
     return new HttpListeners(
             vertx,
             options(),
             config.hosts(),
             "--s3-port",
-            edge::requested,
+            dispatcher::onRequest,
             HttpServerRequest.DEFAULT_INVALID_REQUEST_HANDLER)
-        .onConnect(edge::connected)
+        .onConnect(dispatcher::onConnection)
         .listen(config.port());
   }
 
-  private Future<String> secret(S3GatewayConfig config) {
+  private Future<String> loadSecret(S3GatewayConfig config) {
     var file = config.secretFile();
-    var given = config.secretKey();
+    var inlineSecret = config.secretKey();
     return file == null
-        ? Future.succeededFuture(given == null ? "" : given)
+        ? Future.succeededFuture(inlineSecret == null ? "" : inlineSecret)
         : vertx
             .fileSystem()
             .readFile(file)
@@ -71,8 +72,8 @@ public final class S3Verticle extends VerticleBase {
         .setReuseAddress(true)
         .setReceiveBufferSize(RECEIVE_BYTES)
         .setMaxChunkSize(RECEIVE_BYTES)
-        .setMaxHeaderSize(HEADERS_BYTES_MAX)
-        .setMaxInitialLineLength(REQUEST_LINE_BYTES_MAX)
+        .setMaxHeaderSize(MAX_HEADER_BYTES)
+        .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
         .setCompressionSupported(false)
         .setHttp2ClearTextEnabled(false)
         .setHandle100ContinueAutomatically(false);

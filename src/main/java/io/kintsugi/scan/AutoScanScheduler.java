@@ -2,7 +2,7 @@ package io.kintsugi.scan;
 
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.catalog.CatalogScanContract;
-import io.kintsugi.contract.catalog.CatalogScanContract.ListExtents;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -24,36 +24,36 @@ final class AutoScanScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(AutoScanScheduler.class);
 
   private final RuntimeEnvironment env;
-  private final ScanCoordinator scanner;
+  private final ScanCoordinator coordinator;
   private final Map<String, String> incarnations = new HashMap<>();
-  private @Nullable Instant lastWholeEnded;
+  private @Nullable Instant lastFullScanEnded;
   private boolean starting;
-  private boolean replaceDue;
+  private boolean replacementScanDue;
 
-  AutoScanScheduler(RuntimeEnvironment env, ScanCoordinator scanner) {
+  AutoScanScheduler(RuntimeEnvironment env, ScanCoordinator coordinator) {
     this.env = env;
-    this.scanner = scanner;
+    this.coordinator = coordinator;
   }
 
   /// Compares the origins with the last full scan to detect replacements made while the node was
   /// down.
-  void recall(ScanHistory.LastWhole last, List<OriginState> origins) {
+  void restore(ScanHistory.LastFullScan last, List<OriginState> origins) {
     last.incarnations().forEach(incarnations::putIfAbsent);
-    origins.forEach(this::meet);
-    lastWholeEnded = last.ended();
+    origins.forEach(this::detectReplacement);
+    lastFullScanEnded = last.ended();
   }
 
-  void wholeEnded(Instant when) {
-    lastWholeEnded = when;
+  void onFullScanEnded(Instant endedAt) {
+    lastFullScanEnded = endedAt;
   }
 
   /// Returns whether the origin has a new incarnation, which means that it lost its data.
-  boolean meet(OriginState origin) {
+  boolean detectReplacement(OriginState origin) {
     var incarnation = origin.incarnation();
     if (incarnation == null) {
       return false;
     }
-    if (!DamageClassifier.isOurs(origin)) {
+    if (!DamageClassifier.hasValidMarker(origin)) {
       // Remember the catalog's incarnation so that a later replacement is detected.
       incarnations.putIfAbsent(origin.id(), incarnation);
       return false;
@@ -62,22 +62,23 @@ final class AutoScanScheduler {
     boolean replaced = before != null && !before.equals(incarnation);
     if (replaced) {
       LOG.info("Origin replacement detected origin={} incarnation={}", origin.id(), incarnation);
-      replaceDue = true;
+      replacementScanDue = true;
     }
     return replaced;
   }
 
   /// Describes the paused scan that blocks an overdue periodic scan, or returns null.
-  @Nullable String heldUp(@Nullable Policies known, Collection<ScanRun> runs) {
-    var ended = lastWholeEnded;
-    if (known == null || ended == null) {
+  @Nullable String blockedReason(@Nullable Policies policies, Collection<ScanRun> runs) {
+    var ended = lastFullScanEnded;
+    if (policies == null || ended == null) {
       return null;
     }
-    var due = ended.plusMillis(known.scan().defaultScanIntervalMillis());
+    var due = ended.plusMillis(policies.scan().defaultScanIntervalMillis());
     return env.clock().instant().isBefore(due)
         ? null
         : runs.stream()
-            .filter(run -> run.plan().isWhole() && run.tour() instanceof ScanStateMachine.Paused)
+            .filter(
+                run -> run.spec().isFullScan() && run.state() instanceof ScanStateMachine.Paused)
             .findFirst()
             .map(run ->
                 "%s is paused and blocks periodic scans; resume or cancel it. No full scan has completed since %s"
@@ -85,36 +86,39 @@ final class AutoScanScheduler {
             .orElse(null);
   }
 
-  void consider(Policies known, List<AutoScanPolicy.Open> open) {
-    var ended = lastWholeEnded;
+  void startIfDue(Policies policies, List<AutoScanPolicy.OpenScan> openScans) {
+    var ended = lastFullScanEnded;
     if (ended == null || starting) {
       return;
     }
-    if (replaceDue && AutoScanPolicy.isReplaceComing(open)) {
-      replaceDue = false;
+    if (replacementScanDue && AutoScanPolicy.isReplacementScanPending(openScans)) {
+      replacementScanDue = false;
     }
     var now = env.clock().instant();
     double random = env.random().nextDouble();
     var due =
-        replaceDue
-            ? AutoScanPolicy.afterReplace()
-            : AutoScanPolicy.byInterval(known.scan(), ended, now, open, random);
+        replacementScanDue
+            ? AutoScanPolicy.afterOriginReplaced()
+            : AutoScanPolicy.periodicScanIfDue(policies.scan(), ended, now, openScans, random);
     if (due != null) {
-      begin(due);
+      startScan(due);
     }
   }
 
-  private void begin(AutoScanPolicy.Due due) {
+  private void startScan(AutoScanPolicy.DueScan due) {
     starting = true;
-    var cause = due.plan().cause();
+    var cause = due.spec().cause();
     env.bus()
-        .request(CatalogScanContract.LIST_EXTENTS, new ListExtents())
-        .compose(extents -> scanner.begin(due.plan(), due.priority(), extents.objects()))
-        .onSuccess(_ -> replaceDue = replaceDue && !cause.equals(ScanSpec.REPLACE))
+        .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
+        .compose(units -> coordinator.createScan(due.spec(), due.priority(), units.objects()))
+        .onSuccess(_ -> replacementScanDue = replacementScanDue && !cause.equals(ScanSpec.REPLACE))
         .onFailure(failure ->
             LOG.atWarn()
                 .addKeyValue("code", KintsugiException.from(failure).code())
-                .log("Failed to start automatic scan cause={} error={}", cause, KintsugiException.from(failure).text()))
+                .log(
+                    "Failed to start automatic scan cause={} error={}",
+                    cause,
+                    KintsugiException.from(failure).text()))
         .onComplete(_ -> starting = false);
   }
 }

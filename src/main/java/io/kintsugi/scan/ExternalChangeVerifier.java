@@ -9,9 +9,9 @@ import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.FilesChanged;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -35,105 +35,113 @@ final class ExternalChangeVerifier {
   private static final Logger LOG = LoggerFactory.getLogger(ExternalChangeVerifier.class);
 
   /// Overflow triggers a full scan.
-  private static final int WAITING_MAX = 10_000;
+  private static final int MAX_PENDING = 10_000;
 
-  private static final int REPORTED_AT_ONCE = 200;
+  private static final int REPORT_BATCH_SIZE = 200;
   private static final long BYTES_PER_SECOND = 50_000_000;
 
-  private static final Duration SCAN_SELDOM = Duration.ofMinutes(10);
+  private static final Duration MIN_SCAN_INTERVAL = Duration.ofMinutes(10);
 
-  private record Touched(String originId, String incarnation, ShardName name) {}
+  private record ChangedShard(String originId, String incarnation, ShardName name) {}
 
   private final RuntimeEnvironment env;
-  private final Deque<Touched> waiting = new ArrayDeque<>();
+  private final Deque<ChangedShard> pending = new ArrayDeque<>();
   private List<Damage> damages = new ArrayList<>();
-  private boolean looking;
+  private boolean verifying;
   private @Nullable Long lastScanNanos;
 
   ExternalChangeVerifier(RuntimeEnvironment env) {
     this.env = env;
   }
 
-  void open() {
-    env.bus().subscribe(OriginContract.FILES_CHANGED, this::hear);
+  void start() {
+    env.bus().subscribe(OriginContract.FILES_CHANGED, this::onFilesChanged);
   }
 
-  private void hear(FilesChanged news) {
-    boolean whole = news.unsure().isEmpty();
-    for (var names : List.of(news.vanished(), news.changed())) {
+  private void onFilesChanged(FilesChanged event) {
+    boolean complete = event.overflowed().isEmpty();
+    for (var names : List.of(event.deleted(), event.changed())) {
       for (var path : names) {
         var name = StoragePaths.parse(path);
-        if (name.isPresent() && waiting.size() < WAITING_MAX) {
-          waiting.add(new Touched(news.originId(), news.incarnation(), name.get()));
+        if (name.isPresent() && pending.size() < MAX_PENDING) {
+          pending.add(new ChangedShard(event.originId(), event.incarnation(), name.get()));
         } else if (name.isPresent()) {
-          whole = false;
+          complete = false;
         }
       }
     }
-    if (!whole) {
-      scan(news.originId());
+    if (!complete) {
+      startFullScan(event.originId());
     }
-    if (!looking) {
-      next();
+    if (!verifying) {
+      verifyNext();
     }
   }
 
-  private void next() {
-    var touched = waiting.poll();
-    looking = touched != null;
-    if (touched == null || damages.size() >= REPORTED_AT_ONCE) {
-      report();
+  private void verifyNext() {
+    var shard = pending.poll();
+    verifying = shard != null;
+    if (shard == null || damages.size() >= REPORT_BATCH_SIZE) {
+      reportDamage();
     }
-    if (touched != null) {
-      look(touched)
-          .onSuccess(finding -> note(touched, finding))
+    if (shard != null) {
+      verify(shard)
+          .onSuccess(finding -> recordFinding(shard, finding))
           .onFailure(cause ->
               LOG.debug(
                   "Failed to verify changed shard shard={} error={}",
-                  touched.name(),
+                  shard.name(),
                   KintsugiException.from(cause).text()))
-          .onComplete(_ -> next());
+          .onComplete(_ -> verifyNext());
     }
   }
 
-  private Future<ShardFinding> look(Touched touched) {
+  private Future<ShardFinding> verify(ChangedShard shard) {
     return env.bus()
         .request(
-            OriginContract.VERIFY_SHARD.at(touched.originId()),
+            OriginContract.VERIFY_SHARD.at(shard.originId()),
             new VerifyShard(
-                touched.name().path(), touched.incarnation(), Depth.DEEP, null, BYTES_PER_SECOND));
+                shard.name().path(),
+                shard.incarnation(),
+                VerifyDepth.DEEP,
+                null,
+                BYTES_PER_SECOND));
   }
 
-  private void note(Touched touched, ShardFinding finding) {
-    if (!finding.evidence().isDamage()) {
+  private void recordFinding(ChangedShard shard, ShardFinding finding) {
+    if (!finding.status().isDamage()) {
       return;
     }
-    var name = touched.name();
+    var name = shard.name();
     var detail = finding.detail();
     damages.add(
         new Damage(
             name.writeId().toString(),
             name.index(),
             name.attemptId().toString(),
-            touched.originId(),
-            finding.evidence(),
+            shard.originId(),
+            finding.status(),
             finding.manifestOnly(),
             detail == null ? "modified externally" : detail));
   }
 
-  private void report() {
+  private void reportDamage() {
     if (damages.isEmpty()) {
       return;
     }
-    var met = damages;
+    var batch = damages;
     damages = new ArrayList<>();
     env.bus()
-        .request(CatalogHealContract.REPORT_DAMAGE, new ReportDamage(met, "read", null, null))
-        .onSuccess(told -> {
-          if (told.reported() > 0) {
-            LOG.info("Reported externally changed shards changed={} damaged={}", met.size(), told.reported());
+        .request(CatalogHealContract.REPORT_DAMAGE, new ReportDamage(batch, "read", null, null))
+        .onSuccess(response -> {
+          if (response.reported() > 0) {
+            LOG.info(
+                "Reported externally changed shards changed={} damaged={}",
+                batch.size(),
+                response.reported());
             env.bus()
-                .publish(HealContract.DAMAGE_REPORTED, new DamageReported("read", told.reported()));
+                .publish(
+                    HealContract.DAMAGE_REPORTED, new DamageReported("read", response.reported()));
           }
         })
         .onFailure(cause ->
@@ -142,9 +150,9 @@ final class ExternalChangeVerifier {
                 KintsugiException.from(cause).text()));
   }
 
-  private void scan(String originId) {
+  private void startFullScan(String originId) {
     long now = env.nanos();
-    if (lastScanNanos != null && now - lastScanNanos < SCAN_SELDOM.toNanos()) {
+    if (lastScanNanos != null && now - lastScanNanos < MIN_SCAN_INTERVAL.toNanos()) {
       return;
     }
     lastScanNanos = now;
@@ -153,7 +161,7 @@ final class ExternalChangeVerifier {
         .request(
             ScanContract.START_SCAN,
             new StartScan("Full", "Quick", List.of(), true, null, Priority.HIGH))
-        .onFailure(
-            cause -> LOG.warn("Failed to start scan error={}", KintsugiException.from(cause).text()));
+        .onFailure(cause ->
+            LOG.warn("Failed to start scan error={}", KintsugiException.from(cause).text()));
   }
 }

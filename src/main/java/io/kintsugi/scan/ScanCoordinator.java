@@ -12,9 +12,9 @@ import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -46,19 +46,19 @@ final class ScanCoordinator {
   private static final String STOPPED = "Stopped";
   private static final Duration TICK = Duration.ofSeconds(1);
   private static final Duration FIRST_BACKOFF = Duration.ofMillis(500);
-  private static final int BACKOFF_DOUBLINGS_MAX = 6;
+  private static final int MAX_BACKOFF_DOUBLINGS = 6;
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
 
   /// A non-transient error fails the scan once this many failures have occurred in a row.
-  private static final int FAILURES_MAX = 5;
+  private static final int MAX_CONSECUTIVE_FAILURES = 5;
 
   private static final Comparator<ScanRun> MOST_URGENT_FIRST =
       Comparator.comparing(ScanRun::priority).reversed().thenComparing(ScanRun::created);
 
   private final RuntimeEnvironment env;
   private final ScanHistory history;
-  private final ScanUnitLister itinerary;
-  private final AutoScanScheduler unasked;
+  private final ScanUnitLister unitLister;
+  private final AutoScanScheduler autoScheduler;
   private final Map<String, ScanRun> runs = new LinkedHashMap<>();
   private @Nullable Policies policies;
   private @Nullable String lastError;
@@ -68,21 +68,21 @@ final class ScanCoordinator {
   ScanCoordinator(RuntimeEnvironment env) {
     this.env = env;
     history = new ScanHistory(env);
-    itinerary = new ScanUnitLister(env);
-    unasked = new AutoScanScheduler(env, this);
+    unitLister = new ScanUnitLister(env);
+    autoScheduler = new AutoScanScheduler(env, this);
     lastCheck = env.clock().instant();
   }
 
   void start() {
-    env.bus().subscribe(PolicyContract.POLICIES_CHANGED, this::apply);
-    env.bus().subscribe(OriginContract.ORIGIN_CHANGED, this::meet);
+    env.bus().subscribe(PolicyContract.POLICIES_CHANGED, this::applyPolicies);
+    env.bus().subscribe(OriginContract.ORIGIN_CHANGED, this::onOriginChanged);
     env.every(TICK, this::tick);
     load();
   }
 
   void stop() {
     closed = true;
-    runs.values().forEach(ScanRun::breakOff);
+    runs.values().forEach(ScanRun::abortTasks);
   }
 
   /// Returns null until the policies have been loaded.
@@ -94,44 +94,47 @@ final class ScanCoordinator {
     return runs.get(scanId);
   }
 
-  ScanStatus standing(ScanRow row) {
+  ScanStatus statusOf(ScanRow row) {
     var run = runs.get(row.scanId());
     return run == null ? ScanRun.status(row) : run.status();
   }
 
-  SubsystemStatus subsystem() {
+  SubsystemStatus subsystemStatus() {
     String status = "Idle";
     if (isStopped()) {
       status = STOPPED;
     } else if (runs.values().stream()
-        .anyMatch(run -> !(run.tour() instanceof ScanStateMachine.Paused))) {
+        .anyMatch(run -> !(run.state() instanceof ScanStateMachine.Paused))) {
       status = lastError == null ? "Scanning" : "Failed";
     } else if (!runs.isEmpty()) {
       status = "Paused";
     }
-    var wrong = lastError == null ? unasked.heldUp(policies, runs.values()) : lastError;
-    return new SubsystemStatus(NAME, status, lastCheck, wrong);
+    var problem =
+        lastError == null ? autoScheduler.blockedReason(policies, runs.values()) : lastError;
+    return new SubsystemStatus(NAME, status, lastCheck, problem);
   }
 
-  Future<ScanRun> begin(ScanSpec plan, Priority priority, long objectsTotal) {
+  Future<ScanRun> createScan(ScanSpec spec, Priority priority, long objectsTotal) {
     return env.bus()
-        .request(CatalogScanContract.CREATE_SCAN, new CreateScan(JsonCodec.text(plan), priority))
+        .request(
+            CatalogScanContract.CREATE_SCAN,
+            new CreateScan(JsonCodec.encodeToString(spec), priority))
         .map(row -> {
-          var waiting = new ScanStateMachine.Waiting(ScanCheckpoint.start(objectsTotal));
-          var run = runs.computeIfAbsent(row.scanId(), _ -> new ScanRun(env, row, plan, waiting));
+          var waiting = new ScanStateMachine.Waiting(ScanCheckpoint.initial(objectsTotal));
+          var run = runs.computeIfAbsent(row.scanId(), _ -> new ScanRun(env, row, spec, waiting));
           LOG.atInfo()
               .addKeyValue("task", row.scanId())
-              .log("Scan created mode={} cause={}", plan.mode(), plan.cause());
+              .log("Scan created mode={} cause={}", spec.mode(), spec.cause());
           schedule();
           return run;
         })
-        .onFailure(_ -> adoptOpen());
+        .onFailure(_ -> adoptOpenScans());
   }
 
   /// A create request that failed may still have been committed.
-  private void adoptOpen() {
+  private void adoptOpenScans() {
     history
-        .open()
+        .listOpen()
         .onSuccess(this::adopt)
         .onFailure(cause ->
             LOG.atInfo()
@@ -139,32 +142,32 @@ final class ScanCoordinator {
                 .log("Failed to list open scans error={}", KintsugiException.from(cause).text()));
   }
 
-  private void adopt(List<ScanRow> open) {
-    open.forEach(this::take);
+  private void adopt(List<ScanRow> openScans) {
+    openScans.forEach(this::getOrAdopt);
     schedule();
   }
 
-  ScanRun take(ScanRow row) {
-    return runs.computeIfAbsent(row.scanId(), _ -> ScanRun.of(env, row));
+  ScanRun getOrAdopt(ScanRow row) {
+    return runs.computeIfAbsent(row.scanId(), _ -> ScanRun.restore(env, row));
   }
 
   Future<ScanStatus> pause(ScanRun run) {
-    run.breakOff();
-    run.active(false);
-    run.tour(ScanStateMachine.pause(run.tour()));
+    run.abortTasks();
+    run.setActive(false);
+    run.setState(ScanStateMachine.pause(run.state()));
     schedule();
     return run.save().map(_ -> run.status());
   }
 
   Future<ScanStatus> resume(ScanRun run) {
-    run.tour(ScanStateMachine.resume(run.tour()));
+    run.setState(ScanStateMachine.resume(run.state()));
     schedule();
     return run.save().map(_ -> run.status());
   }
 
   Future<ScanStatus> cancel(ScanRun run) {
-    run.breakOff();
-    return end(run, ScanStateMachine.CANCELLED, null).map(_ -> run.status());
+    run.abortTasks();
+    return finish(run, ScanStateMachine.CANCELLED, null).map(_ -> run.status());
   }
 
   private void load() {
@@ -173,34 +176,38 @@ final class ScanCoordinator {
     }
     env.bus()
         .request(PolicyContract.GET_POLICIES, new GetPolicies())
-        .compose(
-            known -> history.open().onSuccess(_ -> policies = policies == null ? known : policies))
-        .compose(open -> {
-          adopt(open);
-          return history.lastWhole();
+        .compose(currentPolicies ->
+            history
+                .listOpen()
+                .onSuccess(_ -> policies = policies == null ? currentPolicies : policies))
+        .compose(openScans -> {
+          adopt(openScans);
+          return history.findLastFullScan();
         })
         .compose(last ->
             env.bus()
                 .request(OriginContract.LIST_ORIGINS, new ListOrigins())
                 .map(origins -> {
-                  unasked.recall(last, origins.origins());
+                  autoScheduler.restore(last, origins.origins());
                   return last;
                 }))
         .onSuccess(_ -> schedule())
         .onFailure(cause -> {
           LOG.atInfo()
               .addKeyValue("code", KintsugiException.from(cause).code())
-              .log("Failed to load scan state, retrying error={}", KintsugiException.from(cause).text());
+              .log(
+                  "Failed to load scan state, retrying error={}",
+                  KintsugiException.from(cause).text());
           env.after(TICK, this::load);
         });
   }
 
-  private void apply(Policies changed) {
+  private void applyPolicies(Policies changed) {
     policies = changed;
     if (isStopped()) {
       for (var run : runs.values()) {
-        run.breakOff();
-        run.active(false);
+        run.abortTasks();
+        run.setActive(false);
       }
     }
     schedule();
@@ -210,9 +217,9 @@ final class ScanCoordinator {
     return policies != null && policies.system().status().equals(STOPPED);
   }
 
-  private void meet(OriginState origin) {
-    if (unasked.meet(origin)) {
-      considerUnasked();
+  private void onOriginChanged(OriginState origin) {
+    if (autoScheduler.detectReplacement(origin)) {
+      startAutoScanIfDue();
     }
   }
 
@@ -221,181 +228,190 @@ final class ScanCoordinator {
       return;
     }
     for (var run : List.copyOf(runs.values())) {
-      run.save().onFailure(cause -> lose(run, cause));
+      run.save().onFailure(cause -> abandon(run, cause));
     }
-    considerUnasked();
+    startAutoScanIfDue();
     schedule();
   }
 
-  private void lose(ScanRun run, Throwable cause) {
+  private void abandon(ScanRun run, Throwable cause) {
     if (runs.remove(run.scanId(), run)) {
       run.warn("Scan abandoned", KintsugiException.from(cause));
-      run.breakOff();
+      run.abortTasks();
     }
   }
 
-  private void considerUnasked() {
-    var known = policies;
-    if (known != null && !isStopped() && !closed) {
-      unasked.consider(known, runs.values().stream().map(ScanRun::open).toList());
+  private void startAutoScanIfDue() {
+    var currentPolicies = policies;
+    if (currentPolicies != null && !isStopped() && !closed) {
+      autoScheduler.startIfDue(
+          currentPolicies, runs.values().stream().map(ScanRun::toOpenScan).toList());
     }
   }
 
   /// Starts as many tasks as the limits allow. Called after every state change.
   private void schedule() {
-    var known = policies;
-    if (known == null || isStopped() || closed) {
+    var currentPolicies = policies;
+    if (currentPolicies == null || isStopped() || closed) {
       return;
     }
-    var urgent = new ArrayList<>(runs.values());
-    urgent.sort(MOST_URGENT_FIRST);
-    for (var run : urgent) {
-      while (startNext(run, known)) {
+    var byPriority = new ArrayList<>(runs.values());
+    byPriority.sort(MOST_URGENT_FIRST);
+    for (var run : byPriority) {
+      while (startNext(run, currentPolicies)) {
         lastCheck = env.clock().instant();
       }
     }
   }
 
   /// Returns whether a task was started.
-  private boolean startNext(ScanRun run, Policies known) {
+  private boolean startNext(ScanRun run, Policies currentPolicies) {
     if (run.isPlanning()) {
       return false;
     }
-    return switch (run.tour()) {
-      case ScanStateMachine.Waiting(var from) -> {
-        plan(run, from, known);
+    return switch (run.state()) {
+      case ScanStateMachine.Waiting(var checkpoint) -> {
+        planUnits(run, checkpoint, currentPolicies);
         yield false;
       }
-      case ScanStateMachine.Walking walk -> startLook(run, walk, known);
+      case ScanStateMachine.Scanning scanning -> tryStartTask(run, scanning, currentPolicies);
       case ScanStateMachine.Paused _, ScanStateMachine.Ended _ -> false;
     };
   }
 
-  private void plan(ScanRun run, ScanCheckpoint from, Policies known) {
-    run.planning(true);
-    itinerary
-        .plan(run.plan(), from, known.scan().priorityBuckets())
-        .onSuccess(walk -> {
-          run.planning(false);
+  private void planUnits(ScanRun run, ScanCheckpoint checkpoint, Policies currentPolicies) {
+    run.setPlanning(true);
+    unitLister
+        .plan(run.spec(), checkpoint, currentPolicies.scan().priorityBuckets())
+        .onSuccess(scanning -> {
+          run.setPlanning(false);
           // Discard the plan if the scan was paused or cancelled in the meantime.
-          if (run.tour() instanceof ScanStateMachine.Waiting) {
-            run.failures(0);
-            run.tour(walk);
-            run.active(true);
-            run.save().onFailure(cause -> lose(run, cause));
+          if (run.state() instanceof ScanStateMachine.Waiting) {
+            run.setFailures(0);
+            run.setState(scanning);
+            run.setActive(true);
+            run.save().onFailure(cause -> abandon(run, cause));
             schedule();
           }
         })
-        .onFailure(cause -> failed(run, cause));
+        .onFailure(cause -> onFailure(run, cause));
   }
 
-  private boolean startLook(ScanRun run, ScanStateMachine.Walking walk, Policies known) {
-    var step = ScanStateMachine.next(walk, run.plan().maxObjects());
+  private boolean tryStartTask(
+      ScanRun run, ScanStateMachine.Scanning scanning, Policies currentPolicies) {
+    var step = ScanStateMachine.nextStep(scanning, run.spec().maxObjects());
     return switch (step.action()) {
       case ScanStateMachine.Action.Wait() -> false;
       case ScanStateMachine.Action.Finish() -> {
-        end(run, ScanStateMachine.COMPLETED, null);
+        finish(run, ScanStateMachine.COMPLETED, null);
         yield false;
       }
-      case ScanStateMachine.Action.Look look -> {
-        long share = share(run, walk, known);
-        if (share == ScanBandwidthAllocator.NONE) {
+      case ScanStateMachine.Action.RunUnit action -> {
+        long bytesPerSecond = allocateBandwidth(run, scanning, currentPolicies);
+        if (bytesPerSecond == ScanBandwidthAllocator.NONE) {
           yield false;
         }
-        run.tour(step.next());
-        look(run, look, share);
+        run.setState(step.nextState());
+        runTask(run, action, bytesPerSecond);
         yield true;
       }
     };
   }
 
-  private long share(ScanRun run, ScanStateMachine.Walking walk, Policies known) {
-    int running = runs.values().stream().mapToInt(other -> other.looks().size()).sum();
-    int free = Math.max(1, known.scan().concurrentScanners()) - running;
-    if (free <= 0) {
+  private long allocateBandwidth(
+      ScanRun run, ScanStateMachine.Scanning scanning, Policies currentPolicies) {
+    int running = runs.values().stream().mapToInt(other -> other.tasks().size()).sum();
+    int freeSlots = Math.max(1, currentPolicies.scan().concurrentScanners()) - running;
+    if (freeSlots <= 0) {
       return ScanBandwidthAllocator.NONE;
     }
-    if (run.plan().depth() == Depth.QUICK) {
+    if (run.spec().depth() == VerifyDepth.QUICK) {
       return ScanBandwidthAllocator.UNLIMITED;
     }
-    long taken =
+    long allocated =
         runs.values().stream()
-            .flatMap(other -> other.looks().stream())
+            .flatMap(other -> other.tasks().stream())
             .mapToLong(ScanTask::shareBytesPerSecond)
             .sum();
-    int waiting = run.plan().maxObjects() == null ? walk.left() : 1;
-    long limit = known.scan().bandwidthLimitMbps() * BYTES_PER_MEGABYTE;
-    return ScanBandwidthAllocator.share(limit, taken, free, waiting);
+    int waiting = run.spec().maxObjects() == null ? scanning.pendingUnits() : 1;
+    long limit = currentPolicies.scan().bandwidthLimitMbps() * BYTES_PER_MEGABYTE;
+    return ScanBandwidthAllocator.allocate(limit, allocated, freeSlots, waiting);
   }
 
-  private void look(ScanRun run, ScanStateMachine.Action.Look task, long share) {
-    run.active(true);
-    var look = ScanTask.of(run.errand(share), task);
-    run.looks().add(look);
-    look.run()
+  private void runTask(ScanRun run, ScanStateMachine.Action.RunUnit action, long bytesPerSecond) {
+    run.setActive(true);
+    var task = ScanTask.create(run.newTaskContext(bytesPerSecond), action);
+    run.tasks().add(task);
+    task.run()
         .onComplete(outcome -> {
           // An aborted task has already been removed and its unit requeued.
-          if (!run.looks().remove(look) || !(run.tour() instanceof ScanStateMachine.Walking walk)) {
+          if (!run.tasks().remove(task)
+              || !(run.state() instanceof ScanStateMachine.Scanning scanning)) {
             return;
           }
           if (outcome.failed()) {
-            run.tour(ScanStateMachine.dropped(walk, task.position()));
-            run.planning(true);
-            failed(run, outcome.cause());
+            run.setState(ScanStateMachine.requeue(scanning, action.position()));
+            run.setPlanning(true);
+            onFailure(run, outcome.cause());
             return;
           }
-          run.failures(0);
+          run.setFailures(0);
           lastError = null;
-          run.found(outcome.result().issues());
-          run.tour(ScanStateMachine.looked(walk, task.position(), outcome.result().figures()));
+          run.addIssues(outcome.result().issues());
+          run.setState(
+              ScanStateMachine.onUnitCompleted(
+                  scanning, action.position(), outcome.result().counters()));
           schedule();
         });
   }
 
   /// Retries transient errors indefinitely with backoff. Other errors eventually fail the scan.
-  private void failed(ScanRun run, Throwable cause) {
+  private void onFailure(ScanRun run, Throwable cause) {
     var failure = KintsugiException.from(cause);
-    boolean away =
+    boolean isTransient =
         failure.is(FailureCode.UNAVAILABLE)
             || failure.is(FailureCode.TIMEOUT)
             || failure.is(FailureCode.CANCELLED);
-    int failures = run.failures(run.failures() + 1);
+    int failures = run.setFailures(run.failures() + 1);
     lastError = failure.text();
     run.warn("Scan step failed failures=" + failures, failure);
-    if (!away && failures >= FAILURES_MAX) {
-      run.planning(false);
-      run.breakOff();
-      end(run, ScanStateMachine.FAILED, failure.text());
+    if (!isTransient && failures >= MAX_CONSECUTIVE_FAILURES) {
+      run.setPlanning(false);
+      run.abortTasks();
+      finish(run, ScanStateMachine.FAILED, failure.text());
       return;
     }
-    var delay = FIRST_BACKOFF.multipliedBy(1L << Math.min(failures, BACKOFF_DOUBLINGS_MAX));
+    var delay = FIRST_BACKOFF.multipliedBy(1L << Math.min(failures, MAX_BACKOFF_DOUBLINGS));
     env.after(
         delay,
         () -> {
-          run.planning(false);
+          run.setPlanning(false);
           schedule();
         });
   }
 
-  private Future<Void> end(ScanRun run, String status, @Nullable String reason) {
-    run.active(false);
-    run.tour(ScanStateMachine.end(run.tour(), status, reason, run.activeMillis()));
-    return run.save().onSuccess(_ -> ended(run, status)).onFailure(cause -> lose(run, cause));
+  private Future<Void> finish(ScanRun run, String status, @Nullable String reason) {
+    run.setActive(false);
+    run.setState(ScanStateMachine.end(run.state(), status, reason, run.activeMillis()));
+    return run.save()
+        .onSuccess(_ -> onFinished(run, status))
+        .onFailure(cause -> abandon(run, cause));
   }
 
-  private void ended(ScanRun run, String status) {
+  private void onFinished(ScanRun run, String status) {
     if (!runs.remove(run.scanId(), run)) {
       return;
     }
-    var end = run.status();
+    var finalStatus = run.status();
     LOG.atInfo()
         .addKeyValue("task", run.scanId())
-        .log("Scan ended status={} unreachableOrigins={}", status, end.unreachableOrigins());
-    if (status.equals(ScanStateMachine.COMPLETED) && run.plan().isWhole()) {
-      unasked.wholeEnded(env.clock().instant());
+        .log(
+            "Scan ended status={} unreachableOrigins={}", status, finalStatus.unreachableOrigins());
+    if (status.equals(ScanStateMachine.COMPLETED) && run.spec().isFullScan()) {
+      autoScheduler.onFullScanEnded(env.clock().instant());
       lastError = null;
     }
-    var event = new ScanEnded(run.scanId(), status, end.progress());
+    var event = new ScanEnded(run.scanId(), status, finalStatus.progress());
     env.bus().publish(ScanContract.SCAN_ENDED, event);
     schedule();
   }

@@ -21,7 +21,7 @@ final class ScanHistory {
   private static final int ROWS_PER_PAGE = 100;
 
   /// Limits how far back a filtered query searches.
-  private static final int PAGES_MAX = 20;
+  private static final int MAX_PAGES = 20;
 
   private final RuntimeEnvironment env;
 
@@ -29,8 +29,8 @@ final class ScanHistory {
   ///
   /// @param ended its end time, or the cluster's creation time if there was none
   /// @param incarnations the origin incarnations at its start, by origin id
-  record LastWhole(Instant ended, Map<String, String> incarnations) {
-    LastWhole {
+  record LastFullScan(Instant ended, Map<String, String> incarnations) {
+    LastFullScan {
       incarnations = Map.copyOf(incarnations);
     }
   }
@@ -50,18 +50,18 @@ final class ScanHistory {
     return env.bus().request(CatalogScanContract.FIND_SCAN, new FindScan(scanId));
   }
 
-  Future<List<ScanRow>> open() {
-    return open(new ArrayList<>(), null);
+  Future<List<ScanRow>> listOpen() {
+    return listOpen(new ArrayList<>(), null);
   }
 
-  private Future<List<ScanRow>> open(List<ScanRow> found, @Nullable String after) {
+  private Future<List<ScanRow>> listOpen(List<ScanRow> rows, @Nullable String after) {
     var request = new CatalogScanContract.ListScans(true, after, ROWS_PER_PAGE);
     return env.bus()
         .request(CatalogScanContract.LIST_SCANS, request)
         .compose(page -> {
-          found.addAll(page.scans());
+          rows.addAll(page.scans());
           var next = page.nextAfter();
-          return next == null ? Future.succeededFuture(found) : open(found, next);
+          return next == null ? Future.succeededFuture(rows) : listOpen(rows, next);
         });
   }
 
@@ -71,52 +71,53 @@ final class ScanHistory {
         new ArrayList<>(),
         request.after(),
         request.max(),
-        PAGES_MAX,
+        MAX_PAGES,
         row -> status == null || row.status().equalsIgnoreCase(status));
   }
 
-  Future<LastWhole> lastWhole() {
-    return collect(new ArrayList<>(), null, 1, PAGES_MAX, ScanHistory::isWhole)
+  Future<LastFullScan> findLastFullScan() {
+    return collect(new ArrayList<>(), null, 1, MAX_PAGES, ScanHistory::isCompletedFullScan)
         .compose(page -> {
           if (!page.rows().isEmpty()) {
             var row = page.rows().getFirst();
             var ended = row.ended();
             return Future.succeededFuture(
-                new LastWhole(
-                    ended == null ? row.created() : ended, ScanRun.bookmark(row).incarnations()));
+                new LastFullScan(
+                    ended == null ? row.created() : ended,
+                    ScanRun.decodeCheckpoint(row).incarnations()));
           }
           return env.bus()
               .request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
-              .map(cluster -> new LastWhole(cluster.created(), Map.of()));
+              .map(cluster -> new LastFullScan(cluster.created(), Map.of()));
         });
   }
 
-  private static boolean isWhole(ScanRow row) {
-    return row.status().equals(ScanStateMachine.COMPLETED) && ScanRun.plan(row).isWhole();
+  private static boolean isCompletedFullScan(ScanRow row) {
+    return row.status().equals(ScanStateMachine.COMPLETED) && ScanRun.decodeSpec(row).isFullScan();
   }
 
   private Future<Page> collect(
-      List<ScanRow> found,
+      List<ScanRow> rows,
       @Nullable String after,
       int max,
       int pagesLeft,
-      Predicate<ScanRow> wanted) {
+      Predicate<ScanRow> filter) {
     var request = new CatalogScanContract.ListScans(false, after, ROWS_PER_PAGE);
     return env.bus()
         .request(CatalogScanContract.LIST_SCANS, request)
         .compose(page -> {
           for (var row : page.scans()) {
-            if (found.size() == max) {
-              return Future.succeededFuture(new Page(found, found.getLast().scanId()));
+            if (rows.size() == max) {
+              return Future.succeededFuture(new Page(rows, rows.getLast().scanId()));
             }
-            if (wanted.test(row)) {
-              found.add(row);
+            if (filter.test(row)) {
+              rows.add(row);
             }
           }
           var next = page.nextAfter();
-          return next == null || pagesLeft == 1 || found.size() == max
-              ? Future.succeededFuture(new Page(found, next))
-              : collect(found, next, max, pagesLeft - 1, wanted);
+          return next == null || pagesLeft == 1 || rows.size() == max
+              ? Future.succeededFuture(new Page(rows, next))
+              : collect(rows, next, max, pagesLeft - 1, filter);
         });
   }
 }

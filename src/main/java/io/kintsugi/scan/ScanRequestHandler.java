@@ -9,9 +9,9 @@ import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.ScanContract.StartScan;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
-import io.kintsugi.contract.catalog.CatalogContract.GetStanding;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogScanContract;
-import io.kintsugi.contract.catalog.CatalogScanContract.ListExtents;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -30,86 +30,87 @@ final class ScanRequestHandler {
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
 
   private final RuntimeEnvironment env;
-  private final ScanCoordinator scanner;
+  private final ScanCoordinator coordinator;
   private final ScanHistory history;
 
-  private record Size(long objects, long bytes) {}
+  private record ScopeSize(long objects, long bytes) {}
 
-  ScanRequestHandler(RuntimeEnvironment env, ScanCoordinator scanner) {
+  ScanRequestHandler(RuntimeEnvironment env, ScanCoordinator coordinator) {
     this.env = env;
-    this.scanner = scanner;
+    this.coordinator = coordinator;
     history = new ScanHistory(env);
   }
 
-  void open() {
+  void register() {
     var bus = env.bus();
     bus.handle(ScanContract.START_SCAN, this::start);
     bus.handle(
-        ScanContract.GET_SCAN, request -> history.find(request.scanId()).map(scanner::standing));
+        ScanContract.GET_SCAN,
+        request -> history.find(request.scanId()).map(coordinator::statusOf));
     bus.handle(ScanContract.LIST_SCANS, this::list);
     bus.handle(
         ScanContract.PAUSE_SCAN,
-        request -> change(request, ScanStateMachine.PAUSED, scanner::pause));
+        request -> changeState(request, ScanStateMachine.PAUSED, coordinator::pause));
     bus.handle(
         ScanContract.RESUME_SCAN,
-        request -> change(request, ScanStateMachine.SCANNING, scanner::resume));
+        request -> changeState(request, ScanStateMachine.SCANNING, coordinator::resume));
     bus.handle(
         ScanContract.CANCEL_SCAN,
-        request -> change(request, ScanStateMachine.CANCELLED, scanner::cancel));
-    bus.handle(ScanContract.STATUS, _ -> Future.succeededFuture(scanner.subsystem()));
+        request -> changeState(request, ScanStateMachine.CANCELLED, coordinator::cancel));
+    bus.handle(ScanContract.STATUS, _ -> Future.succeededFuture(coordinator.subsystemStatus()));
   }
 
   private Future<ScanStarted> start(StartScan request) {
     if (!request.strategy().equalsIgnoreCase(ScanSpec.FULL)) {
-      return refuse("strategy", refusal(request.strategy()));
+      return rejectField("strategy", unsupportedStrategyMessage(request.strategy()));
     }
-    var policies = scanner.policies();
-    var word = request.mode();
-    if (word == null) {
-      word = policies == null ? "Normal" : policies.scan().defaultScanMode();
+    var policies = coordinator.policies();
+    var modeName = request.mode();
+    if (modeName == null) {
+      modeName = policies == null ? "Normal" : policies.scan().defaultScanMode();
     }
-    var mode = ScanSpec.mode(word);
+    var mode = ScanSpec.parseMode(modeName);
     if (mode == null) {
-      return refuse("mode", "mode must be Quick, Normal or Deep, not " + word);
+      return rejectField("mode", "mode must be Quick, Normal or Deep, not " + modeName);
     }
     var maxObjects = request.maxObjects();
     if (maxObjects != null && maxObjects < 1) {
-      return refuse("max_objects", "max_objects must be at least 1, not " + maxObjects);
+      return rejectField("max_objects", "max_objects must be at least 1, not " + maxObjects);
     }
-    var plan =
+    var spec =
         new ScanSpec(
             ScanSpec.FULL,
             mode,
             request.buckets(),
             request.includeSystemObjects(),
             maxObjects,
-            ScanSpec.ASKED);
+            ScanSpec.ON_DEMAND);
     long limit = policies == null ? 0 : policies.scan().bandwidthLimitMbps() * BYTES_PER_MEGABYTE;
-    return known(plan.buckets())
-        .compose(_ -> size(plan))
+    return requireBucketsExist(spec.buckets())
+        .compose(_ -> estimateSize(spec))
         .compose(size ->
-            scanner
-                .begin(plan, request.priority(), size.objects())
+            coordinator
+                .createScan(spec, request.priority(), size.objects())
                 .map(run ->
                     new ScanStarted(
                         run.scanId(),
                         ScanStateMachine.STARTED,
                         ScanEstimator.durationMillis(
-                            plan.depth(), size.objects(), size.bytes(), limit),
+                            spec.depth(), size.objects(), size.bytes(), limit),
                         size.objects())));
   }
 
-  private static String refusal(String strategy) {
-    for (String later : ScanSpec.LATER_STRATEGIES) {
-      if (later.equalsIgnoreCase(strategy)) {
-        return "strategy " + later + " is not available yet; use Full";
+  private static String unsupportedStrategyMessage(String strategy) {
+    for (String planned : ScanSpec.PLANNED_STRATEGIES) {
+      if (planned.equalsIgnoreCase(strategy)) {
+        return "strategy " + planned + " is not available yet; use Full";
       }
     }
     return "strategy must be Full, not " + strategy;
   }
 
   /// Scanning a nonexistent bucket would misleadingly report no issues.
-  private Future<?> known(List<String> buckets) {
+  private Future<?> requireBucketsExist(List<String> buckets) {
     return Future.all(
             buckets.stream()
                 .map(name -> env.bus().request(CatalogContract.GET_BUCKET, new GetBucket(name)))
@@ -126,71 +127,76 @@ final class ScanRequestHandler {
         });
   }
 
-  private Future<Size> size(ScanSpec plan) {
-    Future<Size> whole =
-        plan.buckets().isEmpty()
+  private Future<ScopeSize> estimateSize(ScanSpec spec) {
+    Future<ScopeSize> total =
+        spec.buckets().isEmpty()
             ? env.bus()
-                .request(CatalogScanContract.LIST_EXTENTS, new ListExtents())
-                .map(extents -> new Size(extents.objects(), extents.bytes()))
+                .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
+                .map(units -> new ScopeSize(units.objects(), units.bytes()))
             : env.bus()
-                .request(CatalogContract.GET_STANDING, new GetStanding())
-                .map(standing -> {
+                .request(CatalogContract.GET_DURABILITY, new GetDurability())
+                .map(durability -> {
                   long objects = 0;
                   long bytes = 0;
-                  for (var bucket : standing.buckets()) {
-                    if (plan.buckets().contains(bucket.bucket())) {
+                  for (var bucket : durability.buckets()) {
+                    if (spec.buckets().contains(bucket.bucket())) {
                       objects += bucket.objects();
                       bytes += bucket.bytes();
                     }
                   }
-                  return new Size(objects, bytes);
+                  return new ScopeSize(objects, bytes);
                 });
-    return whole.map(size -> atMost(size, plan.maxObjects()));
+    return total.map(size -> limitTo(size, spec.maxObjects()));
   }
 
-  private static Size atMost(Size size, @Nullable Long maxObjects) {
+  private static ScopeSize limitTo(ScopeSize size, @Nullable Long maxObjects) {
     if (maxObjects == null || size.objects() <= maxObjects) {
       return size;
     }
-    return new Size(maxObjects, Math.round((double) size.bytes() * maxObjects / size.objects()));
+    return new ScopeSize(
+        maxObjects, Math.round((double) size.bytes() * maxObjects / size.objects()));
   }
 
   private Future<ScanList> list(ListScans request) {
     if (request.max() < 1 || request.max() > MAX_PER_PAGE) {
-      return refuse("max", "max must be 1 to " + MAX_PER_PAGE + ", not " + request.max());
+      return rejectField("max", "max must be 1 to " + MAX_PER_PAGE + ", not " + request.max());
     }
     return history
         .list(request)
         .map(page ->
-            new ScanList(page.rows().stream().map(scanner::standing).toList(), page.nextAfter()));
+            new ScanList(
+                page.rows().stream().map(coordinator::statusOf).toList(), page.nextAfter()));
   }
 
   /// Applies a transition to an open scan. Succeeds if the scan already ended in the target state.
-  private Future<ScanStatus> change(
-      ScanId request, String wanted, Function<ScanRun, Future<ScanStatus>> change) {
-    var run = scanner.find(request.scanId());
+  private Future<ScanStatus> changeState(
+      ScanId request, String targetStatus, Function<ScanRun, Future<ScanStatus>> transition) {
+    var run = coordinator.find(request.scanId());
     if (run != null) {
-      return change.apply(run);
+      return transition.apply(run);
     }
     return history
         .find(request.scanId())
         .compose(row -> {
           if (row.ended() == null) {
             // The scan is open but has not been loaded since the process started.
-            return change.apply(scanner.take(row));
+            return transition.apply(coordinator.getOrAdopt(row));
           }
-          return row.status().equals(wanted)
+          return row.status().equals(targetStatus)
               ? Future.succeededFuture(ScanRun.status(row))
-              : Future.failedFuture(notOpen(row.scanId(), row.status()));
+              : Future.failedFuture(alreadyEnded(row.scanId(), row.status()));
         });
   }
 
-  private static KintsugiException notOpen(String scanId, String status) {
+  private static KintsugiException alreadyEnded(String scanId, String status) {
     return KintsugiException.of(
-        FailureCode.CONFLICT, "Cannot change scan " + scanId + ": it is already " + status, "what", "scan-ended");
+        FailureCode.CONFLICT,
+        "Cannot change scan " + scanId + ": it is already " + status,
+        "what",
+        "scan-ended");
   }
 
-  private static <T> Future<T> refuse(String field, String message) {
+  private static <T> Future<T> rejectField(String field, String message) {
     return Future.failedFuture(
         KintsugiException.of(FailureCode.INVALID_REQUEST, message, "field", field));
   }

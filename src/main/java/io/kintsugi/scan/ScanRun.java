@@ -33,96 +33,103 @@ import org.slf4j.LoggerFactory;
 /// The in-memory state of one open scan: its state machine, running tasks and unsaved progress.
 final class ScanRun {
   private static final Logger LOG = LoggerFactory.getLogger(ScanRun.class);
-  private static final Duration SAVE_AGAIN = Duration.ofSeconds(1);
+  private static final Duration SAVE_RETRY_DELAY = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;
   private final String scanId;
-  private final ScanSpec plan;
+  private final ScanSpec spec;
   private final Priority priority;
   private final Instant created;
-  private final CommitWatermarkCache horizon;
-  private final Set<ScanTask> looks = new LinkedHashSet<>();
+  private final CommitWatermarkCache watermark;
+  private final Set<ScanTask> tasks = new LinkedHashSet<>();
   private final List<Issue> unsavedIssues = new ArrayList<>();
-  private ScanStateMachine tour;
+  private ScanStateMachine state;
   private long version;
   private long activeMillis;
   private long activeSinceNanos;
   private boolean active;
-  private boolean changed;
+  private boolean dirty;
   private boolean planning;
   private int failures;
   private @Nullable Future<Void> saving;
 
-  ScanRun(RuntimeEnvironment env, ScanRow row, ScanSpec plan, ScanStateMachine tour) {
+  ScanRun(RuntimeEnvironment env, ScanRow row, ScanSpec spec, ScanStateMachine state) {
     this.env = env;
     scanId = row.scanId();
     priority = row.priority();
     created = row.created();
-    horizon = new CommitWatermarkCache(env);
+    watermark = new CommitWatermarkCache(env);
     version = row.version();
-    this.plan = plan;
-    this.tour = tour;
-    activeMillis = ScanStateMachine.bookmark(tour, 0).activeMillis();
+    this.spec = spec;
+    this.state = state;
+    activeMillis = ScanStateMachine.checkpointOf(state, 0).activeMillis();
   }
 
-  static ScanRun of(RuntimeEnvironment env, ScanRow row) {
-    var from = bookmark(row);
-    var waiting = new ScanStateMachine.Waiting(from);
+  static ScanRun restore(RuntimeEnvironment env, ScanRow row) {
+    var checkpoint = decodeCheckpoint(row);
+    var waiting = new ScanStateMachine.Waiting(checkpoint);
     boolean paused = row.status().equals(ScanStateMachine.PAUSED);
     return new ScanRun(
-        env, row, plan(row), paused ? new ScanStateMachine.Paused(waiting) : waiting);
+        env, row, decodeSpec(row), paused ? new ScanStateMachine.Paused(waiting) : waiting);
   }
 
-  static ScanSpec plan(ScanRow row) {
+  static ScanSpec decodeSpec(ScanRow row) {
     return JsonCodec.decode(row.definitionJson(), ScanSpec.class);
   }
 
-  static ScanCheckpoint bookmark(ScanRow row) {
-    var state = row.stateJson();
-    return state == null ? ScanCheckpoint.START : JsonCodec.decode(state, ScanCheckpoint.class);
+  static ScanCheckpoint decodeCheckpoint(ScanRow row) {
+    var stateJson = row.stateJson();
+    return stateJson == null
+        ? ScanCheckpoint.INITIAL
+        : JsonCodec.decode(stateJson, ScanCheckpoint.class);
   }
 
   /// Returns the status of a scan that is not loaded in this process.
   static ScanStatus status(ScanRow row) {
-    var plan = plan(row);
-    var at = bookmark(row);
+    var spec = decodeSpec(row);
+    var checkpoint = decodeCheckpoint(row);
     boolean completed = row.status().equals(ScanStateMachine.COMPLETED);
     return new ScanStatus(
         row.scanId(),
-        plan.strategy(),
-        plan.mode(),
+        spec.strategy(),
+        spec.mode(),
         row.priority(),
         row.status(),
         ScanEstimator.progress(
-            at.figures(), at.fraction(), at.objectsTotal(), at.activeMillis(), completed),
+            checkpoint.counters(),
+            checkpoint.fraction(),
+            checkpoint.objectsTotal(),
+            checkpoint.activeMillis(),
+            completed),
         row.created(),
         row.ended(),
-        at.reason(),
-        at.figures().unreachableOrigins());
+        checkpoint.reason(),
+        checkpoint.counters().unreachableOrigins());
   }
 
   String scanId() {
     return scanId;
   }
 
-  AutoScanPolicy.Open open() {
-    boolean fresh = tour instanceof ScanStateMachine.Waiting(var from) && !from.begun();
-    return new AutoScanPolicy.Open(plan, fresh);
+  AutoScanPolicy.OpenScan toOpenScan() {
+    boolean notStarted =
+        state instanceof ScanStateMachine.Waiting(var checkpoint) && !checkpoint.started();
+    return new AutoScanPolicy.OpenScan(spec, notStarted);
   }
 
-  void warn(String what, KintsugiException failure) {
+  void warn(String event, KintsugiException failure) {
     LOG.atWarn()
         .addKeyValue("task", scanId)
         .addKeyValue("code", failure.code())
-        .log("{}: {}", what, failure.text());
+        .log("{}: {}", event, failure.text());
   }
 
-  ScanTaskContext errand(long shareBytesPerSecond) {
-    return new ScanTaskContext(env, scanId, plan, shareBytesPerSecond, horizon, this::found);
+  ScanTaskContext newTaskContext(long shareBytesPerSecond) {
+    return new ScanTaskContext(env, scanId, spec, shareBytesPerSecond, watermark, this::addIssues);
   }
 
-  ScanSpec plan() {
-    return plan;
+  ScanSpec spec() {
+    return spec;
   }
 
   Priority priority() {
@@ -133,24 +140,24 @@ final class ScanRun {
     return created;
   }
 
-  ScanStateMachine tour() {
-    return tour;
+  ScanStateMachine state() {
+    return state;
   }
 
-  Set<ScanTask> looks() {
-    return looks;
+  Set<ScanTask> tasks() {
+    return tasks;
   }
 
   boolean isPlanning() {
     return planning;
   }
 
-  void planning(boolean now) {
-    planning = now;
+  void setPlanning(boolean value) {
+    planning = value;
   }
 
-  int failures(int now) {
-    failures = now;
+  int setFailures(int value) {
+    failures = value;
     return failures;
   }
 
@@ -158,74 +165,77 @@ final class ScanRun {
     return failures;
   }
 
-  void tour(ScanStateMachine next) {
-    tour = next;
-    changed = true;
+  void setState(ScanStateMachine next) {
+    state = next;
+    dirty = true;
   }
 
   /// Starts or stops the stopwatch that excludes paused time.
-  void active(boolean now) {
+  void setActive(boolean value) {
     activeMillis = activeMillis();
     activeSinceNanos = env.nanos();
-    active = now;
+    active = value;
   }
 
   long activeMillis() {
-    long since = active ? (env.nanos() - activeSinceNanos) / 1_000_000 : 0;
-    return activeMillis + since;
+    long elapsedMillis = active ? (env.nanos() - activeSinceNanos) / 1_000_000 : 0;
+    return activeMillis + elapsedMillis;
   }
 
-  void found(List<Issue> issues) {
+  void addIssues(List<Issue> issues) {
     unsavedIssues.addAll(issues);
-    changed = true;
+    dirty = true;
   }
 
   /// Cancels all running tasks and requeues their units.
-  void breakOff() {
-    var broken = List.copyOf(looks);
-    looks.clear();
-    tour = ScanStateMachine.still(tour);
-    broken.forEach(ScanTask::cancel);
+  void abortTasks() {
+    var aborted = List.copyOf(tasks);
+    tasks.clear();
+    state = ScanStateMachine.requeueRunning(state);
+    aborted.forEach(ScanTask::cancel);
   }
 
   ScanStatus status() {
-    var at = ScanStateMachine.bookmark(tour, activeMillis());
-    var inner = tour instanceof ScanStateMachine.Paused(var of) ? of : tour;
-    var figures = inner instanceof ScanStateMachine.Walking walk ? walk.found() : at.figures();
-    double fraction = at.fraction();
-    if (inner instanceof ScanStateMachine.Walking walk) {
-      double running = looks.stream().mapToDouble(ScanTask::fraction).sum();
-      fraction += running / Math.max(1, walk.leaves().size());
+    var checkpoint = ScanStateMachine.checkpointOf(state, activeMillis());
+    var inner = state instanceof ScanStateMachine.Paused(var previous) ? previous : state;
+    var counters =
+        inner instanceof ScanStateMachine.Scanning scanning
+            ? scanning.totalCounters()
+            : checkpoint.counters();
+    double fraction = checkpoint.fraction();
+    if (inner instanceof ScanStateMachine.Scanning scanning) {
+      double running = tasks.stream().mapToDouble(ScanTask::fraction).sum();
+      fraction += running / Math.max(1, scanning.units().size());
     }
-    var word = word();
+    var status = visibleStatus();
     return new ScanStatus(
         scanId,
-        plan.strategy(),
-        plan.mode(),
+        spec.strategy(),
+        spec.mode(),
         priority,
-        word,
+        status,
         ScanEstimator.progress(
-            figures,
+            counters,
             fraction,
-            at.objectsTotal(),
+            checkpoint.objectsTotal(),
             activeMillis(),
-            word.equals(ScanStateMachine.COMPLETED)),
+            status.equals(ScanStateMachine.COMPLETED)),
         created,
         null,
-        at.reason(),
-        figures.unreachableOrigins());
+        checkpoint.reason(),
+        counters.unreachableOrigins());
   }
 
   /// Hides a final status until it is saved. Otherwise a client could miss unsaved issues or see
   /// the status revert after a crash.
-  private String word() {
-    return tour instanceof ScanStateMachine.Ended && !isSaved()
+  private String visibleStatus() {
+    return state instanceof ScanStateMachine.Ended && !isSaved()
         ? ScanStateMachine.SCANNING
-        : ScanStateMachine.word(tour);
+        : ScanStateMachine.statusOf(state);
   }
 
   private boolean isSaved() {
-    return !changed && unsavedIssues.isEmpty() && saving == null;
+    return !dirty && unsavedIssues.isEmpty() && saving == null;
   }
 
   /// Saves the checkpoint and new issues, one request at a time. Retries transient errors; fails if
@@ -235,13 +245,14 @@ final class ScanRun {
     if (running != null) {
       return running.compose(_ -> save());
     }
-    if (!changed && unsavedIssues.isEmpty()) {
+    if (!dirty && unsavedIssues.isEmpty()) {
       return Future.succeededFuture();
     }
-    changed = false;
+    dirty = false;
     var issues = List.copyOf(unsavedIssues);
-    var state = JsonCodec.text(ScanStateMachine.bookmark(tour, activeMillis()));
-    var request = new SaveScan(scanId, version, ScanStateMachine.word(tour), state, issues);
+    var stateJson = JsonCodec.encodeToString(ScanStateMachine.checkpointOf(state, activeMillis()));
+    var request =
+        new SaveScan(scanId, version, ScanStateMachine.statusOf(state), stateJson, issues);
     var saved =
         env.bus()
             .request(CatalogScanContract.SAVE_SCAN, request)
@@ -254,12 +265,12 @@ final class ScanRun {
     return saved
         .onComplete(_ -> saving = null)
         .recover(cause -> {
-          changed = true;
-          return recover(KintsugiException.from(cause), state);
+          dirty = true;
+          return onSaveFailed(KintsugiException.from(cause), stateJson);
         });
   }
 
-  private Future<Void> recover(KintsugiException failure, String state) {
+  private Future<Void> onSaveFailed(KintsugiException failure, String stateJson) {
     if (failure.is(FailureCode.NOT_FOUND)) {
       return Future.failedFuture(failure);
     }
@@ -267,24 +278,24 @@ final class ScanRun {
     if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.TIMEOUT)) {
       return env.bus()
           .request(CatalogScanContract.FIND_SCAN, new FindScan(scanId))
-          .compose(row -> adopt(row, state, failure));
+          .compose(row -> reconcile(row, stateJson, failure));
     }
-    return again();
+    return retrySave();
   }
 
   /// Resolves a save with an unknown result by comparing the stored checkpoint.
-  private Future<Void> adopt(ScanRow row, String state, KintsugiException failure) {
-    boolean ours = state.equals(row.stateJson());
-    if (!ours && row.version() != version) {
+  private Future<Void> reconcile(ScanRow row, String stateJson, KintsugiException failure) {
+    boolean wasSaved = stateJson.equals(row.stateJson());
+    if (!wasSaved && row.version() != version) {
       return Future.failedFuture(failure);
     }
     version = row.version();
-    return again();
+    return retrySave();
   }
 
-  private Future<Void> again() {
+  private Future<Void> retrySave() {
     var promise = Promise.<Void>promise();
-    env.after(SAVE_AGAIN, () -> save().onComplete(promise));
+    env.after(SAVE_RETRY_DELAY, () -> save().onComplete(promise));
     return promise.future();
   }
 }

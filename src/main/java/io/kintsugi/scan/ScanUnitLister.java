@@ -1,17 +1,15 @@
 package io.kintsugi.scan;
 
 import io.kintsugi.contract.catalog.CatalogPackContract;
+import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
-import io.kintsugi.contract.catalog.CatalogPackContract.Scope;
-import io.kintsugi.contract.catalog.CatalogPackContract.SumPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.SummarizePacks;
 import io.kintsugi.contract.catalog.CatalogScanContract;
-import io.kintsugi.contract.catalog.CatalogScanContract.ListExtents;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
-import io.kintsugi.contract.origin.OriginContract.ListLeaves;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.scan.task.DamageClassifier;
@@ -37,7 +35,7 @@ import org.slf4j.LoggerFactory;
 final class ScanUnitLister {
   private static final Logger LOG = LoggerFactory.getLogger(ScanUnitLister.class);
   private static final int ROWS_PER_PAGE = 1000;
-  private static final int PACKS_PER_SUM = 64;
+  private static final int PACKS_PER_REQUEST = 64;
 
   private final RuntimeEnvironment env;
 
@@ -46,35 +44,36 @@ final class ScanUnitLister {
   }
 
   /// Returns the running state that continues from the checkpoint.
-  Future<ScanStateMachine.Walking> plan(
-      ScanSpec plan, ScanCheckpoint from, List<String> priorityBuckets) {
-    var leaves = new TreeSet<String>();
+  Future<ScanStateMachine.Scanning> plan(
+      ScanSpec spec, ScanCheckpoint checkpoint, List<String> priorityBuckets) {
+    var partitions = new TreeSet<String>();
     var packs = new ArrayList<PackRef>();
     var incarnations = new HashMap<String, String>();
     return env.bus()
-        .request(CatalogScanContract.LIST_EXTENTS, new ListExtents())
-        .compose(extents -> {
-          leaves.addAll(extents.leaves());
-          return askOrigins(leaves, incarnations);
+        .request(CatalogScanContract.LIST_PARTITIONS, new CatalogScanContract.ListPartitions())
+        .compose(units -> {
+          partitions.addAll(units.partitions());
+          return queryOrigins(partitions, incarnations);
         })
         .compose(_ -> listPacks(packs, null))
         .compose(_ ->
-            from.begun() || priorityBuckets.isEmpty()
+            checkpoint.started() || priorityBuckets.isEmpty()
                 ? Future.succeededFuture(List.<String>of())
-                : priority(plan, List.copyOf(leaves), packs, priorityBuckets))
-        .map(first -> {
-          var extents = new TreeSet<>(leaves);
-          packs.forEach(pack -> extents.add(extent(plan, pack)));
-          return ScanStateMachine.begin(from, List.copyOf(extents), first, incarnations);
+                : findPriorityUnits(spec, List.copyOf(partitions), packs, priorityBuckets))
+        .map(priorityUnits -> {
+          var units = new TreeSet<>(partitions);
+          packs.forEach(pack -> units.add(unitId(spec, pack)));
+          return ScanStateMachine.start(
+              checkpoint, List.copyOf(units), priorityUnits, incarnations);
         });
   }
 
   /// A quick scan without an object limit checks all packs of an origin as one unit.
-  private static String extent(ScanSpec plan, PackRef pack) {
-    boolean atOnce = plan.depth() == Depth.QUICK && plan.maxObjects() == null;
-    return atOnce
-        ? new ScanUnit.PacksOf(pack.originId()).text()
-        : new ScanUnit.Pack(pack.originId(), pack.pack()).text();
+  private static String unitId(ScanSpec spec, PackRef pack) {
+    boolean inventoryOnly = spec.depth() == VerifyDepth.QUICK && spec.maxObjects() == null;
+    return inventoryOnly
+        ? new ScanUnit.PackInventory(pack.originId()).id()
+        : new ScanUnit.Pack(pack.originId(), pack.pack()).id();
   }
 
   private Future<Void> listPacks(List<PackRef> packs, @Nullable PackRef after) {
@@ -87,62 +86,67 @@ final class ScanUnitLister {
         });
   }
 
-  private Future<List<String>> priority(
-      ScanSpec plan, List<String> leaves, List<PackRef> packs, List<String> buckets) {
-    return priorityLeaves(leaves, Set.copyOf(buckets))
-        .compose(first ->
-            priorityPacks(plan, packs, new Scope(buckets, true))
-                .map(more -> Stream.concat(first.stream(), more.stream()).toList()));
+  private Future<List<String>> findPriorityUnits(
+      ScanSpec spec, List<String> partitions, List<PackRef> packs, List<String> buckets) {
+    return findPriorityPartitions(partitions, Set.copyOf(buckets))
+        .compose(priorityUnits ->
+            findPriorityPacks(spec, packs, new BucketScope(buckets, true))
+                .map(packUnits ->
+                    Stream.concat(priorityUnits.stream(), packUnits.stream()).toList()));
   }
 
-  private Future<Set<String>> priorityPacks(ScanSpec plan, List<PackRef> packs, Scope scope) {
+  private Future<Set<String>> findPriorityPacks(
+      ScanSpec spec, List<PackRef> packs, BucketScope scope) {
     var byOrigin = new TreeMap<String, List<String>>();
     for (var pack : packs) {
       byOrigin.computeIfAbsent(pack.originId(), _ -> new ArrayList<>()).add(pack.pack());
     }
-    var first = new TreeSet<String>();
+    var priorityUnits = new TreeSet<String>();
     Future<Void> done = Future.succeededFuture();
     for (var origin : byOrigin.entrySet()) {
       var names = origin.getValue();
-      for (int from = 0; from < names.size(); from += PACKS_PER_SUM) {
-        var some = names.subList(from, Math.min(names.size(), from + PACKS_PER_SUM));
-        var request = new SumPacks(origin.getKey(), some, scope);
+      for (int offset = 0; offset < names.size(); offset += PACKS_PER_REQUEST) {
+        var batch = names.subList(offset, Math.min(names.size(), offset + PACKS_PER_REQUEST));
+        var request = new SummarizePacks(origin.getKey(), batch, scope);
         done =
-            done.compose(_ -> env.bus().request(CatalogPackContract.SUM_PACKS, request))
+            done.compose(_ -> env.bus().request(CatalogPackContract.SUMMARIZE_PACKS, request))
                 .map(response -> {
                   response
                       .packs()
-                      .forEach(sum ->
-                          first.add(extent(plan, new PackRef(request.originId(), sum.pack()))));
+                      .forEach(summary ->
+                          priorityUnits.add(
+                              unitId(spec, new PackRef(request.originId(), summary.pack()))));
                   return null;
                 });
       }
     }
-    return done.map(_ -> first);
+    return done.map(_ -> priorityUnits);
   }
 
   /// Ignores unresponsive origins, because the catalog already lists every partition with live
   /// shards.
-  private Future<Void> askOrigins(Set<String> leaves, Map<String, String> incarnations) {
+  private Future<Void> queryOrigins(Set<String> partitions, Map<String, String> incarnations) {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(found -> {
-          var asked = new ArrayList<Future<?>>();
-          for (var origin : found.origins()) {
+        .compose(response -> {
+          var requests = new ArrayList<Future<?>>();
+          for (var origin : response.origins()) {
             var incarnation = origin.incarnation();
-            if (DamageClassifier.isOurs(origin) && incarnation != null) {
+            if (DamageClassifier.hasValidMarker(origin) && incarnation != null) {
               incarnations.put(origin.id(), incarnation);
-              asked.add(askLeaves(origin.id(), incarnation, leaves));
+              requests.add(listPartitions(origin.id(), incarnation, partitions));
             }
           }
-          return Future.join(asked).otherwiseEmpty().mapEmpty();
+          return Future.join(requests).otherwiseEmpty().mapEmpty();
         });
   }
 
-  private Future<?> askLeaves(String originId, String incarnation, Set<String> leaves) {
+  private Future<?> listPartitions(String originId, String incarnation, Set<String> partitions) {
     return env.bus()
-        .request(OriginContract.LIST_LEAVES.at(originId), new ListLeaves(incarnation))
-        .onSuccess(response -> leaves.addAll(response.leaves()))
+        .request(
+            OriginContract.LIST_PARTITIONS.at(originId),
+            new OriginContract.ListPartitions(incarnation))
+        .onSuccess(response -> partitions.addAll(response.partitions()))
         .onFailure(cause ->
             LOG.atWarn()
                 .addKeyValue("code", KintsugiException.from(cause).code())
@@ -152,29 +156,34 @@ final class ScanUnitLister {
                     KintsugiException.from(cause).text()));
   }
 
-  private Future<List<String>> priorityLeaves(List<String> leaves, Set<String> buckets) {
-    var first = new ArrayList<String>();
+  private Future<List<String>> findPriorityPartitions(
+      List<String> partitions, Set<String> buckets) {
+    var priorityUnits = new ArrayList<String>();
     Future<Void> done = Future.succeededFuture();
-    for (String leaf : leaves) {
+    for (String partition : partitions) {
       done =
-          done.compose(_ -> holds(leaf, null, buckets))
-              .map(yes -> {
-                if (yes) {
-                  first.add(leaf);
+          done.compose(_ -> containsBucket(partition, null, buckets))
+              .map(matches -> {
+                if (matches) {
+                  priorityUnits.add(partition);
                 }
                 return null;
               });
     }
-    return done.map(_ -> first);
+    return done.map(_ -> priorityUnits);
   }
 
-  private Future<Boolean> holds(String leaf, @Nullable String after, Set<String> buckets) {
+  private Future<Boolean> containsBucket(
+      String partition, @Nullable String after, Set<String> buckets) {
     return env.bus()
-        .request(CatalogScanContract.LIST_SHARDS, new ListShards(leaf, after, ROWS_PER_PAGE))
+        .request(CatalogScanContract.LIST_SHARDS, new ListShards(partition, after, ROWS_PER_PAGE))
         .compose(page -> {
-          boolean here = page.segments().stream().anyMatch(row -> buckets.contains(row.bucket()));
+          boolean matches =
+              page.segments().stream().anyMatch(row -> buckets.contains(row.bucket()));
           var next = page.nextAfter();
-          return here || next == null ? Future.succeededFuture(here) : holds(leaf, next, buckets);
+          return matches || next == null
+              ? Future.succeededFuture(matches)
+              : containsBucket(partition, next, buckets);
         });
   }
 }

@@ -7,23 +7,23 @@ import org.jspecify.annotations.Nullable;
 
 /// Starts the scan service: its coordinator, request handler and verifier of external changes.
 public final class ScanVerticle extends VerticleBase {
-  private @Nullable ScanCoordinator scanner;
+  private @Nullable ScanCoordinator coordinator;
 
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
-    var scanning = new ScanCoordinator(env);
-    scanner = scanning;
-    new ScanRequestHandler(env, scanning).open();
-    new ExternalChangeVerifier(env).open();
-    scanning.start();
+    var newCoordinator = new ScanCoordinator(env);
+    coordinator = newCoordinator;
+    new ScanRequestHandler(env, newCoordinator).register();
+    new ExternalChangeVerifier(env).start();
+    newCoordinator.start();
     return env.bus().registered();
   }
 
   @Override
   public Future<?> stop() {
-    if (scanner != null) {
-      scanner.stop();
+    if (coordinator != null) {
+      coordinator.stop();
     }
     return Future.succeededFuture();
   }

@@ -13,12 +13,12 @@ import java.util.concurrent.ConcurrentHashMap;
 /// Exclusive lock on a data directory, held on `node.lock` until it is closed or the process exits.
 /// Unlike PostgreSQL's `postmaster.pid` check, it also works across containers.
 public final class DataDirectoryLock implements AutoCloseable {
-  private static final String FILE = "node.lock";
-  private static final int WORDS_MAX = 200;
+  private static final String LOCK_FILE = "node.lock";
+  private static final int MAX_HOLDER_LENGTH = 200;
 
   /// Files locked by this JVM. Closing any channel on a file releases the process's POSIX lock, so
   /// a locked file must never be opened a second time.
-  private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
+  private static final Set<Path> LOCKED_FILES = ConcurrentHashMap.newKeySet();
 
   private final Path file;
   private final FileChannel channel;
@@ -30,17 +30,17 @@ public final class DataDirectoryLock implements AutoCloseable {
 
   /// Acquires the lock, creating the directory if needed. Fails immediately with DATA_IN_USE if the
   /// lock is held.
-  public static DataDirectoryLock take(Path dataDir) {
+  public static DataDirectoryLock acquire(Path dataDir) {
     try {
       OwnerOnlyFiles.createDirectory(dataDir);
-      var file = dataDir.toRealPath().resolve(FILE);
-      if (!HELD.add(file)) {
+      var file = dataDir.toRealPath().resolve(LOCK_FILE);
+      if (!LOCKED_FILES.add(file)) {
         throw inUse(dataDir, "this process");
       }
       try {
-        return locked(dataDir, file);
+        return lockFile(dataDir, file);
       } catch (IOException | RuntimeException failure) {
-        HELD.remove(file);
+        LOCKED_FILES.remove(file);
         throw failure;
       }
     } catch (IOException failure) {
@@ -60,15 +60,15 @@ public final class DataDirectoryLock implements AutoCloseable {
       throw new DatabaseSetupException(
           DatabaseSetupException.Code.FILE_ERROR, "Cannot release lock " + file, "", failure);
     } finally {
-      HELD.remove(file);
+      LOCKED_FILES.remove(file);
     }
   }
 
-  private static DataDirectoryLock locked(Path dataDir, Path file) throws IOException {
-    var channel = OwnerOnlyFiles.createPrivate(file);
+  private static DataDirectoryLock lockFile(Path dataDir, Path file) throws IOException {
+    var channel = OwnerOnlyFiles.openOrCreate(file);
     try {
       if (channel.tryLock() == null) {
-        throw inUse(dataDir, holder(file));
+        throw inUse(dataDir, readHolder(file));
       }
       var text =
           ByteBuffer.wrap(("process " + ProcessHandle.current().pid() + "\n").getBytes(UTF_8));
@@ -81,9 +81,9 @@ public final class DataDirectoryLock implements AutoCloseable {
     }
   }
 
-  private static String holder(Path file) throws IOException {
-    var words = Files.readString(file).strip();
-    return words.isEmpty() || words.length() > WORDS_MAX ? "another process" : words;
+  private static String readHolder(Path file) throws IOException {
+    var holder = Files.readString(file).strip();
+    return holder.isEmpty() || holder.length() > MAX_HOLDER_LENGTH ? "another process" : holder;
   }
 
   private static DatabaseSetupException inUse(Path dataDir, String holder) {

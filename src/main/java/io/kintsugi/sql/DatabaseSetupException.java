@@ -42,12 +42,12 @@ public final class DatabaseSetupException extends RuntimeException {
   private final Code code;
   private final String hint;
 
-  public DatabaseSetupException(Code code, String what, String hint) {
-    this(code, what, hint, null);
+  public DatabaseSetupException(Code code, String message, String hint) {
+    this(code, message, hint, null);
   }
 
-  public DatabaseSetupException(Code code, String what, String hint, @Nullable Throwable cause) {
-    super(code + ": " + what + (hint.isEmpty() ? "" : "\n" + hint), cause);
+  public DatabaseSetupException(Code code, String message, String hint, @Nullable Throwable cause) {
+    super(code + ": " + message + (hint.isEmpty() ? "" : "\n" + hint), cause);
     this.code = code;
     this.hint = hint;
   }

@@ -24,40 +24,40 @@ public final class OwnerOnlyFiles {
 
   public static void createDirectory(Path directory) throws IOException {
     if (!Files.isDirectory(directory)) {
-      var rights = PosixFilePermissions.fromString("rwx------");
-      Files.createDirectories(directory, PosixFilePermissions.asFileAttribute(rights));
+      var permissions = PosixFilePermissions.fromString("rwx------");
+      Files.createDirectories(directory, PosixFilePermissions.asFileAttribute(permissions));
     }
   }
 
   public static void write(Path file, String text) throws IOException {
-    var draft = file.resolveSibling(file.getFileName() + ".draft");
-    Files.deleteIfExists(draft);
-    try (var channel = createPrivate(draft)) {
+    var temporary = file.resolveSibling(file.getFileName() + ".draft");
+    Files.deleteIfExists(temporary);
+    try (var channel = openOrCreate(temporary)) {
       var bytes = ByteBuffer.wrap(text.getBytes(UTF_8));
       while (bytes.hasRemaining()) {
         channel.write(bytes);
       }
       channel.force(true);
     }
-    publish(draft, file);
+    renameDurably(temporary, file);
   }
 
   /// Opens a file for reading and writing. A new file has mode 0600 from the moment it is created.
-  public static FileChannel createPrivate(Path file) throws IOException {
-    var rights = PosixFilePermissions.fromString("rw-------");
+  public static FileChannel openOrCreate(Path file) throws IOException {
+    var permissions = PosixFilePermissions.fromString("rw-------");
     return FileChannel.open(
         file,
         Set.of(StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE),
-        PosixFilePermissions.asFileAttribute(rights));
+        PosixFilePermissions.asFileAttribute(permissions));
   }
 
   /// Renames a file or directory atomically and fsyncs the parent directory.
-  public static void publish(Path draft, Path name) throws IOException {
-    Files.move(draft, name, StandardCopyOption.ATOMIC_MOVE);
-    force(name.toAbsolutePath().getParent());
+  public static void renameDurably(Path temporary, Path target) throws IOException {
+    Files.move(temporary, target, StandardCopyOption.ATOMIC_MOVE);
+    fsync(target.toAbsolutePath().getParent());
   }
 
-  public static void force(@Nullable Path path) throws IOException {
+  public static void fsync(@Nullable Path path) throws IOException {
     if (path != null) {
       try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
         channel.force(true);
@@ -66,16 +66,16 @@ public final class OwnerOnlyFiles {
   }
 
   /// Returns the owner's user id, or null if the path does not exist.
-  public static @Nullable Integer owner(Path path) throws IOException {
+  public static @Nullable Integer ownerUid(Path path) throws IOException {
     return Files.exists(path) ? (Integer) Files.getAttribute(path, "unix:uid") : null;
   }
 
-  public static void giveTo(int uid, Path path) throws IOException {
+  public static void chown(int uid, Path path) throws IOException {
     Files.setAttribute(path, "unix:uid", uid, LinkOption.NOFOLLOW_LINKS);
     Files.setAttribute(path, "unix:gid", uid, LinkOption.NOFOLLOW_LINKS);
   }
 
-  public static void deleteTree(Path root) throws IOException {
+  public static void deleteRecursively(Path root) throws IOException {
     if (!Files.exists(root, LinkOption.NOFOLLOW_LINKS)) {
       return;
     }
@@ -102,10 +102,10 @@ public final class OwnerOnlyFiles {
   }
 
   /// Recursively deletes the entries whose name starts with `prefix`.
-  public static void deleteLeftovers(Path directory, String prefix) throws IOException {
+  public static void deleteByPrefix(Path directory, String prefix) throws IOException {
     try (var entries = Files.newDirectoryStream(directory, prefix + "*")) {
       for (var entry : entries) {
-        deleteTree(entry);
+        deleteRecursively(entry);
       }
     }
   }

@@ -32,17 +32,17 @@ public record PgConnectionConfig(
   private static final int READ_TIMEOUT_SECONDS = 60;
   private static final int RECONNECT_ATTEMPTS = 3;
   private static final int RECONNECT_DELAY_MILLIS = 200;
-  private static final int PIPELINED_MAX = 256;
-  private static final String SHAPE =
+  private static final int PIPELINING_LIMIT = 256;
+  private static final String FORMAT_HINT =
       "Expected postgres://user:password@host:port/database, with special characters"
           + " percent-encoded, and ?sslmode=disable, require or verify-full.";
 
   public PgConnectionConfig {
     if (host.isBlank() || database.isBlank() || user.isBlank()) {
-      throw invalid("host, user and database must not be empty");
+      throw invalidUri("host, user and database must not be empty");
     }
     if (port < 1 || port > 65_535) {
-      throw invalid("the port must be between 1 and 65535");
+      throw invalidUri("the port must be between 1 and 65535");
     }
   }
 
@@ -54,41 +54,46 @@ public record PgConnectionConfig(
   /// Parses a `postgres://` or `postgresql://` URI. Fails with INVALID_ADDRESS; the message never
   /// includes the URI, because it contains the password.
   public static PgConnectionConfig parse(String uri) {
-    var rest = withoutScheme(uri);
-    if (rest.indexOf('#') >= 0) {
-      throw invalid("'#' must be encoded as %23");
+    var remainder = stripScheme(uri);
+    if (remainder.indexOf('#') >= 0) {
+      throw invalidUri("'#' must be encoded as %23");
     }
     var query = "";
-    var request = rest.indexOf('?');
-    if (request >= 0) {
-      query = rest.substring(request + 1);
-      rest = rest.substring(0, request);
+    var queryStart = remainder.indexOf('?');
+    if (queryStart >= 0) {
+      query = remainder.substring(queryStart + 1);
+      remainder = remainder.substring(0, queryStart);
     }
-    var slash = rest.indexOf('/', Math.max(rest.lastIndexOf('@'), 0));
-    var authority = slash < 0 ? rest : rest.substring(0, slash);
-    var database = slash < 0 ? "" : decoded(rest.substring(slash + 1));
+    var slash = remainder.indexOf('/', Math.max(remainder.lastIndexOf('@'), 0));
+    var authority = slash < 0 ? remainder : remainder.substring(0, slash);
+    var database = slash < 0 ? "" : urlDecode(remainder.substring(slash + 1));
     var at = authority.lastIndexOf('@');
     if (at < 0) {
-      throw invalid("the user is missing");
+      throw invalidUri("the user is missing");
     }
-    var login = authority.substring(0, at);
-    var colon = login.indexOf(':');
-    var user = decoded(colon < 0 ? login : login.substring(0, colon));
-    var password = colon < 0 ? "" : decoded(login.substring(colon + 1));
-    var place = place(authority.substring(at + 1));
+    var userInfo = authority.substring(0, at);
+    var colon = userInfo.indexOf(':');
+    var user = urlDecode(colon < 0 ? userInfo : userInfo.substring(0, colon));
+    var password = colon < 0 ? "" : urlDecode(userInfo.substring(colon + 1));
+    var hostAndPort = parseHostAndPort(authority.substring(at + 1));
     return new PgConnectionConfig(
-        place.host, place.port, database.isEmpty() ? user : database, user, password, tls(query));
+        hostAndPort.host,
+        hostAndPort.port,
+        database.isEmpty() ? user : database,
+        user,
+        password,
+        parseTls(query));
   }
 
-  public PgConnectionConfig withDatabase(String other) {
-    return new PgConnectionConfig(host, port, other, user, password, tls);
+  public PgConnectionConfig withDatabase(String name) {
+    return new PgConnectionConfig(host, port, name, user, password, tls);
   }
 
   /// Returns the JDBC URL, without credentials.
   public String jdbcUrl() {
     var bracketed = host.indexOf(':') >= 0 ? "[" + host + "]" : host;
-    var name = encoded(database);
-    var protection =
+    var name = urlEncode(database);
+    var tlsParameters =
         switch (tls) {
           case DISABLE -> "sslmode=disable";
           case REQUIRE -> "sslmode=require";
@@ -96,7 +101,7 @@ public record PgConnectionConfig(
               "sslmode=verify-full&sslfactory=org.postgresql.ssl.DefaultJavaSSLFactory";
         };
     return "jdbc:postgresql://%s:%d/%s?%s&connectTimeout=%d&loginTimeout=30&tcpKeepAlive=true&gssEncMode=disable&ApplicationName=kintsugi"
-        .formatted(bracketed, port, name, protection, CONNECT_TIMEOUT_SECONDS);
+        .formatted(bracketed, port, name, tlsParameters, CONNECT_TIMEOUT_SECONDS);
   }
 
   /// Opens a JDBC connection with a read timeout, for short statements.
@@ -118,7 +123,7 @@ public record PgConnectionConfig(
             .setUser(user)
             .setPassword(password)
             .setCachePreparedStatements(true)
-            .setPipeliningLimit(PIPELINED_MAX)
+            .setPipeliningLimit(PIPELINING_LIMIT)
             .setReconnectAttempts(RECONNECT_ATTEMPTS)
             .setReconnectInterval(RECONNECT_DELAY_MILLIS)
             .addProperty("application_name", "kintsugi");
@@ -140,10 +145,11 @@ public record PgConnectionConfig(
     var bracketed = host.indexOf(':') >= 0 ? "[" + host + "]" : host;
     var sslmode = tls.name().toLowerCase(Locale.ROOT).replace('_', '-');
     return "postgres://%s:%s@%s:%d/%s?sslmode=%s"
-        .formatted(encoded(user), encoded(password), bracketed, port, encoded(database), sslmode);
+        .formatted(
+            urlEncode(user), urlEncode(password), bracketed, port, urlEncode(database), sslmode);
   }
 
-  private static String encoded(String text) {
+  private static String urlEncode(String text) {
     return URLEncoder.encode(text, UTF_8).replace("+", "%20");
   }
 
@@ -152,66 +158,66 @@ public record PgConnectionConfig(
     return "postgres://" + user + "@" + host + ":" + port + "/" + database;
   }
 
-  private record Place(String host, int port) {}
+  private record HostAndPort(String host, int port) {}
 
-  private static String withoutScheme(String uri) {
+  private static String stripScheme(String uri) {
     for (var scheme : new String[] {"postgres://", "postgresql://"}) {
       if (uri.regionMatches(true, 0, scheme, 0, scheme.length())) {
         return uri.substring(scheme.length());
       }
     }
-    throw invalid("it must begin with postgres:// or postgresql://");
+    throw invalidUri("it must begin with postgres:// or postgresql://");
   }
 
-  private static Place place(String text) {
+  private static HostAndPort parseHostAndPort(String text) {
     if (text.indexOf(',') >= 0) {
-      throw invalid("several hosts are not supported");
+      throw invalidUri("several hosts are not supported");
     }
     var bracket = text.lastIndexOf(']');
     var colon = text.indexOf(':', Math.max(bracket, 0));
-    var host = decoded(colon < 0 ? text : text.substring(0, colon));
+    var host = urlDecode(colon < 0 ? text : text.substring(0, colon));
     if (host.startsWith("[") != (bracket >= 0)) {
-      throw invalid("an IPv6 address must be enclosed in brackets");
+      throw invalidUri("an IPv6 address must be enclosed in brackets");
     }
     if (bracket >= 0) {
       host = host.substring(1, host.length() - 1);
     }
     if (host.startsWith("/")) {
-      throw invalid("Unix sockets are not supported");
+      throw invalidUri("Unix sockets are not supported");
     }
     if (colon < 0) {
-      return new Place(host, DEFAULT_PORT);
+      return new HostAndPort(host, DEFAULT_PORT);
     }
     try {
-      return new Place(host, Integer.parseInt(text.substring(colon + 1)));
+      return new HostAndPort(host, Integer.parseInt(text.substring(colon + 1)));
     } catch (NumberFormatException _) {
-      throw invalid("the port is not a number");
+      throw invalidUri("the port is not a number");
     }
   }
 
-  private static Tls tls(String query) {
+  private static Tls parseTls(String query) {
     return switch (query) {
       case "", "sslmode=disable" -> Tls.DISABLE;
       case "sslmode=require" -> Tls.REQUIRE;
       case "sslmode=verify-full" -> Tls.VERIFY_FULL;
       // Ignoring an unknown parameter could silently drop a security setting.
-      default -> throw invalid("unsupported query parameter or sslmode");
+      default -> throw invalidUri("unsupported query parameter or sslmode");
     };
   }
 
-  private static String decoded(String text) {
+  private static String urlDecode(String text) {
     try {
       // URLDecoder turns '+' into a space, which is wrong for URIs.
       return URLDecoder.decode(text.replace("+", "%2B"), UTF_8);
     } catch (IllegalArgumentException _) {
-      throw invalid("a '%' is not followed by two hexadecimal digits");
+      throw invalidUri("a '%' is not followed by two hexadecimal digits");
     }
   }
 
-  private static DatabaseSetupException invalid(String why) {
+  private static DatabaseSetupException invalidUri(String reason) {
     return new DatabaseSetupException(
         DatabaseSetupException.Code.INVALID_ADDRESS,
-        "Invalid PostgreSQL URI: " + why,
-        SHAPE);
+        "Invalid PostgreSQL URI: " + reason,
+        FORMAT_HINT);
   }
 }

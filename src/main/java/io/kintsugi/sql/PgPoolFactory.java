@@ -16,49 +16,49 @@ import java.util.concurrent.TimeUnit;
 /// Creates Vert.x PostgreSQL connection pools with a bounded wait queue and a read timeout.
 public final class PgPoolFactory {
   /// Further statements fail immediately instead of queueing in memory.
-  private static final int WAITING_MAX = 10_000;
+  private static final int MAX_WAIT_QUEUE_SIZE = 10_000;
 
   private static final int CONNECTION_WAIT_SECONDS = 30;
 
   /// Longer than any statement timeout.
-  public static final Duration SILENCE_MAX = Duration.ofMinutes(12);
+  public static final Duration DEFAULT_READ_TIMEOUT = Duration.ofMinutes(12);
 
   private PgPoolFactory() {}
 
   /// Opens a pool that connects on demand. The caller must close it.
   public static Pool open(Vertx vertx, PgConnectionConfig address, int maxSize) {
-    return open(vertx, address, maxSize, Map.of(), SILENCE_MAX, SqlConnection::close);
+    return open(vertx, address, maxSize, Map.of(), DEFAULT_READ_TIMEOUT, SqlConnection::close);
   }
 
   /// Opens a pool whose connections use the given session settings.
   ///
   /// @param readTimeout closes a connection that receives nothing for this long. A server that
-  ///     loses power does not close its sockets, so statements would otherwise hang forever
+  ///   loses power does not close its sockets, so statements would otherwise hang forever
   /// @param connectHandler called for each new connection; must close it to release it to the pool
   public static Pool open(
       Vertx vertx,
       PgConnectionConfig address,
       int maxSize,
       Map<String, String> settings,
-      Duration silence,
-      Handler<SqlConnection> greeting) {
-    var connect = address.connectOptions();
-    settings.forEach(connect::addProperty);
+      Duration readTimeout,
+      Handler<SqlConnection> connectHandler) {
+    var connectOptions = address.connectOptions();
+    settings.forEach(connectOptions::addProperty);
     var options =
         new PoolOptions()
             .setMaxSize(maxSize)
-            .setMaxWaitQueueSize(WAITING_MAX)
+            .setMaxWaitQueueSize(MAX_WAIT_QUEUE_SIZE)
             .setConnectionTimeout(CONNECTION_WAIT_SECONDS)
             .setConnectionTimeoutUnit(TimeUnit.SECONDS)
             // Evict idle connections before the read timeout fires.
-            .setIdleTimeout((int) silence.toMillis() * 3 / 4)
+            .setIdleTimeout((int) readTimeout.toMillis() * 3 / 4)
             .setIdleTimeoutUnit(TimeUnit.MILLISECONDS);
     return PgBuilder.pool()
         .with(options)
-        .connectingTo(connect)
+        .connectingTo(connectOptions)
         .withConnectHandler(connection -> {
-          endWhenSilent(connection, silence);
-          greeting.handle(connection);
+          setReadTimeout(connection, readTimeout);
+          connectHandler.handle(connection);
         })
         .using(vertx)
         .build();
@@ -66,13 +66,14 @@ public final class PgPoolFactory {
 
   /// Adds the timeout to the Netty pipeline, because the client ignores its builder's socket
   /// timeouts.
-  private static void endWhenSilent(SqlConnection connection, Duration silence) {
+  private static void setReadTimeout(SqlConnection connection, Duration readTimeout) {
     if (((SqlConnectionInternal) connection).unwrap().unwrap()
-        instanceof SocketConnectionBase wire) {
-      wire.socket()
+        instanceof SocketConnectionBase socketConnection) {
+      socketConnection
+          .socket()
           .channelHandlerContext()
           .pipeline()
-          .addFirst(new IdleStateHandler(silence.toMillis(), 0, 0, TimeUnit.MILLISECONDS));
+          .addFirst(new IdleStateHandler(readTimeout.toMillis(), 0, 0, TimeUnit.MILLISECONDS));
     }
   }
 }

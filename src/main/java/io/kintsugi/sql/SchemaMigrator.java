@@ -18,11 +18,11 @@ public final class SchemaMigrator {
 
   /// Applies pending migrations and returns their count. Concurrent nodes are serialized by
   /// Flyway's lock. Fails with UNREACHABLE or MIGRATION_FAILED.
-  public static int apply(PgConnectionConfig address) {
-    return apply(address, LOCATION);
+  public static int migrate(PgConnectionConfig address) {
+    return migrate(address, LOCATION);
   }
 
-  static int apply(PgConnectionConfig address, String location) {
+  static int migrate(PgConnectionConfig address, String location) {
     try {
       var result = flyway(address, location).migrate();
       LOG.info(
@@ -35,25 +35,27 @@ public final class SchemaMigrator {
       return result.migrationsExecuted;
     } catch (FlywayException failure) {
       for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-        if (cause instanceof SQLException said && isAtTheDoor(said)) {
+        if (cause instanceof SQLException sqlException && isConnectionFailure(sqlException)) {
           throw new DatabaseSetupException(
               Code.UNREACHABLE,
-              "Cannot connect to " + address + ": " + said.getMessage(),
-              "Check that the server is running and that the host, user, password and database are correct (--postgres, KINTSUGI_POSTGRES).",
+              "Cannot connect to " + address + ": " + sqlException.getMessage(),
+              "Check that the server is running and that the host, user, password and database are"
+                  + " correct (--postgres, KINTSUGI_POSTGRES).",
               failure);
         }
       }
       throw new DatabaseSetupException(
           Code.MIGRATION_FAILED,
           "Cannot migrate the schema of " + address + ": " + failure.getMessage(),
-          "A failed migration is rolled back. If the schema is newer than this version, upgrade Kintsugi.",
+          "A failed migration is rolled back. If the schema is newer than this version, upgrade"
+              + " Kintsugi.",
           failure);
     }
   }
 
   /// Matches connection and authentication errors, an unknown database, too many connections and a
   /// server that is starting or stopping.
-  private static boolean isAtTheDoor(SQLException failure) {
+  private static boolean isConnectionFailure(SQLException failure) {
     return String.valueOf(failure.getSQLState()).matches("(08|28|3D|533|57P).*");
   }
 

@@ -7,14 +7,14 @@ import java.util.regex.Pattern;
 /// Parses and formats the durations of the REST API, such as `2h30m`, `45s` and `120ms`.
 @Pure
 public final class DurationFormat {
-  private static final Pattern WHOLE = Pattern.compile("(?:\\d{1,12}(?:ms|s|m|h|d))+");
+  private static final Pattern DURATION = Pattern.compile("(?:\\d{1,12}(?:ms|s|m|h|d))+");
   private static final Pattern PART = Pattern.compile("(\\d{1,12})(ms|s|m|h|d)");
   private static final long SECOND = 1_000;
   private static final long MINUTE = 60 * SECOND;
   private static final long HOUR = 60 * MINUTE;
   private static final long DAY = 24 * HOUR;
 
-  private static final long DAYS_FROM = 2 * DAY;
+  private static final long MIN_MILLIS_FOR_DAYS = 2 * DAY;
 
   public static final String HINT = "must be a duration such as 90s, 12h or 2h30m";
 
@@ -22,7 +22,7 @@ public final class DurationFormat {
 
   /// Parses a sequence of `<n>(ms|s|m|h|d)`. Returns empty on invalid syntax or overflow.
   public static OptionalLong parseMillis(String text) {
-    if (!WHOLE.matcher(text).matches()) {
+    if (!DURATION.matcher(text).matches()) {
       return OptionalLong.empty();
     }
     try {
@@ -50,27 +50,27 @@ public final class DurationFormat {
 
   /// Formats a measurement, rounding to seconds from one second upward.
   public static String format(long millis) {
-    return exact(millis < SECOND ? millis : Math.round(millis / (double) SECOND) * SECOND);
+    return formatExact(millis < SECOND ? millis : Math.round(millis / (double) SECOND) * SECOND);
   }
 
   /// Formats without rounding, so that the text parses back to the same value.
-  public static String exact(long millis) {
+  public static String formatExact(long millis) {
     if (millis <= 0) {
       return "0s";
     }
     var text = new StringBuilder();
-    long rest = millis;
-    if (rest >= DAYS_FROM) {
-      rest = take(text, rest, DAY, "d");
+    long remaining = millis;
+    if (remaining >= MIN_MILLIS_FOR_DAYS) {
+      remaining = appendUnit(text, remaining, DAY, "d");
     }
-    rest = take(text, rest, HOUR, "h");
-    rest = take(text, rest, MINUTE, "m");
-    rest = take(text, rest, SECOND, "s");
-    take(text, rest, 1, "ms");
+    remaining = appendUnit(text, remaining, HOUR, "h");
+    remaining = appendUnit(text, remaining, MINUTE, "m");
+    remaining = appendUnit(text, remaining, SECOND, "s");
+    appendUnit(text, remaining, 1, "ms");
     return text.toString();
   }
 
-  private static long take(StringBuilder text, long millis, long unitMillis, String unit) {
+  private static long appendUnit(StringBuilder text, long millis, long unitMillis, String unit) {
     if (millis >= unitMillis) {
       text.append(millis / unitMillis).append(unit);
     }

@@ -26,94 +26,98 @@ public record ErrorResponse(
     return new ErrorResponse(status, code, message, new JsonObject(), Map.of());
   }
 
-  public ErrorResponse with(String detail, String value) {
+  public ErrorResponse withDetail(String detail, String value) {
     return new ErrorResponse(status, code, message, details.copy().put(detail, value), headers);
   }
 
-  public ErrorResponse header(String name, String value) {
-    var more = new TreeMap<>(headers);
-    more.put(name, value);
-    return new ErrorResponse(status, code, message, details, more);
+  public ErrorResponse withHeader(String name, String value) {
+    var merged = new TreeMap<>(headers);
+    merged.put(name, value);
+    return new ErrorResponse(status, code, message, details, merged);
   }
 
   /// Maps a failure to its HTTP status and public error code.
   public static ErrorResponse of(KintsugiException failure) {
     return switch (failure.code()) {
-      case INVALID_REQUEST -> said(RestErrorCode.INVALID_REQUEST, failure, oneField(failure));
-      case INVALID_RANGE -> said(RestErrorCode.INVALID_REQUEST, failure, plain(failure));
-      case VALIDATION_ERROR -> said(RestErrorCode.VALIDATION_ERROR, failure, fields(failure));
-      case AUTH_ERROR -> said(RestErrorCode.AUTH_ERROR, failure, plain(failure));
-      case FORBIDDEN -> said(RestErrorCode.FORBIDDEN, failure, plain(failure));
-      case NOT_FOUND -> said(RestErrorCode.NOT_FOUND, failure, plain(failure));
-      case CONFLICT -> said(RestErrorCode.CONFLICT, failure, plain(failure));
+      case INVALID_REQUEST ->
+          withFailureMessage(RestErrorCode.INVALID_REQUEST, failure, singleFieldDetails(failure));
+      case INVALID_RANGE ->
+          withFailureMessage(RestErrorCode.INVALID_REQUEST, failure, detailsOf(failure));
+      case VALIDATION_ERROR ->
+          withFailureMessage(RestErrorCode.VALIDATION_ERROR, failure, fieldListDetails(failure));
+      case AUTH_ERROR -> withFailureMessage(RestErrorCode.AUTH_ERROR, failure, detailsOf(failure));
+      case FORBIDDEN -> withFailureMessage(RestErrorCode.FORBIDDEN, failure, detailsOf(failure));
+      case NOT_FOUND -> withFailureMessage(RestErrorCode.NOT_FOUND, failure, detailsOf(failure));
+      case CONFLICT -> withFailureMessage(RestErrorCode.CONFLICT, failure, detailsOf(failure));
       case PRECONDITION_FAILED ->
           new ErrorResponse(
               PRECONDITION_FAILED,
               RestErrorCode.CONFLICT,
               failure.text(),
-              plain(failure),
+              detailsOf(failure),
               Map.of());
-      case QUEUE_FULL -> later(RestErrorCode.QUEUE_FULL, failure, failure.text());
-      case RATE_LIMIT_EXCEEDED -> later(RestErrorCode.RATE_LIMIT_EXCEEDED, failure, failure.text());
-      case CORRUPT -> said(RestErrorCode.CORRUPT, failure, plain(failure));
-      case STORAGE_ERROR -> said(RestErrorCode.STORAGE_ERROR, failure, plain(failure));
+      case QUEUE_FULL -> retryable(RestErrorCode.QUEUE_FULL, failure, failure.text());
+      case RATE_LIMIT_EXCEEDED ->
+          retryable(RestErrorCode.RATE_LIMIT_EXCEEDED, failure, failure.text());
+      case CORRUPT -> withFailureMessage(RestErrorCode.CORRUPT, failure, detailsOf(failure));
+      case STORAGE_ERROR ->
+          withFailureMessage(RestErrorCode.STORAGE_ERROR, failure, detailsOf(failure));
       case INTERNAL_ERROR ->
           of(
               RestErrorCode.INTERNAL_ERROR.status(),
               RestErrorCode.INTERNAL_ERROR,
               "Internal error. Search the server log for this request's X-Request-Id.");
-      case UNAVAILABLE -> later(unavailable(failure), failure, outside(failure));
+      case UNAVAILABLE -> retryable(unavailableCode(failure), failure, publicMessage(failure));
       case TIMEOUT ->
-          later(
+          retryable(
               RestErrorCode.UNAVAILABLE,
               failure,
               "The request timed out and may or may not have been applied. Check before retrying.");
-      case CANCELLED ->
-          later(RestErrorCode.UNAVAILABLE, failure, "The request was cancelled");
+      case CANCELLED -> retryable(RestErrorCode.UNAVAILABLE, failure, "The request was cancelled");
     };
   }
 
-  private static ErrorResponse said(
+  private static ErrorResponse withFailureMessage(
       RestErrorCode code, KintsugiException failure, JsonObject details) {
     return new ErrorResponse(code.status(), code, failure.text(), details, Map.of());
   }
 
-  private static ErrorResponse later(
+  private static ErrorResponse retryable(
       RestErrorCode code, KintsugiException failure, String message) {
-    return new ErrorResponse(code.status(), code, message, plain(failure), RETRY_SOON);
+    return new ErrorResponse(code.status(), code, message, detailsOf(failure), RETRY_SOON);
   }
 
-  private static RestErrorCode unavailable(KintsugiException failure) {
+  private static RestErrorCode unavailableCode(KintsugiException failure) {
     return "raft".equals(failure.detail("what"))
         ? RestErrorCode.RAFT_ERROR
         : RestErrorCode.UNAVAILABLE;
   }
 
   /// Hides the bus address of a missing handler, which is meaningless to clients.
-  private static String outside(KintsugiException failure) {
+  private static String publicMessage(KintsugiException failure) {
     return failure.text().contains(".call.")
         ? "A component of this node is not responding. See /status/health."
         : failure.text();
   }
 
-  private static JsonObject plain(KintsugiException failure) {
+  private static JsonObject detailsOf(KintsugiException failure) {
     var details = new JsonObject();
     new TreeMap<>(failure.details()).forEach(details::put);
     return details;
   }
 
   /// Formats a single invalid field as `{field, error}`, and passes other details through.
-  private static JsonObject oneField(KintsugiException failure) {
+  private static JsonObject singleFieldDetails(KintsugiException failure) {
     if (failure.details().size() == 1) {
       var only = failure.details().entrySet().iterator().next();
       if (failure.text().equals(only.getKey() + " " + only.getValue())) {
         return field(only.getKey(), only.getValue());
       }
     }
-    return plain(failure);
+    return detailsOf(failure);
   }
 
-  private static JsonObject fields(KintsugiException failure) {
+  private static JsonObject fieldListDetails(KintsugiException failure) {
     var fields = new JsonArray();
     new TreeMap<>(failure.details()).forEach((name, error) -> fields.add(field(name, error)));
     return new JsonObject().put("fields", fields);
@@ -123,7 +127,7 @@ public record ErrorResponse(
     return new JsonObject().put("field", name).put("error", error);
   }
 
-  public JsonObject body(Instant now) {
+  public JsonObject toJson(Instant now) {
     return new JsonObject()
         .put("success", false)
         .put("error", true)

@@ -9,10 +9,10 @@ import io.vertx.core.http.HttpConnection;
 import io.vertx.core.http.HttpServer;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.net.SocketAddress;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
-import io.vertx.core.net.SocketAddress;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,37 +22,37 @@ public final class HttpListeners {
   private static final Logger LOG = LoggerFactory.getLogger(HttpListeners.class);
 
   /// An ephemeral port that is free on one address may be in use on another.
-  private static final int FREE_PORT_TRIES = 8;
+  private static final int MAX_EPHEMERAL_ATTEMPTS = 8;
 
   /// Vert.x assigns one shared ephemeral port to all servers that request the same negative port.
-  private static final int SHARED_NUMBERS = 1 << 30;
+  private static final int SHARED_PORT_IDS = 1 << 30;
 
   private final Vertx vertx;
   private final HttpServerOptions options;
   private final List<String> hosts;
-  private final String flag;
+  private final String portOption;
   private final Handler<HttpServerRequest> handler;
-  private final Handler<HttpServerRequest> garbled;
-  private Handler<HttpConnection> connected = _ -> {};
+  private final Handler<HttpServerRequest> invalidRequestHandler;
+  private Handler<HttpConnection> connectionHandler = _ -> {};
 
   /// @param portOption the command-line option to suggest if the port is in use
   public HttpListeners(
       Vertx vertx,
       HttpServerOptions options,
       List<String> hosts,
-      String flag,
+      String portOption,
       Handler<HttpServerRequest> handler,
-      Handler<HttpServerRequest> garbled) {
+      Handler<HttpServerRequest> invalidRequestHandler) {
     this.vertx = vertx;
     this.options = options;
     this.hosts = List.copyOf(hosts);
-    this.flag = flag;
+    this.portOption = portOption;
     this.handler = handler;
-    this.garbled = garbled;
+    this.invalidRequestHandler = invalidRequestHandler;
   }
 
   public HttpListeners onConnect(Handler<HttpConnection> handler) {
-    connected = handler;
+    connectionHandler = handler;
     return this;
   }
 
@@ -61,16 +61,16 @@ public final class HttpListeners {
   /// @param port 0 for an ephemeral port shared by all instances of the verticle
   /// @return the bound port
   public Future<Integer> listen(int port) {
-    return port == 0 ? attempt(sharedNumber(), FREE_PORT_TRIES) : attempt(port, 1);
+    return port == 0 ? bindAll(sharedPortId(), MAX_EPHEMERAL_ATTEMPTS) : bindAll(port, 1);
   }
 
   /// Returns a negative port number specific to this deployment.
-  private int sharedNumber() {
+  private int sharedPortId() {
     var deployment = String.valueOf(vertx.getOrCreateContext().deploymentID());
-    return -1 - Math.floorMod(deployment.hashCode(), SHARED_NUMBERS);
+    return -1 - Math.floorMod(deployment.hashCode(), SHARED_PORT_IDS);
   }
 
-  private Future<Integer> attempt(int port, int tries) {
+  private Future<Integer> bindAll(int port, int attemptsLeft) {
     var servers = new ArrayList<HttpServer>();
     Future<Integer> bound = Future.succeededFuture(port);
     for (var host : hosts) {
@@ -81,22 +81,24 @@ public final class HttpListeners {
             servers.isEmpty()
                 ? Future.failedFuture(
                     KintsugiException.of(
-                        FailureCode.UNAVAILABLE, "Cannot listen: this machine has none of the addresses " + hosts))
+                        FailureCode.UNAVAILABLE,
+                        "Cannot listen: this machine has none of the addresses " + hosts))
                 : Future.succeededFuture(chosen),
-        cause -> close(servers).transform(_ -> again(port, tries, cause)));
+        cause -> close(servers).transform(_ -> retryIfPortInUse(port, attemptsLeft, cause)));
   }
 
-  private Future<Integer> again(int port, int tries, Throwable cause) {
-    if (!says(cause, "already in use")) {
+  private Future<Integer> retryIfPortInUse(int port, int attemptsLeft, Throwable cause) {
+    if (!messageContains(cause, "already in use")) {
       return Future.failedFuture(cause);
     }
-    if (tries > 1) {
-      return attempt(port - 1, tries - 1);
+    if (attemptsLeft > 1) {
+      return bindAll(port - 1, attemptsLeft - 1);
     }
-    var taken = port < 0 ? "every free port tried" : "port " + port;
+    var subject = port < 0 ? "every free port tried" : "port " + port;
     return Future.failedFuture(
         KintsugiException.of(
-            FailureCode.UNAVAILABLE, taken + " is in use by another process; choose another with " + flag));
+            FailureCode.UNAVAILABLE,
+            subject + " is in use by another process; choose another with " + portOption));
   }
 
   private static Future<Void> close(List<HttpServer> servers) {
@@ -106,16 +108,19 @@ public final class HttpListeners {
   private Future<Integer> bind(String host, int port, List<HttpServer> servers) {
     return vertx
         .createHttpServer(options)
-        .connectionHandler(connected)
+        .connectionHandler(connectionHandler)
         .requestHandler(handler)
-        .invalidRequestHandler(garbled)
-        .listen(port < 0 ? SocketAddress.sharedRandomPort(-port, host) : SocketAddress.inetSocketAddress(port, host))
+        .invalidRequestHandler(invalidRequestHandler)
+        .listen(
+            port < 0
+                ? SocketAddress.sharedRandomPort(-port, host)
+                : SocketAddress.inetSocketAddress(port, host))
         .map(server -> {
           servers.add(server);
           return server.actualPort();
         })
         .recover(cause -> {
-          if (!isAbsent(host, cause)) {
+          if (!isIpv6Unavailable(host, cause)) {
             return Future.failedFuture(cause);
           }
           LOG.info("Skipping unavailable listen address: address={}", host);
@@ -123,15 +128,15 @@ public final class HttpListeners {
         });
   }
 
-  private static boolean isAbsent(String host, Throwable cause) {
+  private static boolean isIpv6Unavailable(String host, Throwable cause) {
     return host.contains(":")
-        && (says(cause, "cannot assign requested address")
-            || says(cause, "address family not supported")
-            || says(cause, "protocol family unavailable"));
+        && (messageContains(cause, "cannot assign requested address")
+            || messageContains(cause, "address family not supported")
+            || messageContains(cause, "protocol family unavailable"));
   }
 
-  private static boolean says(Throwable cause, String words) {
+  private static boolean messageContains(Throwable cause, String text) {
     var message = cause.getMessage();
-    return message != null && message.toLowerCase(Locale.ROOT).contains(words);
+    return message != null && message.toLowerCase(Locale.ROOT).contains(text);
   }
 }

@@ -16,28 +16,28 @@ public final class HttpRequestMetrics {
   private static final Set<String> METHODS = Set.of("GET", "HEAD", "PUT", "POST", "DELETE");
 
   private final RuntimeEnvironment env;
-  private final String edge;
+  private final String gateway;
   private Map<String, Long> counts = new HashMap<>();
 
   /// Sub-millisecond remainders, carried over because most small requests take less than 1 ms.
-  private final Map<String, Long> restNanos = new HashMap<>();
+  private final Map<String, Long> remainderNanos = new HashMap<>();
 
-  public HttpRequestMetrics(RuntimeEnvironment env, String edge) {
+  public HttpRequestMetrics(RuntimeEnvironment env, String gateway) {
     this.env = env;
-    this.edge = edge;
-    env.every(PERIOD, this::tell);
+    this.gateway = gateway;
+    env.every(PERIOD, this::publish);
   }
 
-  public void request(String method, int status, long nanos) {
+  public void recordRequest(String method, int status, long nanos) {
     var label = "{method=\"" + (METHODS.contains(method) ? method : "other") + "\"";
     add("requests_total" + label + ",status=\"" + status / 100 + "xx\"}", 1);
     var duration = "request_duration_millis_total" + label + "}";
-    long sum = restNanos.getOrDefault(duration, 0L) + nanos;
-    restNanos.put(duration, sum % NANOS_PER_MILLI);
+    long sum = remainderNanos.getOrDefault(duration, 0L) + nanos;
+    remainderNanos.put(duration, sum % NANOS_PER_MILLI);
     add(duration, sum / NANOS_PER_MILLI);
   }
 
-  public void bytes(long received, long sent) {
+  public void recordBytes(long received, long sent) {
     add("received_bytes_total", received);
     add("sent_bytes_total", sent);
   }
@@ -46,11 +46,11 @@ public final class HttpRequestMetrics {
     counts.merge(name, increment, Long::sum);
   }
 
-  private void tell() {
+  private void publish() {
     if (!counts.isEmpty()) {
-      var told = counts;
+      var snapshot = counts;
       counts = new HashMap<>();
-      env.bus().publish(MetricsContract.USAGE, new MetricsContract.Usage(edge, told));
+      env.bus().publish(MetricsContract.USAGE, new MetricsContract.Usage(gateway, snapshot));
     }
   }
 }

@@ -16,15 +16,15 @@ import java.util.Map;
 
 /// Parses a request body as a single JSON object, rejecting duplicate fields and trailing data.
 public final class JsonBodyParser {
-  public static final long LIMIT_BYTES = 1 << 20;
+  public static final long MAX_BODY_BYTES = 1 << 20;
 
-  private static final int DEPTH_MAX = 32;
+  private static final int MAX_DEPTH = 32;
   private static final JsonMapper MAPPER =
       JsonMapper.builder(
               JsonFactory.builder()
                   .enable(StreamReadFeature.STRICT_DUPLICATE_DETECTION)
                   .streamReadConstraints(
-                      StreamReadConstraints.builder().maxNestingDepth(DEPTH_MAX).build())
+                      StreamReadConstraints.builder().maxNestingDepth(MAX_DEPTH).build())
                   .build())
           .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
           .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
@@ -41,7 +41,7 @@ public final class JsonBodyParser {
     try {
       tree = MAPPER.readTree(body.getBytes());
     } catch (JsonProcessingException e) {
-      throw unreadable(e);
+      throw syntaxError(e);
     } catch (IOException e) {
       throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not UTF-8 encoded JSON");
     }
@@ -50,25 +50,25 @@ public final class JsonBodyParser {
     }
     throw KintsugiException.of(
         FailureCode.INVALID_REQUEST,
-        "The body must be a JSON object, not " + JsonFieldReader.kind(tree));
+        "The body must be a JSON object, not " + JsonFieldReader.describe(tree));
   }
 
-  private static KintsugiException unreadable(JsonProcessingException e) {
+  private static KintsugiException syntaxError(JsonProcessingException e) {
     // Strip the parser internals that Jackson appends in parentheses.
-    var what =
+    var message =
         e.getOriginalMessage().replaceAll("(?s) \\((start marker|code |for Object|for root).*", "");
-    var at = e.getLocation();
-    if (at == null || at.getLineNr() < 1) {
-      return KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not JSON: " + what);
+    var location = e.getLocation();
+    if (location == null || location.getLineNr() < 1) {
+      return KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not JSON: " + message);
     }
     return new KintsugiException(
         FailureCode.INVALID_REQUEST,
         "The body is not JSON at line %d, column %d: %s"
-            .formatted(at.getLineNr(), at.getColumnNr(), what),
+            .formatted(location.getLineNr(), location.getColumnNr(), message),
         Map.of(
             "line",
-            Integer.toString(at.getLineNr()),
+            Integer.toString(location.getLineNr()),
             "column",
-            Integer.toString(at.getColumnNr())));
+            Integer.toString(location.getColumnNr())));
   }
 }

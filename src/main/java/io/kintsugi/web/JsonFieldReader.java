@@ -18,68 +18,68 @@ import org.jspecify.annotations.Nullable;
 /// Accessors return null for a field that is absent, `null` or invalid. Fields that are never
 /// accessed are rejected as unknown.
 public final class JsonFieldReader {
-  private static final int TEXT_MAX = 2_048;
-  private static final int LIST_MAX = 10_000;
+  private static final int MAX_STRING_LENGTH = 2_048;
+  private static final int MAX_ARRAY_LENGTH = 10_000;
 
   private final ObjectNode node;
   private final String path;
-  private final ValidationErrors objections;
-  private final Set<String> known = new LinkedHashSet<>();
-  private final List<JsonFieldReader> inner = new ArrayList<>();
-  private boolean open;
+  private final ValidationErrors errors;
+  private final Set<String> knownFields = new LinkedHashSet<>();
+  private final List<JsonFieldReader> children = new ArrayList<>();
+  private boolean allowUnknown;
 
-  private JsonFieldReader(ObjectNode node, String path, ValidationErrors objections) {
+  private JsonFieldReader(ObjectNode node, String path, ValidationErrors errors) {
     this.node = node;
     this.path = path;
-    this.objections = objections;
+    this.errors = errors;
   }
 
   /// Applies `reader` to the object, then throws if any field was invalid or unknown.
   public static <T extends @Nullable Object> T read(
       ObjectNode node, Function<JsonFieldReader, T> reader) throws KintsugiException {
-    var objections = new ValidationErrors();
-    var fields = new JsonFieldReader(node, "", objections);
+    var errors = new ValidationErrors();
+    var fields = new JsonFieldReader(node, "", errors);
     var result = reader.apply(fields);
-    fields.refuseUnknown();
-    if (objections.none()) {
+    fields.rejectUnknownFields();
+    if (errors.isEmpty()) {
       return result;
     }
-    throw objections.ofBody();
+    throw errors.toBodyFailure();
   }
 
-  private void refuseUnknown() {
-    inner.forEach(JsonFieldReader::refuseUnknown);
-    if (open) {
+  private void rejectUnknownFields() {
+    children.forEach(JsonFieldReader::rejectUnknownFields);
+    if (allowUnknown) {
       return;
     }
     node.fieldNames()
         .forEachRemaining(name -> {
-          if (!known.contains(name)) {
-            objections.add(
+          if (!knownFields.contains(name)) {
+            errors.add(
                 path + name,
-                known.isEmpty()
+                knownFields.isEmpty()
                     ? "is unknown; no fields are allowed"
-                    : "is unknown; allowed fields: " + String.join(", ", known));
+                    : "is unknown; allowed fields: " + String.join(", ", knownFields));
           }
         });
   }
 
-  public void ignoreRest() {
-    open = true;
+  public void allowUnknownFields() {
+    allowUnknown = true;
   }
 
-  public void refuse(String name, String message) {
-    objections.add(path + name, message);
+  public void reject(String name, String message) {
+    errors.add(path + name, message);
   }
 
   private @Nullable JsonNode value(String name) {
-    known.add(name);
+    knownFields.add(name);
     var value = node.get(name);
     return value == null || value.isNull() ? null : value;
   }
 
-  private void wrong(String name, String wanted, JsonNode value) {
-    refuse(name, "must be " + wanted + ", not " + kind(value));
+  private void rejectType(String name, String expected, JsonNode value) {
+    reject(name, "must be " + expected + ", not " + describe(value));
   }
 
   public boolean has(String name) {
@@ -92,12 +92,12 @@ public final class JsonFieldReader {
       return null;
     }
     if (!value.isTextual()) {
-      wrong(name, "text", value);
+      rejectType(name, "text", value);
       return null;
     }
     var text = value.textValue();
-    if (text.length() > TEXT_MAX) {
-      refuse(name, "must not be longer than " + TEXT_MAX + " characters");
+    if (text.length() > MAX_STRING_LENGTH) {
+      reject(name, "must not be longer than " + MAX_STRING_LENGTH + " characters");
       return null;
     }
     return text;
@@ -111,49 +111,49 @@ public final class JsonFieldReader {
 
   /// Records an error and returns an empty string if the field is missing or empty.
   public String requiredText(String name) {
-    boolean there = has(name);
+    boolean present = has(name);
     var text = text(name);
-    if (!there || (text != null && text.isEmpty())) {
-      refuse(name, there ? "must not be empty" : "is missing");
+    if (!present || (text != null && text.isEmpty())) {
+      reject(name, present ? "must not be empty" : "is missing");
     }
     return text == null ? "" : text;
   }
 
   /// Matches case-insensitively and returns the spelling used in `allowed`.
-  public @Nullable String choice(String name, List<String> words) {
+  public @Nullable String choice(String name, List<String> allowed) {
     var text = text(name);
-    return text == null ? null : choice(name, words, text);
+    return text == null ? null : choice(name, allowed, text);
   }
 
-  private @Nullable String choice(String name, List<String> words, String text) {
-    for (var word : words) {
-      if (word.toLowerCase(Locale.ROOT).equals(text.toLowerCase(Locale.ROOT))) {
-        return word;
+  private @Nullable String choice(String name, List<String> allowed, String text) {
+    for (var option : allowed) {
+      if (option.toLowerCase(Locale.ROOT).equals(text.toLowerCase(Locale.ROOT))) {
+        return option;
       }
     }
-    refuse(name, "must be one of " + String.join(", ", words) + ", not '" + text + "'");
+    reject(name, "must be one of " + String.join(", ", allowed) + ", not '" + text + "'");
     return null;
   }
 
-  public @Nullable Long whole(String name, long min, long max) {
+  public @Nullable Long longValue(String name, long min, long max) {
     var value = value(name);
     if (value == null) {
       return null;
     }
     if (!value.isIntegralNumber()) {
-      wrong(name, "a whole number", value);
+      rejectType(name, "a whole number", value);
       return null;
     }
     if (!value.canConvertToLong() || value.longValue() < min || value.longValue() > max) {
-      refuse(name, "must be from %d to %d, not %s".formatted(min, max, value.asText()));
+      reject(name, "must be from %d to %d, not %s".formatted(min, max, value.asText()));
       return null;
     }
     return value.longValue();
   }
 
-  public @Nullable Integer wholeInt(String name, int min, int max) {
-    var whole = whole(name, min, max);
-    return whole == null ? null : Math.toIntExact(whole);
+  public @Nullable Integer intValue(String name, int min, int max) {
+    var value = longValue(name, min, max);
+    return value == null ? null : Math.toIntExact(value);
   }
 
   public @Nullable Double number(String name, double min, double max) {
@@ -162,12 +162,12 @@ public final class JsonFieldReader {
       return null;
     }
     if (!value.isNumber()) {
-      wrong(name, "a number", value);
+      rejectType(name, "a number", value);
       return null;
     }
     double number = value.doubleValue();
     if (!(number >= min && number <= max)) {
-      refuse(name, "must be from %s to %s, not %s".formatted(min, max, value.asText()));
+      reject(name, "must be from %s to %s, not %s".formatted(min, max, value.asText()));
       return null;
     }
     return number;
@@ -179,7 +179,7 @@ public final class JsonFieldReader {
       return null;
     }
     if (!value.isBoolean()) {
-      wrong(name, "true or false", value);
+      rejectType(name, "true or false", value);
       return null;
     }
     return value.booleanValue();
@@ -192,17 +192,17 @@ public final class JsonFieldReader {
     }
     var millis = value.isTextual() ? DurationFormat.parseMillis(value.textValue()) : null;
     if (millis == null || millis.isEmpty()) {
-      refuse(name, DurationFormat.HINT + ", not " + value);
+      reject(name, DurationFormat.HINT + ", not " + value);
       return null;
     }
     return millis.getAsLong();
   }
 
   /// Reads a duration, or `keyword` as an alias for `keywordMillis`.
-  public @Nullable Long durationMillis(String name, String word, long meantMillis) {
+  public @Nullable Long durationMillis(String name, String keyword, long keywordMillis) {
     var value = value(name);
-    return value != null && value.isTextual() && value.textValue().equalsIgnoreCase(word)
-        ? Long.valueOf(meantMillis)
+    return value != null && value.isTextual() && value.textValue().equalsIgnoreCase(keyword)
+        ? Long.valueOf(keywordMillis)
         : durationMillis(name);
   }
 
@@ -212,11 +212,11 @@ public final class JsonFieldReader {
       return null;
     }
     if (!value.isArray()) {
-      wrong(name, "a list of strings", value);
+      rejectType(name, "a list of strings", value);
       return null;
     }
-    if (value.size() > LIST_MAX) {
-      refuse(name, "must not have more than " + LIST_MAX + " entries");
+    if (value.size() > MAX_ARRAY_LENGTH) {
+      reject(name, "must not have more than " + MAX_ARRAY_LENGTH + " entries");
       return null;
     }
     var texts = new ArrayList<String>();
@@ -225,7 +225,7 @@ public final class JsonFieldReader {
       if (entry.isTextual()) {
         texts.add(entry.textValue());
       } else {
-        wrong(name + "[" + i + "]", "text", entry);
+        rejectType(name + "[" + i + "]", "text", entry);
       }
     }
     return texts;
@@ -237,11 +237,11 @@ public final class JsonFieldReader {
       return null;
     }
     if (!(value instanceof ObjectNode object)) {
-      wrong(name, "an object", value);
+      rejectType(name, "an object", value);
       return null;
     }
-    var fields = new JsonFieldReader(object, path + name + ".", objections);
-    inner.add(fields);
+    var fields = new JsonFieldReader(object, path + name + ".", errors);
+    children.add(fields);
     return fields;
   }
 
@@ -252,40 +252,40 @@ public final class JsonFieldReader {
     if (value == null) {
       return objects;
     }
-    if (!value.isArray() || value.size() > LIST_MAX) {
-      wrong(name, "a list of at most " + LIST_MAX + " objects", value);
+    if (!value.isArray() || value.size() > MAX_ARRAY_LENGTH) {
+      rejectType(name, "a list of at most " + MAX_ARRAY_LENGTH + " objects", value);
       return objects;
     }
     for (int i = 0; i < value.size(); i++) {
-      var at = name + "[" + i + "]";
+      var element = name + "[" + i + "]";
       if (value.get(i) instanceof ObjectNode object) {
-        var fields = new JsonFieldReader(object, path + at + ".", objections);
-        inner.add(fields);
+        var fields = new JsonFieldReader(object, path + element + ".", errors);
+        children.add(fields);
         objects.add(fields);
       } else {
-        wrong(at, "an object", value.get(i));
+        rejectType(element, "an object", value.get(i));
       }
     }
     return objects;
   }
 
   /// Reads every field of this object as one of the allowed values.
-  public Map<String, String> choices(List<String> words) {
+  public Map<String, String> choices(List<String> allowed) {
     var all = new TreeMap<String, String>();
     var names = new ArrayList<String>();
     node.fieldNames().forEachRemaining(names::add);
     for (var name : names) {
-      var word = choice(name, words);
-      if (word != null) {
-        all.put(name, word);
+      var option = choice(name, allowed);
+      if (option != null) {
+        all.put(name, option);
       }
     }
     return all;
   }
 
-  static String kind(JsonNode value) {
+  static String describe(JsonNode value) {
     return switch (value.getNodeType()) {
-      case STRING -> "the text '" + shortened(value.textValue()) + "'";
+      case STRING -> "the text '" + abbreviate(value.textValue()) + "'";
       case NUMBER -> value.asText();
       case BOOLEAN -> value.asText();
       case ARRAY -> "a list";
@@ -295,7 +295,7 @@ public final class JsonFieldReader {
     };
   }
 
-  private static String shortened(String text) {
+  private static String abbreviate(String text) {
     return text.length() <= 64 ? text : text.substring(0, 61) + "...";
   }
 }

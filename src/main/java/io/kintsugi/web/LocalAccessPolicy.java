@@ -37,29 +37,32 @@ public final class LocalAccessPolicy {
   /// foreign Origin, or for a local request with an untrusted Host.
   ///
   /// @param domain an additional trusted domain, including its subdomains; may be null
-  public static void refusePages(HttpServerRequest request, @Nullable String domain)
+  public static void rejectCrossOriginRequests(HttpServerRequest request, @Nullable String domain)
       throws KintsugiException {
     var host = request.authority();
     var origin = request.getHeader(HttpHeaders.ORIGIN);
-    if (origin != null && (host == null || !isOf(origin, host))) {
-      throw otherPage();
+    if (origin != null && (host == null || !isSameOrigin(origin, host))) {
+      throw crossOriginFailure();
     }
     // DNS rebinding requires a name with a dot.
-    var name = host == null ? "" : bare(host.host());
-    boolean own =
+    var name = host == null ? "" : normalizeHost(host.host());
+    boolean trusted =
         name.endsWith(".localhost")
             || name.endsWith(".internal")
             || (domain != null && (name.equals(domain) || name.endsWith("." + domain)));
-    if (isLocal(request) && name.contains(".") && !own && !isAddress(name)) {
+    if (isLocal(request) && name.contains(".") && !trusted && !isIpLiteral(name)) {
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
-          "Host " + name + " is not allowed with the development credentials. Use localhost or an IP address, or set secret_file in [s3].",
+          "Host "
+              + name
+              + " is not allowed with the development credentials. Use localhost or an IP address,"
+              + " or set secret_file in [s3].",
           "what",
           "host");
     }
   }
 
-  private static boolean isAddress(String name) {
+  private static boolean isIpLiteral(String name) {
     try {
       return InetAddress.ofLiteral(name) != null;
     } catch (IllegalArgumentException _) {
@@ -67,38 +70,35 @@ public final class LocalAccessPolicy {
     }
   }
 
-  private static boolean isOf(String origin, HostAndPort host) {
+  private static boolean isSameOrigin(String origin, HostAndPort host) {
     return origin.equalsIgnoreCase("http://" + authority(host));
   }
 
-  private static KintsugiException otherPage() {
+  private static KintsugiException crossOriginFailure() {
     return KintsugiException.of(
-        FailureCode.FORBIDDEN,
-        "Cross-origin requests are not allowed",
-        "what",
-        "origin");
+        FailureCode.FORBIDDEN, "Cross-origin requests are not allowed", "what", "origin");
   }
 
   /// Throws FORBIDDEN unless the Host is a loopback name and the Origin, if present, matches it.
-  public static void requireOurs(@Nullable HostAndPort host, @Nullable String origin)
+  public static void requireLocalHostAndOrigin(@Nullable HostAndPort host, @Nullable String origin)
       throws KintsugiException {
-    if (host == null || !isOurs(host.host())) {
+    if (host == null || !isLoopbackName(host.host())) {
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
           "The Host header must be localhost, 127.0.0.1 or [::1]",
           "what",
           "host");
     }
-    if (origin != null && !isOf(origin, host)) {
-      throw otherPage();
+    if (origin != null && !isSameOrigin(origin, host)) {
+      throw crossOriginFailure();
     }
   }
 
-  private static boolean isOurs(String name) {
-    return LOOPBACK_NAMES.contains(bare(name));
+  private static boolean isLoopbackName(String name) {
+    return LOOPBACK_NAMES.contains(normalizeHost(name));
   }
 
-  private static String bare(String name) {
+  private static String normalizeHost(String name) {
     var lower = name.toLowerCase(Locale.ROOT);
     return lower.startsWith("[") && lower.endsWith("]")
         ? lower.substring(1, lower.length() - 1)
@@ -106,8 +106,8 @@ public final class LocalAccessPolicy {
   }
 
   private static String authority(HostAndPort host) {
-    var bare = bare(host.host());
-    var name = bare.contains(":") ? "[" + bare + "]" : bare;
+    var normalized = normalizeHost(host.host());
+    var name = normalized.contains(":") ? "[" + normalized + "]" : normalized;
     return host.port() < 0 || host.port() == 80 ? name : name + ":" + host.port();
   }
 }

@@ -8,20 +8,21 @@ import java.util.List;
 /// Suggests existing routes for a mistyped request path.
 @Pure
 public final class PathSuggester {
-  private static final int SHOWN = 3;
-  private static final int LENGTH_MAX = 200;
+  private static final int MAX_SUGGESTIONS = 3;
+  private static final int MAX_PATH_LENGTH = 200;
 
   private PathSuggester() {}
 
   /// Returns up to three paths, closest first.
-  public static List<String> to(String wanted, Collection<String> paths) {
-    var text = wanted.length() > LENGTH_MAX ? wanted.substring(0, LENGTH_MAX) : wanted;
+  public static List<String> suggest(String requested, Collection<String> paths) {
+    var text =
+        requested.length() > MAX_PATH_LENGTH ? requested.substring(0, MAX_PATH_LENGTH) : requested;
     return paths.stream()
         .distinct()
         .sorted(
             Comparator.<String>comparingInt(path -> distance(text, path))
                 .thenComparing(Comparator.naturalOrder()))
-        .limit(SHOWN)
+        .limit(MAX_SUGGESTIONS)
         .toList();
   }
 

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
 /// parameters that are never accessed.
 public final class QueryParameterReader {
   private final MultiMap parameters;
-  private final ValidationErrors objections = new ValidationErrors();
-  private final Set<String> known = new LinkedHashSet<>();
+  private final ValidationErrors errors = new ValidationErrors();
+  private final Set<String> knownNames = new LinkedHashSet<>();
 
   private QueryParameterReader(MultiMap parameters) {
     this.parameters = parameters;
@@ -26,51 +26,51 @@ public final class QueryParameterReader {
     var query = new QueryParameterReader(parameters);
     var result = reader.apply(query);
     for (var name : parameters.names()) {
-      if (!query.known.contains(name)) {
-        query.objections.add(
+      if (!query.knownNames.contains(name)) {
+        query.errors.add(
             name,
-            query.known.isEmpty()
+            query.knownNames.isEmpty()
                 ? "is unknown; no parameters are allowed"
-                : "is unknown; allowed parameters: " + String.join(", ", query.known));
+                : "is unknown; allowed parameters: " + String.join(", ", query.knownNames));
       }
     }
-    if (query.objections.none()) {
+    if (query.errors.isEmpty()) {
       return result;
     }
-    throw query.objections.ofQuery();
+    throw query.errors.toQueryFailure();
   }
 
-  public static void none(MultiMap parameters) throws KintsugiException {
+  public static void requireEmpty(MultiMap parameters) throws KintsugiException {
     read(parameters, _ -> true);
   }
 
   public @Nullable String text(String name) {
-    known.add(name);
+    knownNames.add(name);
     var values = parameters.getAll(name);
     if (values.size() > 1) {
-      objections.add(name, "is given " + values.size() + " times");
+      errors.add(name, "is given " + values.size() + " times");
     }
     return values.isEmpty() || values.getFirst().isEmpty() ? null : values.getFirst();
   }
 
-  public @Nullable String choice(String name, List<String> words) {
+  public @Nullable String choice(String name, List<String> allowed) {
     var text = text(name);
     if (text == null) {
       return null;
     }
-    for (var word : words) {
-      if (word.toLowerCase(Locale.ROOT).equals(text.toLowerCase(Locale.ROOT))) {
-        return word;
+    for (var option : allowed) {
+      if (option.toLowerCase(Locale.ROOT).equals(text.toLowerCase(Locale.ROOT))) {
+        return option;
       }
     }
-    objections.add(name, "must be one of " + String.join(", ", words) + ", not '" + text + "'");
+    errors.add(name, "must be one of " + String.join(", ", allowed) + ", not '" + text + "'");
     return null;
   }
 
-  public long whole(String name, long min, long max, long otherwise) {
+  public long longValue(String name, long min, long max, long defaultValue) {
     var text = text(name);
     if (text == null) {
-      return otherwise;
+      return defaultValue;
     }
     try {
       long value = Long.parseLong(text);
@@ -80,20 +80,19 @@ public final class QueryParameterReader {
     } catch (NumberFormatException _) {
       // Reported below, like an out-of-range value.
     }
-    objections.add(
-        name, "must be a whole number from %d to %d, not '%s'".formatted(min, max, text));
-    return otherwise;
+    errors.add(name, "must be a whole number from %d to %d, not '%s'".formatted(min, max, text));
+    return defaultValue;
   }
 
-  public long durationMillis(String name, long otherwise) {
+  public long durationMillis(String name, long defaultValue) {
     var text = text(name);
     if (text == null) {
-      return otherwise;
+      return defaultValue;
     }
     var millis = DurationFormat.parseMillis(text);
     if (millis.isEmpty() || millis.getAsLong() == 0) {
-      objections.add(name, DurationFormat.HINT + ", not '" + text + "'");
-      return otherwise;
+      errors.add(name, DurationFormat.HINT + ", not '" + text + "'");
+      return defaultValue;
     }
     return millis.getAsLong();
   }

@@ -13,17 +13,17 @@ final class ValidationErrors {
     byField.merge(field, message, (a, b) -> a + "; " + b);
   }
 
-  boolean none() {
+  boolean isEmpty() {
     return byField.isEmpty();
   }
 
   /// Returns INVALID_REQUEST for one invalid field and VALIDATION_ERROR for several.
-  KintsugiException ofBody() {
+  KintsugiException toBodyFailure() {
     return failure(
         byField.size() == 1 ? FailureCode.INVALID_REQUEST : FailureCode.VALIDATION_ERROR);
   }
 
-  KintsugiException ofQuery() {
+  KintsugiException toQueryFailure() {
     return failure(FailureCode.VALIDATION_ERROR);
   }
 

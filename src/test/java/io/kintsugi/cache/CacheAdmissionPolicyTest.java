@@ -16,7 +16,7 @@ class CacheAdmissionPolicyTest {
   }
 
   @Test
-  void nothingIsKeptWhereTheCacheIsOff() {
+  void admitsNothingWhenDisabled() {
     assertThat(
             CacheAdmissionPolicy.decide(config(Mode.OFF, 1 << 20), 1, true, false, false, PLENTY))
         .isEqualTo(Reason.OFF);
@@ -25,7 +25,7 @@ class CacheAdmissionPolicyTest {
   }
 
   @Test
-  void whatLiesOnLocalOriginsAloneIsKeptOnlyWhereAllIs() {
+  void admitsLocalObjectsOnlyInModeAll() {
     assertThat(
             CacheAdmissionPolicy.decide(
                 config(Mode.REMOTE, 1 << 20), 1, false, false, false, PLENTY))
@@ -40,9 +40,9 @@ class CacheAdmissionPolicyTest {
   }
 
   @Test
-  void oneCopyDoesNotPushOutAllOthers() {
+  void rejectsOversizedEntry() {
     var config = config(Mode.ALL, 1 << 20);
-    long largest = (1 << 20) / CacheAdmissionPolicy.LARGEST_SHARE;
+    long largest = (1 << 20) / CacheAdmissionPolicy.MAX_ENTRY_DIVISOR;
     assertThat(CacheAdmissionPolicy.decide(config, largest, true, false, false, PLENTY))
         .isEqualTo(Reason.TOO_LARGE);
     assertThat(CacheAdmissionPolicy.decide(config, largest - 100, true, false, false, PLENTY))
@@ -50,7 +50,7 @@ class CacheAdmissionPolicyTest {
   }
 
   @Test
-  void aCopyIsMadeOnceAndRoomIsLeftToOthers() {
+  void rejectsWhenCachedBusyOrDiskFull() {
     var config = config(Mode.ALL, 1 << 20);
     assertThat(CacheAdmissionPolicy.decide(config, 1, true, true, false, PLENTY))
         .isEqualTo(Reason.THERE);
@@ -58,7 +58,7 @@ class CacheAdmissionPolicyTest {
         .isEqualTo(Reason.BUSY);
     assertThat(
             CacheAdmissionPolicy.decide(
-                config, 1, true, false, false, CacheAdmissionPolicy.SPARE_BYTES))
+                config, 1, true, false, false, CacheAdmissionPolicy.MIN_FREE_BYTES))
         .isEqualTo(Reason.DISK_FULL);
   }
 }

@@ -5,15 +5,15 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.CacheContract.CacheView;
+import io.kintsugi.contract.CacheContract.CheckAdmission;
 import io.kintsugi.contract.CacheContract.CopyOpened;
 import io.kintsugi.contract.CacheContract.GetCache;
 import io.kintsugi.contract.CacheContract.ReadCopy;
 import io.kintsugi.contract.CacheContract.StoreCopy;
-import io.kintsugi.contract.CacheContract.WantCopy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.StreamTransport;
-import io.kintsugi.testing.Asker;
+import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -46,11 +46,11 @@ class CacheVerticleTest {
 
   @TempDir private Path directory;
   private final Vertx vertx = Vertx.vertx();
-  private final Asker caller = Asker.in(vertx);
+  private final TestBusClient caller = TestBusClient.deploy(vertx);
   private String deployment = "";
 
   @BeforeEach
-  void begin() {
+  void setUp() {
     start("all");
   }
 
@@ -87,13 +87,15 @@ class CacheVerticleTest {
   }
 
   private void store(int number, byte[] content) {
-    caller.on(() -> {
+    caller.runOnContext(() -> {
       var sink = caller.env().streams().offer();
       var request = new StoreCopy(version(number), content.length, sink.offer());
       var stored = caller.env().bus().requestWithBody(sink, CacheContract.STORE_COPY, request);
-      for (int at = 0; at < content.length; at += 10_000) {
+      for (int position = 0; position < content.length; position += 10_000) {
         sink.write(
-            Buffer.buffer(Arrays.copyOfRange(content, at, Math.min(content.length, at + 10_000))));
+            Buffer.buffer(
+                Arrays.copyOfRange(
+                    content, position, Math.min(content.length, position + 10_000))));
       }
       sink.end();
       return stored;
@@ -102,13 +104,13 @@ class CacheVerticleTest {
 
   private byte[] read(int number, long offset, long length) {
     return caller
-        .on(() -> {
-          var source = caller.env().streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
+        .runOnContext(() -> {
+          var source = caller.env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
           source.pause();
           var all = Buffer.buffer();
-          Promise<Buffer> whole = Promise.promise();
-          source.exceptionHandler(whole::tryFail);
-          source.endHandler(_ -> whole.tryComplete(all));
+          Promise<Buffer> completed = Promise.promise();
+          source.exceptionHandler(completed::tryFail);
+          source.endHandler(_ -> completed.tryComplete(all));
           source.handler(all::appendBuffer);
           var request = new ReadCopy(version(number), offset, length, source.ticket());
           return caller
@@ -118,23 +120,25 @@ class CacheVerticleTest {
               .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
               .compose(_ -> {
                 source.resume();
-                return whole.future();
+                return completed.future();
               });
         })
         .getBytes();
   }
 
   private CacheView view() {
-    return caller.ask(CacheContract.GET_CACHE, new GetCache());
+    return caller.request(CacheContract.GET_CACHE, new GetCache());
   }
 
-  private String want(int number, long sizeBytes) {
+  private String checkAdmission(int number, long sizeBytes) {
     return caller
-        .on(() ->
+        .runOnContext(() ->
             caller
                 .env()
                 .bus()
-                .request(CacheContract.WANT_COPY, new WantCopy(version(number), sizeBytes, true)))
+                .request(
+                    CacheContract.CHECK_ADMISSION,
+                    new CheckAdmission(version(number), sizeBytes, true)))
         .reason();
   }
 
@@ -145,14 +149,14 @@ class CacheVerticleTest {
         .resolve(version(number));
   }
 
-  private void assertNoCopy(int number, FailureCode code) {
+  private void assertReadFails(int number, FailureCode code) {
     assertThatThrownBy(() -> read(number, 0, 1))
         .satisfies(e -> assertThat(KintsugiException.from(e).is(code)).as(e.toString()).isTrue());
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 65_535, 65_536, 65_537, 300_000})
-  void whatIsStoredIsGivenOutInAnyRange(int length) {
+  void servesAnyRange(int length) {
     var content = content(length, length);
     store(7, content);
     assertThat(read(7, 0, length)).isEqualTo(content);
@@ -169,7 +173,7 @@ class CacheVerticleTest {
 
   @Test
   @DisplayName("B7: entries survive a restart and incomplete files are deleted")
-  void copiesSurviveARestart() throws Exception {
+  void entriesSurviveRestart() throws Exception {
     store(1, content(1, 100_000));
     Files.writeString(file(1).resolveSibling(version(2) + ".part"), "half");
     Files.writeString(directory.resolve("cache").resolve("readme"), "unrelated file");
@@ -185,58 +189,58 @@ class CacheVerticleTest {
   @ParameterizedTest
   @ValueSource(ints = {3, 60, 64, 70, 200_000})
   @DisplayName("B7: a corrupt entry is dropped instead of served")
-  void aDamagedCopyIsDropped(int at) throws Exception {
+  void dropsCorruptEntry(int position) throws Exception {
     store(1, content(1, 300_000));
     var bytes = Files.readAllBytes(file(1));
-    bytes[at] ^= 4;
+    bytes[position] ^= 4;
     Files.write(file(1), bytes);
     assertThatThrownBy(() -> read(1, 0, 300_000))
         .satisfies(e -> assertThat(KintsugiException.from(e).is(FailureCode.CORRUPT)).isTrue());
-    assertNoCopy(1, FailureCode.NOT_FOUND);
+    assertReadFails(1, FailureCode.NOT_FOUND);
     assertThat(view().damaged()).isEqualTo(1);
-    assertThat(want(1, 300_000)).isEqualTo("wanted");
+    assertThat(checkAdmission(1, 300_000)).isEqualTo("wanted");
     store(1, content(1, 300_000));
     assertThat(read(1, 0, 300_000)).isEqualTo(content(1, 300_000));
   }
 
   /// Blocks both disk threads until the returned latch is released.
-  private static CountDownLatch hold(WorkerExecutor disk) {
-    var held = new CountDownLatch(1);
+  private static CountDownLatch blockExecutor(WorkerExecutor diskExecutor) {
+    var latch = new CountDownLatch(1);
     for (int thread = 0; thread < 2; thread++) {
-      disk.executeBlocking(() -> held.await(30, TimeUnit.SECONDS), false);
+      diskExecutor.executeBlocking(() -> latch.await(30, TimeUnit.SECONDS), false);
     }
-    return held;
+    return latch;
   }
 
   @Test
   @DisplayName("B7: a corrupt entry is not replaced until it is deleted")
-  void noCopyIsMadeWhereADamagedOneIsYetToBeRemoved() throws Exception {
+  void doesNotReplaceEntryWhileDeletingIt() throws Exception {
     store(1, content(1, 1000));
     Files.write(file(1), content(2, 1000));
-    var disk = vertx.createSharedWorkerExecutor("cache-" + deployment, 2);
-    var beforeReading = hold(disk);
+    var diskExecutor = vertx.createSharedWorkerExecutor("cache-" + deployment, 2);
+    var beforeReading = blockExecutor(diskExecutor);
     Promise<CopyOpened> opened = Promise.promise();
-    caller.on(() -> {
-      var into = caller.env().streams().await(StreamTransport.OBJECT_WINDOW_BYTES).ticket();
-      var request = new ReadCopy(version(1), 0, 1, into);
+    caller.runOnContext(() -> {
+      var ticket = caller.env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES).ticket();
+      var request = new ReadCopy(version(1), 0, 1, ticket);
       caller.env().bus().request(CacheContract.READ_COPY, request).onComplete(opened);
       return Future.succeededFuture(true);
     });
     assertThat(view().damaged()).isZero();
-    var beforeRemoving = hold(disk);
+    var beforeRemoving = blockExecutor(diskExecutor);
     beforeReading.countDown();
     while (view().damaged() == 0) {
       vertx.timer(10, TimeUnit.MILLISECONDS).await();
     }
-    assertThat(want(1, 1000)).isEqualTo("there");
+    assertThat(checkAdmission(1, 1000)).isEqualTo("there");
     beforeRemoving.countDown();
     assertThatThrownBy(() -> opened.future().await())
         .satisfies(e -> assertThat(KintsugiException.from(e).is(FailureCode.CORRUPT)).isTrue());
-    assertThat(want(1, 1000)).isEqualTo("wanted");
+    assertThat(checkAdmission(1, 1000)).isEqualTo("wanted");
   }
 
   @Test
-  void aCopyThatIsCutShortOrGoneOrAnothersIsNone() throws Exception {
+  void dropsTruncatedMissingOrForeignFile() throws Exception {
     store(1, content(1, 100_000));
     store(2, content(2, 100_000));
     store(3, content(3, 100_000));
@@ -244,19 +248,19 @@ class CacheVerticleTest {
     Files.delete(file(2));
     Files.write(file(3), content(9, 10));
     for (int number = 1; number <= 3; number++) {
-      assertNoCopy(number, FailureCode.CORRUPT);
-      assertNoCopy(number, FailureCode.NOT_FOUND);
+      assertReadFails(number, FailureCode.CORRUPT);
+      assertReadFails(number, FailureCode.NOT_FOUND);
     }
   }
 
   @Test
-  void aReaderWhoGoesAwayLeavesTheCopy() {
-    var content = content(1, 3_900_000 / CacheAdmissionPolicy.LARGEST_SHARE);
+  void cancelledReadKeepsEntry() {
+    var content = content(1, 3_900_000 / CacheAdmissionPolicy.MAX_ENTRY_DIVISOR);
     for (int i = 0; i < 20; i++) {
       store(i, Arrays.copyOf(content, content.length - i));
       int number = i;
-      caller.on(() -> {
-        var source = caller.env().streams().await(StreamTransport.SHARD_WINDOW_BYTES / 8);
+      caller.runOnContext(() -> {
+        var source = caller.env().streams().listen(StreamTransport.SHARD_WINDOW_BYTES / 8);
         source.pause();
         var request = new ReadCopy(version(number), 0, content.length - number, source.ticket());
         return caller
@@ -273,19 +277,19 @@ class CacheVerticleTest {
 
   @Test
   @DisplayName("B7: a temporarily unreadable entry is kept")
-  void aCopyThatCannotBeReadStays() throws Exception {
+  void keepsTemporarilyUnreadableEntry() throws Exception {
     store(1, content(1, 1000));
     var aside = file(1).resolveSibling("aside");
     Files.move(file(1), aside);
     Files.createDirectory(file(1));
-    assertNoCopy(1, FailureCode.UNAVAILABLE);
+    assertReadFails(1, FailureCode.UNAVAILABLE);
     Files.delete(file(1));
     Files.move(aside, file(1));
     assertThat(read(1, 0, 1000)).isEqualTo(content(1, 1000));
   }
 
   @Test
-  void theLongestUnusedGivesWay() {
+  void evictsLeastRecentlyUsed() {
     for (int i = 0; i < 10; i++) {
       store(i, content(i, 400_000 - 100));
     }
@@ -294,14 +298,14 @@ class CacheVerticleTest {
     store(10, content(10, 400_000));
     assertThat(view().bytes()).isLessThanOrEqualTo(LIMIT_BYTES);
     assertThat(read(0, 0, 10)).hasSize(10);
-    assertNoCopy(1, FailureCode.NOT_FOUND);
+    assertReadFails(1, FailureCode.NOT_FOUND);
     assertThat(file(1)).doesNotExist();
     assertThat(view().evicted()).isPositive();
   }
 
   @Test
   @DisplayName("B7: the LRU order survives a restart")
-  void theOrderOfUseSurvivesARestart() throws Exception {
+  void lruOrderSurvivesRestart() throws Exception {
     for (int i = 0; i < 9; i++) {
       store(i, content(i, 400_000));
       Files.setLastModifiedTime(file(i), FileTime.from(Instant.ofEpochSecond(1_000_000L - i)));
@@ -309,17 +313,17 @@ class CacheVerticleTest {
     restart();
     store(20, content(20, 400_000));
     store(21, content(21, 400_000));
-    assertNoCopy(8, FailureCode.NOT_FOUND);
+    assertReadFails(8, FailureCode.NOT_FOUND);
     assertThat(read(0, 0, 10)).hasSize(10);
   }
 
   @Test
-  void aStreamThatIsBrokenOffOrOfAnotherLengthLeavesNoCopy() {
-    for (long claimed : new long[] {99, 101}) {
+  void abortedOrWrongSizeBodyLeavesNoEntry() {
+    for (long declaredSize : new long[] {99, 101}) {
       assertThatThrownBy(() ->
-              caller.on(() -> {
+              caller.runOnContext(() -> {
                 var sink = caller.env().streams().offer();
-                var request = new StoreCopy(version(1), claimed, sink.offer());
+                var request = new StoreCopy(version(1), declaredSize, sink.offer());
                 var stored =
                     caller.env().bus().requestWithBody(sink, CacheContract.STORE_COPY, request);
                 sink.write(Buffer.buffer(new byte[100]));
@@ -329,7 +333,7 @@ class CacheVerticleTest {
           .isInstanceOf(Exception.class);
     }
     assertThatThrownBy(() ->
-            caller.on(() -> {
+            caller.runOnContext(() -> {
               var sink = caller.env().streams().offer();
               var request = new StoreCopy(version(1), 1000, sink.offer());
               var stored =
@@ -339,19 +343,19 @@ class CacheVerticleTest {
               return stored;
             }))
         .isInstanceOf(Exception.class);
-    assertNoCopy(1, FailureCode.NOT_FOUND);
-    assertThat(want(1, 100)).isEqualTo("wanted");
+    assertReadFails(1, FailureCode.NOT_FOUND);
+    assertThat(checkAdmission(1, 100)).isEqualTo("wanted");
   }
 
   @Test
-  void whatIsThereIsNotWantedAgainAndNothingIsWhereTheCacheIsOff() {
-    assertThat(want(1, 100)).isEqualTo("wanted");
+  void reportsAdmissionReasons() {
+    assertThat(checkAdmission(1, 100)).isEqualTo("wanted");
     store(1, content(1, 100));
-    assertThat(want(1, 100)).isEqualTo("there");
-    assertThat(want(2, LIMIT_BYTES)).isEqualTo("too-large");
+    assertThat(checkAdmission(1, 100)).isEqualTo("there");
+    assertThat(checkAdmission(2, LIMIT_BYTES)).isEqualTo("too-large");
     vertx.undeploy(deployment).await();
     start("off");
-    assertThat(want(3, 100)).isEqualTo("off");
+    assertThat(checkAdmission(3, 100)).isEqualTo("off");
     assertThat(read(1, 0, 100)).as("existing entries are still served").hasSize(100);
   }
 }

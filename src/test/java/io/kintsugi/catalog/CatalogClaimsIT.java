@@ -4,32 +4,32 @@ import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.OPEN_SESSION;
 import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.catalog.CatalogHealContract.FIND_REQUEST;
-import static io.kintsugi.contract.catalog.CatalogHealContract.GET_QUEUE;
-import static io.kintsugi.contract.catalog.CatalogHealContract.HASTEN_HEALS;
-import static io.kintsugi.contract.catalog.CatalogHealContract.LIST_ACTIVE;
+import static io.kintsugi.contract.catalog.CatalogHealContract.COMPLETE_HEAL;
+import static io.kintsugi.contract.catalog.CatalogHealContract.CREATE_HEAL_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.FIND_HEAL_REQUEST;
+import static io.kintsugi.contract.catalog.CatalogHealContract.GET_HEAL_QUEUE;
+import static io.kintsugi.contract.catalog.CatalogHealContract.LIST_ACTIVE_HEALS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
-import static io.kintsugi.contract.catalog.CatalogHealContract.OPEN_REQUEST;
 import static io.kintsugi.contract.catalog.CatalogHealContract.RENEW_HEAL;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
-import static io.kintsugi.contract.catalog.CatalogHealContract.SETTLE_HEAL;
+import static io.kintsugi.contract.catalog.CatalogHealContract.RESET_HEAL_BACKOFF;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
-import io.kintsugi.contract.catalog.CatalogHealContract.FindRequest;
-import io.kintsugi.contract.catalog.CatalogHealContract.GetQueue;
-import io.kintsugi.contract.catalog.CatalogHealContract.HastenHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.FindHealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
-import io.kintsugi.contract.catalog.CatalogHealContract.ListActive;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.catalog.CatalogHealContract.OpenRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.FailureCode;
@@ -42,260 +42,274 @@ import org.junit.jupiter.api.Test;
 
 /// Tests that heal claims are released as soon as their owner's session ends (A7, T8).
 class CatalogClaimsIT {
-  private static final long LEASE = 60_000;
+  private static final long LEASE_MILLIS = 60_000;
   private static final String HOLDER = "node-1/heal";
-  private static House house;
+  private static CatalogFixture catalog;
   private static String writer;
-  private static int buckets;
+  private static int bucketCounter;
   private String bucket = "";
 
   @BeforeAll
-  static void open() {
-    house = new House();
-    writer = house.session();
+  static void setUp() {
+    catalog = new CatalogFixture();
+    writer = catalog.openSession();
   }
 
   @AfterAll
-  static void close() {
-    house.close();
+  static void tearDown() {
+    catalog.close();
   }
 
   @BeforeEach
   void emptyQueue() {
-    house.sql("DELETE FROM heal_request");
-    house.sql("DELETE FROM heal_damage");
-    house.sql("DELETE FROM heal_task");
-    house.sql("UPDATE heal_count SET completed = 0, failed = 0");
-    house.sql("DELETE FROM write_session WHERE holder <> 'test'");
-    bucket = "claims-" + ++buckets;
-    house.bucket(bucket);
+    catalog.sql("DELETE FROM heal_request");
+    catalog.sql("DELETE FROM heal_damage");
+    catalog.sql("DELETE FROM heal_task");
+    catalog.sql("UPDATE heal_count SET completed = 0, failed = 0");
+    catalog.sql("DELETE FROM write_session WHERE holder <> 'test'");
+    bucket = "claims-" + ++bucketCounter;
+    catalog.createBucket(bucket);
   }
 
-  private static String session(String holder, @Nullable String life) {
-    return house.ask(OPEN_SESSION, new OpenSession(holder, life)).sessionId();
+  private static String openSession(String holder, @Nullable String instance) {
+    return catalog.call(OPEN_SESSION, new OpenSession(holder, instance)).sessionId();
   }
 
-  private void damaged(String key) {
-    house.put(writer, bucket, key);
-    var segment = house.ask(FIND_OBJECT, new FindObject(bucket, key, null)).segments().getFirst();
-    var at = segment.locations().getFirst();
+  private void putDamaged(String key) {
+    catalog.put(writer, bucket, key);
+    var segment =
+        catalog.call(FIND_OBJECT, new FindObject(bucket, key, null)).segments().getFirst();
+    var location = segment.locations().getFirst();
     var damage =
         new Damage(
             segment.writeId(),
             0,
-            at.attemptId(),
-            at.originId(),
+            location.attemptId(),
+            location.originId(),
             ShardStatus.MISSING,
             false,
             "gone");
-    house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", "scan-1", null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", "scan-1", null));
   }
 
   private static List<HealTask> claim(String owner, int max) {
-    return house.ask(CLAIM_HEALS, new ClaimHeals(owner, max, LEASE, false, null)).tasks();
+    return catalog.call(CLAIM_HEALS, new ClaimHeals(owner, max, LEASE_MILLIS, false, null)).tasks();
   }
 
-  private static SettleHeal end(HealTask task, String owner, String outcome, long retryMillis) {
-    return new SettleHeal(
+  private static CompleteHeal completion(
+      HealTask task, String owner, String outcome, long retryMillis) {
+    return new CompleteHeal(
         task.taskId(), task.attempt(), owner, outcome, null, "because", retryMillis, false);
   }
 
   /// Measured from the opening of the last session, which released the claims.
-  private static long waitingSeconds() {
-    return house.sql(
+  private static long backoffSeconds() {
+    return catalog.sql(
         "SELECT extract(epoch FROM (SELECT max(due) FROM heal_task) - max(opened))::bigint"
             + " FROM write_session");
   }
 
   @Test
-  void aNewLifeTakesUpAtOnceWhatItsEarlierLivesHadClaimed() {
-    damaged("k");
-    var before = session(HOLDER, "life-1");
-    var first = claim(before, 1).getFirst();
-    var now = session(HOLDER, "life-2");
-    var second = claim(now, 1).getFirst();
+  void restartReleasesClaimsImmediately() {
+    putDamaged("k");
+    var oldSession = openSession(HOLDER, "life-1");
+    var first = claim(oldSession, 1).getFirst();
+    var newSession = openSession(HOLDER, "life-2");
+    var second = claim(newSession, 1).getFirst();
     assertThat(second.taskId()).isEqualTo(first.taskId());
     assertThat(second.attempt()).as("attempts include the abandoned claim").isEqualTo(2);
     assertThat(second.failures()).as("failures exclude the abandoned claim").isZero();
     assertThat(
-            house.sql(
+            catalog.sql(
                 "SELECT count(*) FROM write_session WHERE closed IS NULL AND life = 'life-1'"))
         .isZero();
   }
 
   @Test
-  void theEarlierLifeIsHeardNoMore() {
-    damaged("k");
-    var before = session(HOLDER, "life-1");
-    var task = claim(before, 1).getFirst();
-    session(HOLDER, "life-2");
+  void previousProcessIsFenced() {
+    putDamaged("k");
+    var oldSession = openSession(HOLDER, "life-1");
+    var task = claim(oldSession, 1).getFirst();
+    openSession(HOLDER, "life-2");
     for (int round = 0; round < 2; round++) {
-      var renewal = new RenewHeal(task.taskId(), task.attempt(), before, LEASE);
-      assertThat(house.refusal(RENEW_HEAL, renewal).detail("what")).isEqualTo("claim");
-      var settlement = end(task, before, "healed", 0);
-      assertThat(house.refusal(SETTLE_HEAL, settlement).detail("what")).isEqualTo("claim");
+      var renewal = new RenewHeal(task.taskId(), task.attempt(), oldSession, LEASE_MILLIS);
+      assertThat(catalog.expectFailure(RENEW_HEAL, renewal).detail("what")).isEqualTo("claim");
+      var completion = completion(task, oldSession, "healed", 0);
+      assertThat(catalog.expectFailure(COMPLETE_HEAL, completion).detail("what"))
+          .isEqualTo("claim");
       var move =
           new MoveShards(
-              before, task.taskId(), task.attempt(), task.segment().writeId(), List.of());
-      assertThat(house.refusal(MOVE_SHARDS, move).detail("what")).isEqualTo("session");
-      var again = new ClaimHeals(before, 1, LEASE, false, null);
-      assertThat(house.refusal(CLAIM_HEALS, again).detail("what")).isEqualTo("session");
+              oldSession, task.taskId(), task.attempt(), task.segment().writeId(), List.of());
+      assertThat(catalog.expectFailure(MOVE_SHARDS, move).detail("what")).isEqualTo("session");
+      var again = new ClaimHeals(oldSession, 1, LEASE_MILLIS, false, null);
+      assertThat(catalog.expectFailure(CLAIM_HEALS, again).detail("what")).isEqualTo("session");
       assertThat(claim("other", 1)).as("round %s", round).hasSize(round == 0 ? 1 : 0);
     }
   }
 
   @Test
-  void nobodyElsesClaimsAreTouched() {
-    damaged("a");
-    damaged("b");
-    damaged("c");
-    var otherNode = session("node-2/heal", "life-9");
-    var otherFeature = session("node-1/object", "life-1");
-    var sibling = session(HOLDER, "life-2");
+  void claimsOfOtherHoldersAreUnaffected() {
+    putDamaged("a");
+    putDamaged("b");
+    putDamaged("c");
+    var otherNode = openSession("node-2/heal", "life-9");
+    var otherFeature = openSession("node-1/object", "life-1");
+    var sibling = openSession(HOLDER, "life-2");
     assertThat(claim(otherNode, 1)).hasSize(1);
     assertThat(claim(otherFeature, 1)).hasSize(1);
     assertThat(claim(sibling, 1)).hasSize(1);
-    var now = session(HOLDER, "life-2");
-    assertThat(claim(now, 9)).isEmpty();
-    assertThat(house.ask(GET_QUEUE, new GetQueue()).running()).isEqualTo(3);
+    var newSession = openSession(HOLDER, "life-2");
+    assertThat(claim(newSession, 9)).isEmpty();
+    assertThat(catalog.call(GET_HEAL_QUEUE, new GetHealQueue()).running()).isEqualTo(3);
   }
 
   /// If two processes share a name by mistake, the later one closes the other's session only once.
   @Test
-  void anEarlierLifeThatStillLivesDoesNotCloseTheLaterOnesSession() {
-    damaged("k");
-    session(HOLDER, "life-1");
-    var later = session(HOLDER, "life-2");
+  void olderProcessDoesNotCloseNewerSession() {
+    putDamaged("k");
+    openSession(HOLDER, "life-1");
+    var later = openSession(HOLDER, "life-2");
     assertThat(claim(later, 1)).hasSize(1);
-    var earlierAgain = session(HOLDER, "life-1");
+    var earlierAgain = openSession(HOLDER, "life-1");
     assertThat(claim(earlierAgain, 1)).isEmpty();
-    session(HOLDER, "life-2");
+    openSession(HOLDER, "life-2");
     assertThat(claim(later, 1)).as("the later session is still open").isEmpty();
-    assertThat(claim(earlierAgain, 1)).as("the earlier process's new session is still open").isEmpty();
-  }
-
-  @Test
-  void closingASessionGivesItsClaimsBack() {
-    damaged("k");
-    var session = session(HOLDER, null);
-    claim(session, 1);
-    house.ask(CLOSE_SESSION, new CloseSession(session));
-    house.ask(CLOSE_SESSION, new CloseSession(session));
-    assertThat(house.ask(GET_QUEUE, new GetQueue()).due()).isEqualTo(1);
-    assertThat(claim("other", 1)).hasSize(1);
-  }
-
-  @Test
-  void aSessionThatExpiredGivesItsClaimsBackWhenAnybodyOpensOne() {
-    damaged("k");
-    var session = session("node-2/heal", "life-9");
-    claim(session, 1);
-    house.sql(
-        "UPDATE write_session SET lease_until = now() - interval '1 s' WHERE session_id = '"
-            + session
-            + "'");
-    assertThat(claim("other", 1)).isEmpty();
-    session(HOLDER, "life-1");
-    assertThat(claim("other", 1)).hasSize(1);
-  }
-
-  @Test
-  void aTaskThatOutlivesNoneOfItsOwnersWaitsLongerEachTime() {
-    damaged("k");
-    for (int life = 1; life <= 3; life++) {
-      assertThat(claim(session(HOLDER, "life-" + life), 1)).as("process %s", life).hasSize(1);
-    }
-    assertThat(claim(session(HOLDER, "life-4"), 1)).hasSize(1);
-    assertThat(claim(session(HOLDER, "life-5"), 1)).as("the task backs off").isEmpty();
-    assertThat(waitingSeconds()).isEqualTo(5);
-    house.sql("UPDATE heal_task SET due = now()");
-    var task = claim(session(HOLDER, "life-6"), 1).getFirst();
-    var now = session(HOLDER, "life-7");
-    assertThat(waitingSeconds()).isEqualTo(10);
-    house.sql("UPDATE heal_task SET due = now()");
-    var next = claim(now, 1).getFirst();
-    assertThat(next.attempt()).isEqualTo(task.attempt() + 1);
-    house.ask(SETTLE_HEAL, end(next, now, "retry", 0));
-    claim(now, 1);
-    session(HOLDER, "life-8");
-    assertThat(waitingSeconds()).as("a completed claim resets the backoff").isZero();
-  }
-
-  @Test
-  void failuresAreWhatWasSettledAndNotWhatWasClaimed() {
-    damaged("k");
-    for (int life = 1; life <= 3; life++) {
-      claim(session(HOLDER, "life-" + life), 1);
-    }
-    var owner = session(HOLDER, "life-4");
-    var task = claim(owner, 1).getFirst();
-    assertThat(task.attempt()).isEqualTo(4);
-    assertThat(task.failures()).isZero();
-    house.ask(SETTLE_HEAL, end(task, owner, "retry", 0));
-    house.ask(SETTLE_HEAL, end(task, owner, "retry", 0));
-    assertThat(claim(owner, 1).getFirst().failures()).isEqualTo(1);
-  }
-
-  @Test
-  void whatWasInterruptedIsDueAtOnceAndHasNotFailed() {
-    damaged("k");
-    var request =
-        house.ask(
-            OPEN_REQUEST, new OpenRequest(bucket, "k", null, Priority.HIGH, "OnDemand", 0, 1000));
-    var task = claim("me", 1).getFirst();
-    house.ask(SETTLE_HEAL, end(task, "me", "interrupted", 0));
-    house.ask(SETTLE_HEAL, end(task, "me", "interrupted", 0));
-    assertThat(house.ask(FIND_REQUEST, new FindRequest(request.requestId())).status())
-        .isEqualTo("Queued");
-    assertThat(house.ask(GET_QUEUE, new GetQueue()).failed()).isZero();
-    assertThat(claim("me", 1).getFirst().failures()).isZero();
-  }
-
-  @Test
-  void whatAnOwnerDoesNotKnowItHoldsItCanClaimAnew() {
-    damaged("a");
-    damaged("b");
-    var known = claim("me", 1).getFirst();
-    var responseLost = claim("me", 1).getFirst();
-    var holding = List.of(known.taskId());
-    var mine = house.ask(CLAIM_HEALS, new ClaimHeals("me", 9, LEASE, false, holding)).tasks();
-    assertThat(mine).extracting(HealTask::taskId).containsExactly(responseLost.taskId());
-    assertThat(mine.getFirst().attempt()).isEqualTo(2);
-    assertThat(house.ask(CLAIM_HEALS, new ClaimHeals("you", 9, LEASE, false, List.of())).tasks())
+    assertThat(claim(earlierAgain, 1))
+        .as("the earlier process's new session is still open")
         .isEmpty();
   }
 
   @Test
-  void whatIsHealedNowIsListedWhoeverWantedIt() {
-    damaged("a");
-    damaged("waiting");
+  void closingSessionReleasesClaims() {
+    putDamaged("k");
+    var session = openSession(HOLDER, null);
+    claim(session, 1);
+    catalog.call(CLOSE_SESSION, new CloseSession(session));
+    catalog.call(CLOSE_SESSION, new CloseSession(session));
+    assertThat(catalog.call(GET_HEAL_QUEUE, new GetHealQueue()).due()).isEqualTo(1);
+    assertThat(claim("other", 1)).hasSize(1);
+  }
+
+  @Test
+  void openingSessionReleasesClaimsOfExpiredSessions() {
+    putDamaged("k");
+    var session = openSession("node-2/heal", "life-9");
+    claim(session, 1);
+    catalog.sql(
+        "UPDATE write_session SET lease_until = now() - interval '1 s' WHERE session_id = '"
+            + session
+            + "'");
+    assertThat(claim("other", 1)).isEmpty();
+    openSession(HOLDER, "life-1");
+    assertThat(claim("other", 1)).hasSize(1);
+  }
+
+  @Test
+  void repeatedlyAbandonedTaskBacksOffExponentially() {
+    putDamaged("k");
+    for (int instance = 1; instance <= 3; instance++) {
+      assertThat(claim(openSession(HOLDER, "life-" + instance), 1))
+          .as("process %s", instance)
+          .hasSize(1);
+    }
+    assertThat(claim(openSession(HOLDER, "life-4"), 1)).hasSize(1);
+    assertThat(claim(openSession(HOLDER, "life-5"), 1)).as("the task backs off").isEmpty();
+    assertThat(backoffSeconds()).isEqualTo(5);
+    catalog.sql("UPDATE heal_task SET due = now()");
+    var task = claim(openSession(HOLDER, "life-6"), 1).getFirst();
+    var newSession = openSession(HOLDER, "life-7");
+    assertThat(backoffSeconds()).isEqualTo(10);
+    catalog.sql("UPDATE heal_task SET due = now()");
+    var next = claim(newSession, 1).getFirst();
+    assertThat(next.attempt()).isEqualTo(task.attempt() + 1);
+    catalog.call(COMPLETE_HEAL, completion(next, newSession, "retry", 0));
+    claim(newSession, 1);
+    openSession(HOLDER, "life-8");
+    assertThat(backoffSeconds()).as("a completed claim resets the backoff").isZero();
+  }
+
+  @Test
+  void abandonedClaimsAreNotFailures() {
+    putDamaged("k");
+    for (int instance = 1; instance <= 3; instance++) {
+      claim(openSession(HOLDER, "life-" + instance), 1);
+    }
+    var owner = openSession(HOLDER, "life-4");
+    var task = claim(owner, 1).getFirst();
+    assertThat(task.attempt()).isEqualTo(4);
+    assertThat(task.failures()).isZero();
+    catalog.call(COMPLETE_HEAL, completion(task, owner, "retry", 0));
+    catalog.call(COMPLETE_HEAL, completion(task, owner, "retry", 0));
+    assertThat(claim(owner, 1).getFirst().failures()).isEqualTo(1);
+  }
+
+  @Test
+  void interruptedTaskIsDueImmediatelyWithoutFailure() {
+    putDamaged("k");
+    var request =
+        catalog.call(
+            CREATE_HEAL_REQUEST,
+            new CreateHealRequest(bucket, "k", null, Priority.HIGH, "OnDemand", 0, 1000));
     var task = claim("me", 1).getFirst();
-    var active = house.ask(LIST_ACTIVE, new ListActive(9)).heals();
+    catalog.call(COMPLETE_HEAL, completion(task, "me", "interrupted", 0));
+    catalog.call(COMPLETE_HEAL, completion(task, "me", "interrupted", 0));
+    assertThat(catalog.call(FIND_HEAL_REQUEST, new FindHealRequest(request.requestId())).status())
+        .isEqualTo("Queued");
+    assertThat(catalog.call(GET_HEAL_QUEUE, new GetHealQueue()).failed()).isZero();
+    assertThat(claim("me", 1).getFirst().failures()).isZero();
+  }
+
+  @Test
+  void ownerReclaimsTaskAfterLostResponse() {
+    putDamaged("a");
+    putDamaged("b");
+    var known = claim("me", 1).getFirst();
+    var responseLost = claim("me", 1).getFirst();
+    var heldTaskIds = List.of(known.taskId());
+    var reclaimed =
+        catalog
+            .call(CLAIM_HEALS, new ClaimHeals("me", 9, LEASE_MILLIS, false, heldTaskIds))
+            .tasks();
+    assertThat(reclaimed).extracting(HealTask::taskId).containsExactly(responseLost.taskId());
+    assertThat(reclaimed.getFirst().attempt()).isEqualTo(2);
+    assertThat(
+            catalog
+                .call(CLAIM_HEALS, new ClaimHeals("you", 9, LEASE_MILLIS, false, List.of()))
+                .tasks())
+        .isEmpty();
+  }
+
+  @Test
+  void listsOnlyClaimedTasksAsActive() {
+    putDamaged("a");
+    putDamaged("waiting");
+    var task = claim("me", 1).getFirst();
+    var active = catalog.call(LIST_ACTIVE_HEALS, new ListActiveHeals(9)).heals();
     assertThat(active)
         .extracting(heal -> heal.taskId() + " " + heal.bucket() + "/" + heal.key())
         .containsExactly(task.taskId() + " " + bucket + "/a");
     assertThat(active.getFirst().cause()).isEqualTo("scan");
     assertThat(active.getFirst().mode()).isEqualTo("Background");
     assertThat(active.getFirst().attempt()).isEqualTo(1);
-    house.ask(SETTLE_HEAL, end(task, "me", "retry", 60_000));
-    assertThat(house.ask(LIST_ACTIVE, new ListActive(9)).heals()).isEmpty();
+    catalog.call(COMPLETE_HEAL, completion(task, "me", "retry", 60_000));
+    assertThat(catalog.call(LIST_ACTIVE_HEALS, new ListActiveHeals(9)).heals()).isEmpty();
   }
 
   @Test
-  void whatBacksOffCanBeHastened() {
-    damaged("a");
-    damaged("b");
+  void resetBackoffMakesTasksDue() {
+    putDamaged("a");
+    putDamaged("b");
     for (var task : claim("me", 2)) {
-      house.ask(SETTLE_HEAL, end(task, "me", "unrecoverable", 3_600_000));
+      catalog.call(COMPLETE_HEAL, completion(task, "me", "unrecoverable", 3_600_000));
     }
-    damaged("running");
+    putDamaged("running");
     claim("me", 1);
     assertThat(claim("me", 9)).isEmpty();
-    assertThat(house.ask(HASTEN_HEALS, new HastenHeals(1)).rows()).isEqualTo(1);
-    assertThat(house.ask(HASTEN_HEALS, new HastenHeals(9)).rows()).isEqualTo(1);
-    assertThat(house.ask(HASTEN_HEALS, new HastenHeals(9)).rows()).isZero();
+    assertThat(catalog.call(RESET_HEAL_BACKOFF, new ResetHealBackoff(1)).tasks()).isEqualTo(1);
+    assertThat(catalog.call(RESET_HEAL_BACKOFF, new ResetHealBackoff(9)).tasks()).isEqualTo(1);
+    assertThat(catalog.call(RESET_HEAL_BACKOFF, new ResetHealBackoff(9)).tasks()).isZero();
     assertThat(claim("me", 9)).hasSize(2).allMatch(task -> task.failures() == 1);
-    assertThat(house.refusal(HASTEN_HEALS, new HastenHeals(0)).code())
+    assertThat(catalog.expectFailure(RESET_HEAL_BACKOFF, new ResetHealBackoff(0)).code())
         .isEqualTo(FailureCode.INVALID_REQUEST);
   }
 }

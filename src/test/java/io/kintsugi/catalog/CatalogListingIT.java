@@ -4,7 +4,7 @@ import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.LIST_OBJECTS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectPage;
@@ -37,33 +37,33 @@ class CatalogListingIT {
   private static final List<String> LETTERS =
       List.of("a", "b", "/", "//", "-", "%", "_", "ä", "\uFFFD", "\uD834\uDD1E", "\u0001", "z/");
 
-  private static House house;
+  private static CatalogFixture catalog;
   private static String session;
 
   @BeforeAll
-  static void open() {
-    house = new House();
-    session = house.session();
+  static void setUp() {
+    catalog = new CatalogFixture();
+    session = catalog.openSession();
   }
 
   @AfterAll
-  static void close() {
-    house.close();
+  static void tearDown() {
+    catalog.close();
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3, 4})
-  void everyPageIsWhatTheModelSays(int seed) {
+  void everyPageMatchesModel(int seed) {
     var random = new Random(seed);
     var bucket = "listing-" + seed;
-    house.bucket(bucket);
+    catalog.createBucket(bucket);
     var keys = new TreeSet<>(BY_BYTES);
     while (keys.size() < 150) {
-      keys.add(word(random, 1 + random.nextInt(6)));
+      keys.add(randomKey(random, 1 + random.nextInt(6)));
     }
     put(bucket, List.copyOf(keys));
     for (int i = 0; i < 60; i++) {
-      var prefix = random.nextInt(3) == 0 ? "" : word(random, 1 + random.nextInt(2));
+      var prefix = random.nextInt(3) == 0 ? "" : randomKey(random, 1 + random.nextInt(2));
       var delimiter =
           switch (random.nextInt(4)) {
             case 0 -> null;
@@ -71,18 +71,18 @@ class CatalogListingIT {
             default -> "/";
           };
       int max = 1 + random.nextInt(20);
-      var after = random.nextInt(3) == 0 ? word(random, 1 + random.nextInt(4)) : null;
-      walk(new ListObjects(bucket, prefix, delimiter, after, max), keys);
+      var after = random.nextInt(3) == 0 ? randomKey(random, 1 + random.nextInt(4)) : null;
+      assertAllPages(new ListObjects(bucket, prefix, delimiter, after, max), keys);
     }
   }
 
-  private static void walk(ListObjects request, Set<String> keys) {
+  private static void assertAllPages(ListObjects request, Set<String> keys) {
     var after = request.after();
-    var expected = model(request, keys);
+    var expected = expectedEntries(request, keys);
     int from = 0;
     while (true) {
       var page =
-          house.ask(
+          catalog.call(
               LIST_OBJECTS,
               new ListObjects(
                   request.bucket(), request.prefix(), request.delimiter(), after, request.max()));
@@ -100,7 +100,7 @@ class CatalogListingIT {
     }
   }
 
-  private static List<String> model(ListObjects request, Set<String> keys) {
+  private static List<String> expectedEntries(ListObjects request, Set<String> keys) {
     var entries = new TreeSet<>(BY_BYTES);
     for (var key : keys) {
       if (!key.startsWith(request.prefix())) {
@@ -116,8 +116,8 @@ class CatalogListingIT {
   }
 
   private static String entry(String key, String prefix, @Nullable String delimiter) {
-    int at = delimiter == null ? -1 : key.indexOf(delimiter, prefix.length());
-    return at < 0 || delimiter == null ? key : key.substring(0, at + delimiter.length());
+    int index = delimiter == null ? -1 : key.indexOf(delimiter, prefix.length());
+    return index < 0 || delimiter == null ? key : key.substring(0, index + delimiter.length());
   }
 
   private static List<String> entries(ObjectPage page) {
@@ -127,45 +127,45 @@ class CatalogListingIT {
     return entries;
   }
 
-  private static String word(Random random, int letters) {
-    var word = new StringBuilder();
+  private static String randomKey(Random random, int letters) {
+    var key = new StringBuilder();
     for (int i = 0; i < letters; i++) {
-      word.append(LETTERS.get(random.nextInt(LETTERS.size())));
+      key.append(LETTERS.get(random.nextInt(LETTERS.size())));
     }
-    return word.toString();
+    return key.toString();
   }
 
   private static void put(String bucket, List<String> keys) {
-    List<Future<Committed>> responses =
+    List<Future<CommitResult>> responses =
         keys.stream()
-            .map(key -> house.commitment(session, bucket, key, WritePrecondition.NONE))
-            .map(request -> house.bus.request(COMMIT_OBJECT, request))
+            .map(key -> catalog.commitRequest(session, bucket, key, WritePrecondition.NONE))
+            .map(request -> catalog.bus.request(COMMIT_OBJECT, request))
             .toList();
-    House.await(Future.all(responses));
+    CatalogFixture.await(Future.all(responses));
   }
 
   @Test
-  void aThousandCommonPrefixesAreOnePageAndManyKeysBehindThemAreSkipped() {
-    house.bucket("deep");
-    house.put(session, "deep", "first");
-    house.sql(
+  void delimiterSkipsKeysUnderCommonPrefixes() {
+    catalog.createBucket("deep");
+    catalog.put(session, "deep", "first");
+    catalog.sql(
         "INSERT INTO object SELECT o.bucket_id, 'd' || lpad(i::text, 4, '0') || '/' || j,"
             + " o.version_id, 1, 'e', now() FROM object o JOIN bucket b USING (bucket_id),"
             + " generate_series(0, 1199) i, generate_series(1, 40) j WHERE b.name = 'deep'");
-    var page = house.ask(LIST_OBJECTS, new ListObjects("deep", "", "/", null, 1000));
+    var page = catalog.call(LIST_OBJECTS, new ListObjects("deep", "", "/", null, 1000));
     assertThat(page.commonPrefixes()).hasSize(1000).startsWith("d0000/").endsWith("d0999/");
-    var rest = house.ask(LIST_OBJECTS, new ListObjects("deep", "", "/", page.nextAfter(), 1000));
+    var rest = catalog.call(LIST_OBJECTS, new ListObjects("deep", "", "/", page.nextAfter(), 1000));
     assertThat(rest.commonPrefixes()).hasSize(200);
     assertThat(rest.objects()).extracting(ListedObject::key).containsExactly("first");
     assertThat(rest.nextAfter()).isNull();
   }
 
   @Test
-  void anEmptyPageAndAMissingBucketAreToldApart() {
-    house.bucket("empty");
-    var none = house.ask(LIST_OBJECTS, new ListObjects("empty", "x", null, null, 0));
+  void distinguishesEmptyPageFromMissingBucket() {
+    catalog.createBucket("empty");
+    var none = catalog.call(LIST_OBJECTS, new ListObjects("empty", "x", null, null, 0));
     assertThat(none).isEqualTo(new ObjectPage(List.of(), List.of(), null));
-    var failure = house.refusal(LIST_OBJECTS, new ListObjects("no", "", null, null, 1));
+    var failure = catalog.expectFailure(LIST_OBJECTS, new ListObjects("no", "", null, null, 1));
     assertThat(failure.code()).isEqualTo(FailureCode.NOT_FOUND);
   }
 }

@@ -7,11 +7,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
@@ -32,82 +32,91 @@ import org.junit.jupiter.api.Test;
 /// Tests concurrent writers, two catalogs on one database and database outages.
 class CatalogLoadIT {
   private static final int CALLERS = 64;
-  private House house = new House();
+  private CatalogFixture catalog = new CatalogFixture();
   private String session = "";
 
   @BeforeEach
-  void open() {
-    session = house.session();
-    house.bucket("load");
+  void setUp() {
+    session = catalog.openSession();
+    catalog.createBucket("load");
   }
 
   @AfterEach
-  void close() {
-    house.close();
+  void tearDown() {
+    catalog.close();
   }
 
   /// Commits keys until all callers together have reached `total`.
-  private Future<Void> ask(AtomicInteger next, int total, List<Committed> done) {
+  private Future<Void> commitSequentially(
+      AtomicInteger next, int total, List<CommitResult> results) {
     int n = next.getAndIncrement();
     if (n >= total) {
       return Future.succeededFuture();
     }
     var small = new ErasureLayout(1, 2);
-    List<Segment> segments = List.of(house.segment(session, 0, 0, 4096, small));
+    List<Segment> segments = List.of(catalog.segment(session, 0, 0, 4096, small));
     var key = "dir/" + n % 97 + "/" + n;
-    return commit(House.commitment(session, "load", key, WritePrecondition.NONE, segments), 100)
+    return commit(
+            CatalogFixture.commitRequest(session, "load", key, WritePrecondition.NONE, segments),
+            100)
         .compose(committed -> {
-          done.add(committed);
-          return ask(next, total, done);
+          results.add(committed);
+          return commitSequentially(next, total, results);
         });
   }
 
   /// Retries on UNAVAILABLE and TIMEOUT, as a real writer does.
-  private Future<Committed> commit(CommitObject request, int tries) {
-    return house
+  private Future<CommitResult> commit(CommitObject request, int tries) {
+    return catalog
         .bus
         .request(COMMIT_OBJECT, request)
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
-          boolean again = failure.is(FailureCode.UNAVAILABLE) || failure.is(FailureCode.TIMEOUT);
-          return again && tries > 0 ? commit(request, tries - 1) : Future.failedFuture(failure);
+          boolean retryable =
+              failure.is(FailureCode.UNAVAILABLE) || failure.is(FailureCode.TIMEOUT);
+          return retryable && tries > 0 ? commit(request, tries - 1) : Future.failedFuture(failure);
         });
   }
 
   private void commit(int total) {
     var next = new AtomicInteger();
-    var done = new CopyOnWriteArrayList<Committed>();
+    var results = new CopyOnWriteArrayList<CommitResult>();
     Promise<Void> all = Promise.promise();
-    house.vertx.runOnContext(_ ->
-        Future.all(IntStream.range(0, CALLERS).mapToObj(_ -> ask(next, total, done)).toList())
+    catalog.vertx.runOnContext(_ ->
+        Future.all(
+                IntStream.range(0, CALLERS)
+                    .mapToObj(_ -> commitSequentially(next, total, results))
+                    .toList())
             .<Void>mapEmpty()
             .onComplete(all));
-    House.await(all.future());
+    CatalogFixture.await(all.future());
   }
 
   @Test
-  void sixtyFourWritersGetTheirAnswersAndEachItsOwnPlace() {
+  void concurrentCommitsGetDistinctSequenceNumbers() {
     commit(6000);
-    assertThat(house.sql("SELECT count(DISTINCT seq) FROM version")).isEqualTo(6000);
+    assertThat(catalog.sql("SELECT count(DISTINCT seq) FROM version")).isEqualTo(6000);
   }
 
   /// A reader that resumes from its last sequence number must see each change once and in order.
   @Test
-  void whoReadsOnFromTheLastSeqMissesNothing() throws SQLException {
-    var other = House.second(house);
+  void changeLogReaderSeesNoGaps() throws SQLException {
+    var other = CatalogFixture.onSameDatabase(catalog);
     var next = new AtomicInteger();
-    var done = new CopyOnWriteArrayList<Committed>();
-    var writers = Future.all(IntStream.range(0, 32).mapToObj(_ -> ask(next, 1500, done)).toList());
+    var results = new CopyOnWriteArrayList<CommitResult>();
+    var writers =
+        Future.all(
+            IntStream.range(0, 32).mapToObj(_ -> commitSequentially(next, 1500, results)).toList());
     var deletes = new AtomicInteger();
     var deleters =
         Future.all(IntStream.range(0, 8).mapToObj(_ -> delete(other, deletes, 400)).toList());
-    long last = house.sql("SELECT min(seq) - 1 FROM change");
-    try (var connection = house.connect();
+    long last = catalog.sql("SELECT min(seq) - 1 FROM change");
+    try (var connection = catalog.connect();
         var query =
             connection.prepareStatement("SELECT seq FROM change WHERE seq > ? ORDER BY seq")) {
-      boolean over = false;
-      while (!over) {
-        over = writers.isComplete() && deleters.isComplete();
+      boolean finished = false;
+      while (!finished) {
+        finished = writers.isComplete() && deleters.isComplete();
         query.setLong(1, last);
         var rows = query.executeQuery();
         while (rows.next()) {
@@ -116,97 +125,100 @@ class CatalogLoadIT {
         }
       }
     }
-    House.await(writers);
-    House.await(deleters);
-    assertThat(house.sql("SELECT seq FROM clock")).isEqualTo(last);
+    CatalogFixture.await(writers);
+    CatalogFixture.await(deleters);
+    assertThat(catalog.sql("SELECT seq FROM clock")).isEqualTo(last);
     other.close();
   }
 
-  private static Future<Void> delete(House catalog, AtomicInteger next, int total) {
+  private static Future<Void> delete(CatalogFixture target, AtomicInteger next, int total) {
     int n = next.getAndIncrement();
     if (n >= total) {
       return Future.succeededFuture();
     }
     var key = new DeleteKey("dir/" + n % 97 + "/" + n, null, WritePrecondition.NONE);
-    return catalog
+    return target
         .bus
         .request(DELETE_OBJECTS, new DeleteObjects("load", List.of(key)))
-        .compose(_ -> delete(catalog, next, total));
+        .compose(_ -> delete(target, next, total));
   }
 
-  private void keepVersions(String word) {
-    house.ask(
-        CatalogContract.CHANGE_BUCKET,
-        new ChangeBucket("load", null, null, null, null, null, word));
+  private void setVersioning(String status) {
+    catalog.call(
+        CatalogContract.UPDATE_BUCKET,
+        new UpdateBucket("load", null, null, null, null, null, status));
   }
 
   @Test
   @DisplayName("F6: versioning can be changed on a bucket under continuous load")
-  void aBusyBucketCanBeChanged() {
-    keepVersions("Enabled");
+  void busyBucketCanBeUpdated() {
+    setVersioning("Enabled");
     var deletes = new AtomicInteger();
     int total = 3_000;
-    var deleters = IntStream.range(0, 32).mapToObj(_ -> delete(house, deletes, total)).toList();
+    var deleters = IntStream.range(0, 32).mapToObj(_ -> delete(catalog, deletes, total)).toList();
     await().until(() -> deletes.get() > 100);
-    keepVersions("Suspended");
+    setVersioning("Suspended");
     assertThat(deletes).hasValueLessThan(total / 2);
     deletes.set(total);
-    deleters.forEach(House::await);
+    deleters.forEach(CatalogFixture::await);
   }
 
   @Test
-  void aConditionHoldsBetweenTwoCatalogsOnOneDatabase() {
-    var other = House.second(house);
+  void preconditionHoldsAcrossTwoCatalogs() {
+    var other = CatalogFixture.onSameDatabase(catalog);
     var absent = new WritePrecondition(null, "*");
     for (int round = 0; round < 10; round++) {
       var key = "k" + round;
       var responses =
           IntStream.range(0, 20)
               .mapToObj(i ->
-                  (i % 2 == 0 ? house : other)
-                      .bus.request(COMMIT_OBJECT, house.commitment(session, "load", key, absent)))
+                  (i % 2 == 0 ? catalog : other)
+                      .bus.request(
+                          COMMIT_OBJECT, catalog.commitRequest(session, "load", key, absent)))
               .toList();
-      House.await(Future.join(responses).transform(_ -> Future.succeededFuture()));
+      CatalogFixture.await(Future.join(responses).transform(_ -> Future.succeededFuture()));
       assertThat(responses.stream().filter(Future::succeeded)).hasSize(1);
     }
     other.close();
   }
 
   @Test
-  void commitsOutliveTheirConnections() {
+  void commitsSurviveConnectionLoss() {
     var next = new AtomicInteger();
-    var done = new CopyOnWriteArrayList<Committed>();
-    var writers = Future.all(IntStream.range(0, 32).mapToObj(_ -> ask(next, 2000, done)).toList());
+    var results = new CopyOnWriteArrayList<CommitResult>();
+    var writers =
+        Future.all(
+            IntStream.range(0, 32).mapToObj(_ -> commitSequentially(next, 2000, results)).toList());
     while (!writers.isComplete()) {
-      int before = done.size();
-      house.sql(
+      int before = results.size();
+      catalog.sql(
           "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity"
               + " WHERE datname = current_database() AND pid <> pg_backend_pid()");
-      house.sql("SELECT 1 FROM pg_sleep(0.1)");
+      catalog.sql("SELECT 1 FROM pg_sleep(0.1)");
       // A slow machine needs longer to connect and commit.
-      await().atMost(1, MINUTES).until(() -> writers.isComplete() || done.size() > before);
+      await().atMost(1, MINUTES).until(() -> writers.isComplete() || results.size() > before);
     }
-    House.await(writers);
-    assertThat(house.sql("SELECT count(*) FROM version")).isEqualTo(2000);
-    assertThat(house.sql("SELECT count(*) FROM change WHERE kind = 'object-committed'"))
+    CatalogFixture.await(writers);
+    assertThat(catalog.sql("SELECT count(*) FROM version")).isEqualTo(2000);
+    assertThat(catalog.sql("SELECT count(*) FROM change WHERE kind = 'object-committed'"))
         .isEqualTo(2000);
   }
 
   @Test
-  void whoCannotReachTheDatabaseSaysSoAndServesAgainWhenItIsBack() {
-    house.put(session, "load", "before");
-    var database = house.address.database();
-    house.admin("ALTER DATABASE " + database + " ALLOW_CONNECTIONS false");
-    house.admin(
+  void reportsDatabaseOutageAndRecovers() {
+    catalog.put(session, "load", "before");
+    var database = catalog.address.database();
+    catalog.adminSql("ALTER DATABASE " + database + " ALLOW_CONNECTIONS false");
+    catalog.adminSql(
         "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = '"
             + database
             + "'");
     var failure =
-        house.refusal(
-            COMMIT_OBJECT, house.commitment(session, "load", "k", WritePrecondition.NONE));
+        catalog.expectFailure(
+            COMMIT_OBJECT, catalog.commitRequest(session, "load", "k", WritePrecondition.NONE));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(failure.text()).contains("database").doesNotContain("FATAL");
-    house.admin("ALTER DATABASE " + database + " ALLOW_CONNECTIONS true");
-    house.put(session, "load", "after");
+    catalog.adminSql("ALTER DATABASE " + database + " ALLOW_CONNECTIONS true");
+    catalog.put(session, "load", "after");
   }
 }

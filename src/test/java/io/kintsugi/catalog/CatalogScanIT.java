@@ -12,16 +12,16 @@ import static io.kintsugi.contract.catalog.CatalogPolicyContract.LIST_POLICY_ROW
 import static io.kintsugi.contract.catalog.CatalogPolicyContract.SAVE_POLICY_ROW;
 import static io.kintsugi.contract.catalog.CatalogScanContract.CREATE_SCAN;
 import static io.kintsugi.contract.catalog.CatalogScanContract.FIND_SCAN;
-import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_EXTENTS;
 import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_ISSUES;
+import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_PARTITIONS;
 import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_SCANS;
 import static io.kintsugi.contract.catalog.CatalogScanContract.LIST_SHARDS;
-import static io.kintsugi.contract.catalog.CatalogScanContract.NOTE_UNREFERENCED;
-import static io.kintsugi.contract.catalog.CatalogScanContract.NOTE_VERIFIED;
+import static io.kintsugi.contract.catalog.CatalogScanContract.RECORD_ORPHAN_CANDIDATES;
+import static io.kintsugi.contract.catalog.CatalogScanContract.RECORD_VERIFIED;
 import static io.kintsugi.contract.catalog.CatalogScanContract.SAVE_SCAN;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.catalog.CatalogContract.BucketStanding;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
@@ -35,12 +35,12 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
-import io.kintsugi.contract.catalog.CatalogScanContract.ListExtents;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListIssues;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListScans;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
-import io.kintsugi.contract.catalog.CatalogScanContract.NoteUnreferenced;
-import io.kintsugi.contract.catalog.CatalogScanContract.NoteVerified;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
@@ -69,73 +69,77 @@ import org.junit.jupiter.api.Test;
 /// Tests scans, coverage, orphan detection, origin rows, policies and the durability report (A3,
 /// A7, A8, G5).
 class CatalogScanIT {
-  private House house = new House(new JsonObject().put("graceMillis", 3_600_000));
+  private CatalogFixture catalog =
+      new CatalogFixture(new JsonObject().put("graceMillis", 3_600_000));
   private String session = "";
 
   @BeforeEach
-  void open() {
-    session = house.session();
+  void setUp() {
+    session = catalog.openSession();
   }
 
   @AfterEach
-  void close() {
-    house.close();
+  void tearDown() {
+    catalog.close();
   }
 
-  private void origin(int number, String state, String incarnation, @Nullable String replaces) {
+  private void saveOrigin(
+      int number, String state, String incarnation, @Nullable String expectedIncarnation) {
     var id = "o" + number;
-    house.ask(
-        SAVE_ORIGIN_ROW, new SaveOriginRow(id, "local", "/" + id, state, incarnation, replaces));
+    catalog.call(
+        SAVE_ORIGIN_ROW,
+        new SaveOriginRow(id, "local", "/" + id, state, incarnation, expectedIncarnation));
   }
 
   private void readyOrigins(int count) {
     for (int i = 0; i < count; i++) {
-      origin(i, "new", House.ORIGIN_INCARNATION, null);
-      origin(i, "ready", House.ORIGIN_INCARNATION, House.ORIGIN_INCARNATION);
+      saveOrigin(i, "new", CatalogFixture.ORIGIN_INCARNATION, null);
+      saveOrigin(i, "ready", CatalogFixture.ORIGIN_INCARNATION, CatalogFixture.ORIGIN_INCARNATION);
     }
   }
 
   private Segment segmentOf(String bucket, String key) {
-    return house.ask(FIND_OBJECT, new FindObject(bucket, key, null)).segments().getFirst();
+    return catalog.call(FIND_OBJECT, new FindObject(bucket, key, null)).segments().getFirst();
   }
 
   @Test
-  void aScanKeepsItsCursorAndItsIssuesOnce() {
-    var first = house.ask(CREATE_SCAN, new CreateScan("{\"a\":1}", Priority.HIGH));
-    var second = house.ask(CREATE_SCAN, new CreateScan("{}", Priority.LOW));
+  void scanStoresCheckpointAndDeduplicatesIssues() {
+    var first = catalog.call(CREATE_SCAN, new CreateScan("{\"a\":1}", Priority.HIGH));
+    var second = catalog.call(CREATE_SCAN, new CreateScan("{}", Priority.LOW));
     assertThat(first.scanId()).matches("scan-[0-9]+");
     var issue = issue(IssueType.MISSING_SHARDS, Severity.HIGH, "k", "v1", "w1");
     var orphanA = issue(IssueType.ORPHAN_SHARDS, Severity.LOW, "a", null, null);
     var orphanB = issue(IssueType.ORPHAN_SHARDS, Severity.LOW, "b", null, null);
     var save =
         new SaveScan(first.scanId(), 1, "Scanning", "{\"at\":5}", List.of(issue, orphanA, orphanB));
-    var saved = house.ask(SAVE_SCAN, save);
+    var saved = catalog.call(SAVE_SCAN, save);
     assertThat(saved.version()).isEqualTo(2);
-    assertThat(house.ask(SAVE_SCAN, save)).isEqualTo(saved);
+    assertThat(catalog.call(SAVE_SCAN, save)).isEqualTo(saved);
     var other = new SaveScan(first.scanId(), 1, "Scanning", "{}", List.of());
-    assertThat(house.refusal(SAVE_SCAN, other).code()).isEqualTo(FailureCode.CONFLICT);
+    assertThat(catalog.expectFailure(SAVE_SCAN, other).code()).isEqualTo(FailureCode.CONFLICT);
     var ended =
-        house.ask(SAVE_SCAN, new SaveScan(first.scanId(), 2, "Completed", "{}", List.of(issue)));
+        catalog.call(SAVE_SCAN, new SaveScan(first.scanId(), 2, "Completed", "{}", List.of(issue)));
     assertThat(ended.ended()).isNotNull();
-    assertThat(house.ask(FIND_SCAN, new FindScan(first.scanId()))).isEqualTo(ended);
+    assertThat(catalog.call(FIND_SCAN, new FindScan(first.scanId()))).isEqualTo(ended);
 
-    assertThat(house.ask(LIST_SCANS, new ListScans(true, null, 9)).scans()).containsExactly(second);
-    var page = house.ask(LIST_SCANS, new ListScans(false, null, 1));
+    assertThat(catalog.call(LIST_SCANS, new ListScans(true, null, 9)).scans())
+        .containsExactly(second);
+    var page = catalog.call(LIST_SCANS, new ListScans(false, null, 1));
     assertThat(page.scans()).extracting(ScanRow::scanId).containsExactly(second.scanId());
-    assertThat(house.ask(LIST_SCANS, new ListScans(false, page.nextAfter(), 1)).scans())
+    assertThat(catalog.call(LIST_SCANS, new ListScans(false, page.nextAfter(), 1)).scans())
         .containsExactly(ended);
 
-    var issues = house.ask(LIST_ISSUES, new ListIssues(first.scanId(), 0, 2));
+    var issues = catalog.call(LIST_ISSUES, new ListIssues(first.scanId(), 0, 2));
     assertThat(issues.issues()).containsExactly(issue, orphanA);
     assertThat(issues.bySeverity()).containsExactly(2L, 0L, 1L, 0L);
     var after = issues.nextAfter();
     assertThat(after).isNotNull();
     assertThat(
-            house
-                .ask(LIST_ISSUES, new ListIssues(first.scanId(), after == null ? 0 : after, 2))
+            catalog
+                .call(LIST_ISSUES, new ListIssues(first.scanId(), after == null ? 0 : after, 2))
                 .issues())
         .containsExactly(orphanB);
-    assertThat(house.refusal(FIND_SCAN, new FindScan("scan-x")).code())
+    assertThat(catalog.expectFailure(FIND_SCAN, new FindScan("scan-x")).code())
         .isEqualTo(FailureCode.NOT_FOUND);
   }
 
@@ -150,153 +154,166 @@ class CatalogScanIT {
   }
 
   @Test
-  void theScannerIsShownEveryLiveSegmentByLeafAndNoDeadOne() {
-    house.bucket("tour");
-    assertThat(house.ask(GET_CLUSTER, new GetCluster()).empty()).isTrue();
+  void partitionsListExactlyTheLiveSegments() {
+    catalog.createBucket("tour");
+    assertThat(catalog.call(GET_CLUSTER, new GetCluster()).empty()).isTrue();
     var alive = new ArrayList<String>();
     for (int i = 0; i < 30; i++) {
-      alive.add(house.put(session, "tour", "k" + i).versionId());
+      alive.add(catalog.put(session, "tour", "k" + i).versionId());
     }
     alive.removeFirst();
-    alive.add(house.put(session, "tour", "k0").versionId());
-    var extents = house.ask(LIST_EXTENTS, new ListExtents());
-    assertThat(extents.objects()).isEqualTo(30);
-    assertThat(extents.bytes()).isEqualTo(30 * 3 * 5100L);
-    assertThat(extents.leaves()).isSorted().isNotEmpty();
-    var seen = new ArrayList<SegmentRow>();
-    for (var leaf : extents.leaves()) {
+    alive.add(catalog.put(session, "tour", "k0").versionId());
+    var partitions = catalog.call(LIST_PARTITIONS, new ListPartitions());
+    assertThat(partitions.objects()).isEqualTo(30);
+    assertThat(partitions.bytes()).isEqualTo(30 * 3 * 5100L);
+    assertThat(partitions.partitions()).isSorted().isNotEmpty();
+    var listed = new ArrayList<SegmentRow>();
+    for (var partition : partitions.partitions()) {
       String after = null;
       do {
-        var page = house.ask(LIST_SHARDS, new ListShards(leaf, after, 7));
+        var page = catalog.call(LIST_SHARDS, new ListShards(partition, after, 7));
         page.segments()
             .forEach(row ->
-                assertThat(StoragePaths.leaf(WriteId.parse(row.segment().writeId())))
-                    .isEqualTo(leaf));
-        seen.addAll(page.segments());
+                assertThat(StoragePaths.partition(WriteId.parse(row.segment().writeId())))
+                    .isEqualTo(partition));
+        listed.addAll(page.segments());
         after = page.nextAfter();
       } while (after != null);
     }
-    assertThat(seen).extracting(SegmentRow::versionId).containsExactlyInAnyOrderElementsOf(alive);
-    assertThat(seen)
+    assertThat(listed).extracting(SegmentRow::versionId).containsExactlyInAnyOrderElementsOf(alive);
+    assertThat(listed)
         .allSatisfy(row -> {
           assertThat(row.bucketClass()).isEqualTo("standard");
           assertThat(row.segmentsInVersion()).isEqualTo(1);
           assertThat(row.segment().locations()).hasSize(3);
         });
-    assertThat(house.ask(GET_CLUSTER, new GetCluster()).empty()).isFalse();
+    assertThat(catalog.call(GET_CLUSTER, new GetCluster()).empty()).isFalse();
   }
 
   @Test
-  void aNameIsAnOrphanOnlyOnceNothingCanPointToItAndTheGraceHasPassed() {
-    house.bucket("orphans");
-    house.put(session, "orphans", "k");
+  void fileIsOrphanOnlyWhenUncommittableAndPastGrace() {
+    catalog.createBucket("orphans");
+    catalog.put(session, "orphans", "k");
     var dead = segmentOf("orphans", "k");
-    house.put(session, "orphans", "k");
-    var leaf = StoragePaths.leaf(WriteId.parse(dead.writeId()));
-    var referenced = name(dead.writeId(), 0, dead.locations().getFirst().attemptId());
-    var stray = name(dead.writeId(), 0, house.id(session));
-    var unknown = name(dead.writeId(), 0, "ffffffffffffffff0000000000000001");
+    catalog.put(session, "orphans", "k");
+    var partition = StoragePaths.partition(WriteId.parse(dead.writeId()));
+    var referenced = shardPath(dead.writeId(), 0, dead.locations().getFirst().attemptId());
+    var orphan = shardPath(dead.writeId(), 0, catalog.nextId(session));
+    var unknown = shardPath(dead.writeId(), 0, "ffffffffffffffff0000000000000001");
     var request =
-        new NoteUnreferenced("o0", leaf, List.of(referenced, stray, unknown, "lost+found"));
-    assertThat(house.ask(NOTE_UNREFERENCED, request).names()).isEmpty();
-    house.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
-    assertThat(house.ask(NOTE_UNREFERENCED, request).names()).as("session open").isEmpty();
-    house.ask(RENEW_SESSION, new RenewSession(session, 1_000_000));
-    assertThat(house.ask(NOTE_UNREFERENCED, request).names()).containsExactly(stray);
+        new RecordOrphanCandidates(
+            "o0", partition, List.of(referenced, orphan, unknown, "lost+found"));
+    assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, request).names()).isEmpty();
+    catalog.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
+    assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, request).names())
+        .as("session open")
+        .isEmpty();
+    catalog.call(RENEW_SESSION, new RenewSession(session, 1_000_000));
+    assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, request).names()).containsExactly(orphan);
 
-    var other = house.session();
-    var young = name(dead.writeId(), 1, house.id(other));
-    house.ask(CLOSE_SESSION, new CloseSession(other));
-    var second = new NoteUnreferenced("o0", leaf, List.of(young));
-    assertThat(house.ask(NOTE_UNREFERENCED, second).names()).as("young").isEmpty();
-    var elsewhere = new NoteUnreferenced("o1", leaf, List.of(referenced));
-    house.ask(NOTE_UNREFERENCED, elsewhere);
-    house.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
-    assertThat(house.ask(NOTE_UNREFERENCED, second).names()).containsExactly(young);
-    assertThat(house.ask(NOTE_UNREFERENCED, elsewhere).names())
+    var other = catalog.openSession();
+    var young = shardPath(dead.writeId(), 1, catalog.nextId(other));
+    catalog.call(CLOSE_SESSION, new CloseSession(other));
+    var second = new RecordOrphanCandidates("o0", partition, List.of(young));
+    assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, second).names()).as("young").isEmpty();
+    var elsewhere = new RecordOrphanCandidates("o1", partition, List.of(referenced));
+    catalog.call(RECORD_ORPHAN_CANDIDATES, elsewhere);
+    catalog.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
+    assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, second).names()).containsExactly(young);
+    assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, elsewhere).names())
         .as("referenced only on another origin")
         .containsExactly(referenced);
   }
 
-  private static String name(String writeId, int index, String attemptId) {
-    return StoragePaths.shard(WriteId.parse(writeId), index, WriteId.parse(attemptId));
+  private static String shardPath(String writeId, int index, String attemptId) {
+    return StoragePaths.shardPath(WriteId.parse(writeId), index, WriteId.parse(attemptId));
   }
 
   @Test
-  void anExpiredSessionCommitsNothingAndItsStrayNamesAreOrphans() {
-    house.bucket("expired");
-    var commitment = house.commitment(session, "expired", "k", WritePrecondition.NONE);
-    house.sql("UPDATE write_session SET lease_until = now() - interval '1 s'");
-    assertThat(house.refusal(COMMIT_OBJECT, commitment).detail("what")).isEqualTo("session");
-    assertThat(house.refusal(RENEW_SESSION, new RenewSession(session, 0)).code())
+  void expiredSessionCannotCommitAndItsFilesAreOrphans() {
+    catalog.createBucket("expired");
+    var commitRequest = catalog.commitRequest(session, "expired", "k", WritePrecondition.NONE);
+    catalog.sql("UPDATE write_session SET lease_until = now() - interval '1 s'");
+    assertThat(catalog.expectFailure(COMMIT_OBJECT, commitRequest).detail("what"))
+        .isEqualTo("session");
+    assertThat(catalog.expectFailure(RENEW_SESSION, new RenewSession(session, 0)).code())
         .isEqualTo(FailureCode.CONFLICT);
-    var segment = commitment.segments().getFirst();
-    var stray = name(segment.writeId(), 0, segment.locations().getFirst().attemptId());
-    var leaf = StoragePaths.leaf(WriteId.parse(segment.writeId()));
-    var request = new NoteUnreferenced("o0", leaf, List.of(stray));
-    house.ask(NOTE_UNREFERENCED, request);
-    house.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
-    assertThat(house.ask(NOTE_UNREFERENCED, request).names()).containsExactly(stray);
+    var segment = commitRequest.segments().getFirst();
+    var orphan = shardPath(segment.writeId(), 0, segment.locations().getFirst().attemptId());
+    var partition = StoragePaths.partition(WriteId.parse(segment.writeId()));
+    var request = new RecordOrphanCandidates("o0", partition, List.of(orphan));
+    catalog.call(RECORD_ORPHAN_CANDIDATES, request);
+    catalog.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
+    assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, request).names()).containsExactly(orphan);
   }
 
   @Test
-  void theStandingCountsOnlyWhatCanBeCountedOn() {
+  void durabilityCountsOnlyUsableShards() {
     readyOrigins(3);
-    house.bucket("safe");
-    house.bucket("none");
+    catalog.createBucket("safe");
+    catalog.createBucket("none");
     for (int i = 0; i < 4; i++) {
-      house.put(session, "safe", "k" + i);
+      catalog.put(session, "safe", "k" + i);
     }
-    assertThat(standing("safe").objectsBySpare()).isEqualTo(Map.of("1", 4L));
-    assertThat(standing("none").survivesLosses()).isEqualTo(1);
-    house.away.add("o1");
-    assertThat(standing("safe").objectsBySpare()).isEqualTo(Map.of("0", 4L));
-    assertThat(standing("safe").unreachableOrigins()).containsExactly("o1");
-    assertThat(standing("none").unreachableOrigins()).isEmpty();
-    house.away.clear();
-    assertThat(standing("safe").unreachableOrigins()).isEmpty();
+    assertThat(durability("safe").objectsByRedundancy()).isEqualTo(Map.of("1", 4L));
+    assertThat(durability("none").survivesLosses()).isEqualTo(1);
+    catalog.downOrigins.add("o1");
+    assertThat(durability("safe").objectsByRedundancy()).isEqualTo(Map.of("0", 4L));
+    assertThat(durability("safe").unreachableOrigins()).containsExactly("o1");
+    assertThat(durability("none").unreachableOrigins()).isEmpty();
+    catalog.downOrigins.clear();
+    assertThat(durability("safe").unreachableOrigins()).isEmpty();
 
-    var missing = House.missing(house.segment(session, 0, 0, 100, new ErasureLayout(2, 1)), 0);
-    house.ask(
+    var missing =
+        CatalogFixture.withMissedShard(
+            catalog.segment(session, 0, 0, 100, new ErasureLayout(2, 1)), 0);
+    catalog.call(
         COMMIT_OBJECT,
-        House.commitment(session, "safe", "k4", WritePrecondition.NONE, List.of(missing)));
+        CatalogFixture.commitRequest(
+            session, "safe", "k4", WritePrecondition.NONE, List.of(missing)));
     report(segmentOf("safe", "k0"), 1);
     report(segmentOf("safe", "k1"), 1);
     report(segmentOf("safe", "k1"), 2);
-    var damaged = standing("safe");
+    var damaged = durability("safe");
     assertThat(damaged.objects()).isEqualTo(5);
     assertThat(damaged.bytes()).isEqualTo(500);
     assertThat(damaged.survivesLosses()).isEqualTo(-1);
-    assertThat(damaged.objectsBySpare()).isEqualTo(Map.of("1", 2L, "0", 2L, "-1", 1L));
+    assertThat(damaged.objectsByRedundancy()).isEqualTo(Map.of("1", 2L, "0", 2L, "-1", 1L));
 
     // Replace the origin directly, because the catalog would reject it given the known damage.
-    house.sql(
+    catalog.sql(
         "UPDATE origin SET state = 'new', incarnation = '00000000000000bb' WHERE origin_id = 'o0'");
-    assertThat(standing("safe").objectsBySpare()).isEqualTo(Map.of("0", 3L, "-1", 2L));
-    origin(0, "ready", "00000000000000bb", "00000000000000bb");
-    assertThat(standing("safe").objectsBySpare())
+    assertThat(durability("safe").objectsByRedundancy()).isEqualTo(Map.of("0", 3L, "-1", 2L));
+    saveOrigin(0, "ready", "00000000000000bb", "00000000000000bb");
+    assertThat(durability("safe").objectsByRedundancy())
         .as("shards of the old incarnation do not count")
         .isEqualTo(Map.of("0", 3L, "-1", 2L));
   }
 
   @Test
   @DisplayName("G5: one loss takes all shards in a failure domain")
-  void theStandingCountsLossesOfFailureDomains() {
+  void durabilityAccountsForFailureDomains() {
     readyOrigins(3);
-    house.bucket("boxed");
-    house.put(session, "boxed", "k");
-    assertThat(standing("boxed").objectsBySpare()).isEqualTo(Map.of("1", 1L));
-    house.domains.put("o8", "nas");
-    house.domains.put("o9", "nas");
-    assertThat(standing("boxed").objectsBySpare()).as("elsewhere").isEqualTo(Map.of("1", 1L));
-    house.domains.put("o1", "nas");
-    assertThat(standing("boxed").objectsBySpare()).as("one shard in the shared domain").isEqualTo(Map.of("1", 1L));
-    house.domains.put("o2", "nas");
-    assertThat(standing("boxed").objectsBySpare()).as("two shards in the shared domain").isEqualTo(Map.of("0", 1L));
-    house.away.add("o0");
-    assertThat(standing("boxed").objectsBySpare()).isEqualTo(Map.of("0", 1L));
-    house.away.add("o1");
-    assertThat(standing("boxed").objectsBySpare()).isEqualTo(Map.of("-1", 1L));
+    catalog.createBucket("boxed");
+    catalog.put(session, "boxed", "k");
+    assertThat(durability("boxed").objectsByRedundancy()).isEqualTo(Map.of("1", 1L));
+    catalog.domains.put("o8", "nas");
+    catalog.domains.put("o9", "nas");
+    assertThat(durability("boxed").objectsByRedundancy())
+        .as("elsewhere")
+        .isEqualTo(Map.of("1", 1L));
+    catalog.domains.put("o1", "nas");
+    assertThat(durability("boxed").objectsByRedundancy())
+        .as("one shard in the shared domain")
+        .isEqualTo(Map.of("1", 1L));
+    catalog.domains.put("o2", "nas");
+    assertThat(durability("boxed").objectsByRedundancy())
+        .as("two shards in the shared domain")
+        .isEqualTo(Map.of("0", 1L));
+    catalog.downOrigins.add("o0");
+    assertThat(durability("boxed").objectsByRedundancy()).isEqualTo(Map.of("0", 1L));
+    catalog.downOrigins.add("o1");
+    assertThat(durability("boxed").objectsByRedundancy()).isEqualTo(Map.of("-1", 1L));
   }
 
   private void report(Segment segment, int index) {
@@ -310,65 +327,77 @@ class CatalogScanIT {
             ShardStatus.CORRUPT,
             false,
             "bad");
-    house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
   }
 
-  private BucketStanding standing(String bucket) {
-    return house.standing().buckets().stream()
+  private BucketDurability durability(String bucket) {
+    return catalog.freshDurability().buckets().stream()
         .filter(b -> b.bucket().equals(bucket))
         .findFirst()
         .orElseThrow();
   }
 
   @Test
-  void verifiedIsWhatEveryShardWasReadWholeForSinceItWasWritten() {
+  void verificationRequiresDeepScanOfAllShardsAfterWrite() {
     readyOrigins(3);
-    house.bucket("age");
-    house.put(session, "age", "k");
-    var leaf = StoragePaths.leaf(WriteId.parse(segmentOf("age", "k").writeId()));
-    var at = Instant.now().plusSeconds(60).truncatedTo(ChronoUnit.MILLIS);
-    house.ask(NOTE_VERIFIED, new NoteVerified(leaf, List.of("o0"), "deep", at));
-    house.ask(NOTE_VERIFIED, new NoteVerified(leaf, List.of("o1"), "deep", at.plusSeconds(5)));
-    house.ask(NOTE_VERIFIED, new NoteVerified(leaf, List.of("o2"), "normal", at));
-    assertThat(standing("age").oldestVerified()).isNull();
-    house.ask(
-        NOTE_VERIFIED, new NoteVerified(leaf, List.of("o2", "o1"), "deep", at.plusSeconds(5)));
-    assertThat(standing("age").oldestVerified()).isEqualTo(at);
-    house.ask(NOTE_VERIFIED, new NoteVerified(leaf, List.of("o0"), "deep", at.minusSeconds(3600)));
-    assertThat(standing("age").oldestVerified()).as("coverage never moves backwards").isEqualTo(at);
-    house.sql("UPDATE coverage SET at = now() - interval '1 day'");
-    assertThat(standing("age").oldestVerified()).as("the scan predates the write").isNull();
+    catalog.createBucket("age");
+    catalog.put(session, "age", "k");
+    var partition = StoragePaths.partition(WriteId.parse(segmentOf("age", "k").writeId()));
+    var verifiedAt = Instant.now().plusSeconds(60).truncatedTo(ChronoUnit.MILLIS);
+    catalog.call(RECORD_VERIFIED, new RecordVerified(partition, List.of("o0"), "deep", verifiedAt));
+    catalog.call(
+        RECORD_VERIFIED,
+        new RecordVerified(partition, List.of("o1"), "deep", verifiedAt.plusSeconds(5)));
+    catalog.call(
+        RECORD_VERIFIED, new RecordVerified(partition, List.of("o2"), "normal", verifiedAt));
+    assertThat(durability("age").oldestVerified()).isNull();
+    catalog.call(
+        RECORD_VERIFIED,
+        new RecordVerified(partition, List.of("o2", "o1"), "deep", verifiedAt.plusSeconds(5)));
+    assertThat(durability("age").oldestVerified()).isEqualTo(verifiedAt);
+    catalog.call(
+        RECORD_VERIFIED,
+        new RecordVerified(partition, List.of("o0"), "deep", verifiedAt.minusSeconds(3600)));
+    assertThat(durability("age").oldestVerified())
+        .as("coverage never moves backwards")
+        .isEqualTo(verifiedAt);
+    catalog.sql("UPDATE coverage SET at = now() - interval '1 day'");
+    assertThat(durability("age").oldestVerified()).as("the scan predates the write").isNull();
   }
 
   @Test
-  void anOriginRowMovesOnOnlyFromWhatItsWriterSaw() {
-    origin(0, "new", "00000000000000aa", null);
-    origin(0, "new", "00000000000000aa", null);
-    origin(0, "ready", "00000000000000aa", "00000000000000aa");
+  void originUpdateRequiresExpectedIncarnation() {
+    saveOrigin(0, "new", "00000000000000aa", null);
+    saveOrigin(0, "new", "00000000000000aa", null);
+    saveOrigin(0, "ready", "00000000000000aa", "00000000000000aa");
     var back = new SaveOriginRow("o0", "local", "/o0", "new", "00000000000000aa", null);
-    assertThat(house.refusal(SAVE_ORIGIN_ROW, back).detail("what")).isEqualTo("origin");
-    origin(0, "new", "00000000000000bb", "00000000000000aa");
+    assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, back).detail("what")).isEqualTo("origin");
+    saveOrigin(0, "new", "00000000000000bb", "00000000000000aa");
     var late =
         new SaveOriginRow("o0", "local", "/o0", "new", "00000000000000cc", "00000000000000aa");
-    assertThat(house.refusal(SAVE_ORIGIN_ROW, late).code()).isEqualTo(FailureCode.CONFLICT);
-    origin(0, "removed", "00000000000000bb", "00000000000000bb");
+    assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, late).code()).isEqualTo(FailureCode.CONFLICT);
+    saveOrigin(0, "removed", "00000000000000bb", "00000000000000bb");
     var revived =
         new SaveOriginRow("o0", "local", "/o0", "ready", "00000000000000bb", "00000000000000bb");
-    assertThat(house.refusal(SAVE_ORIGIN_ROW, revived).code()).isEqualTo(FailureCode.CONFLICT);
-    assertThat(house.ask(LIST_ORIGIN_ROWS, new ListOriginRows()).rows()).hasSize(1);
+    assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, revived).code())
+        .isEqualTo(FailureCode.CONFLICT);
+    assertThat(catalog.call(LIST_ORIGIN_ROWS, new ListOriginRows()).rows()).hasSize(1);
   }
 
   @Test
-  void aPolicyIsReplacedOnlyFromTheVersionThatWasSeen() {
-    var first = house.ask(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":1}", 0));
+  void policyUpdateRequiresExpectedVersion() {
+    var first = catalog.call(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":1}", 0));
     assertThat(first.version()).isEqualTo(1);
-    assertThat(house.refusal(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{}", 0)).code())
+    assertThat(catalog.expectFailure(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{}", 0)).code())
         .isEqualTo(FailureCode.CONFLICT);
-    var second = house.ask(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":2}", 1));
-    assertThat(house.ask(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":2}", 1)))
+    var second = catalog.call(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":2}", 1));
+    assertThat(catalog.call(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":2}", 1)))
         .isEqualTo(second);
-    assertThat(house.refusal(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":3}", 1)).code())
+    assertThat(
+            catalog
+                .expectFailure(SAVE_POLICY_ROW, new SavePolicyRow("scan", "{\"a\":3}", 1))
+                .code())
         .isEqualTo(FailureCode.CONFLICT);
-    assertThat(house.ask(LIST_POLICY_ROWS, new ListPolicyRows()).rows()).containsExactly(second);
+    assertThat(catalog.call(LIST_POLICY_ROWS, new ListPolicyRows()).rows()).containsExactly(second);
   }
 }

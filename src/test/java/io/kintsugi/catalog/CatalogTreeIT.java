@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.TreeMaintenanceContract.SourceVerified;
+import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
@@ -20,10 +20,10 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
-import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListRotten;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListCorruptFiles;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.LoadVerifications;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.SaveVerification;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
@@ -35,116 +35,118 @@ import org.junit.jupiter.api.Test;
 
 /// Tests the storage of federated buckets and their file metadata (B2).
 class CatalogTreeIT {
-  private static final String ONE = "1".repeat(64);
-  private static final String OTHER = "2".repeat(64);
-  private static final Instant AT = Instant.parse("2026-01-02T03:04:05.123456789Z");
+  private static final String CHECKSUM = "1".repeat(64);
+  private static final String OTHER_CHECKSUM = "2".repeat(64);
+  private static final Instant TIME = Instant.parse("2026-01-02T03:04:05.123456789Z");
 
-  private final House house = new House();
+  private final CatalogFixture catalog = new CatalogFixture();
 
   @AfterEach
-  void close() {
-    house.close();
+  void tearDown() {
+    catalog.close();
   }
 
   private <Q extends Record, A extends Record> void assertFails(
       FailureCode code, RpcMethod<Q, A> call, Q request) {
-    assertThat(house.refusal(call, request).code()).isEqualTo(code);
+    assertThat(catalog.expectFailure(call, request).code()).isEqualTo(code);
   }
 
-  private static PutTree wish(String conflicts, Long ifVersion) {
+  private static PutTree request(String conflicts, Long ifVersion) {
     return new PutTree("b-1", List.of(new Source("nas", "a", 1)), conflicts, ifVersion);
   }
 
-  private static PutTree wish(String conflicts) {
+  private static PutTree request(String conflicts) {
     return new PutTree("b-1", List.of(new Source("nas", "a", 1)), conflicts, null);
   }
 
   private Tree save(PutTree request) {
-    return house.ask(CatalogTreeContract.SAVE_TREE, request);
+    return catalog.call(CatalogTreeContract.SAVE_TREE, request);
   }
 
   @Test
-  void aTreeIsKeptChangedAndForgotten() {
-    var made = save(wish("priority"));
-    assertThat(made.version()).isEqualTo(1);
-    assertThat(save(wish("priority"))).as("retry").isEqualTo(made);
-    assertFails(FailureCode.PRECONDITION_FAILED, CatalogTreeContract.SAVE_TREE, wish("newest", 7L));
-    var changed = save(wish("newest", 1L));
+  void treeIsCreatedUpdatedAndDropped() {
+    var created = save(request("priority"));
+    assertThat(created.version()).isEqualTo(1);
+    assertThat(save(request("priority"))).as("retry").isEqualTo(created);
+    assertFails(
+        FailureCode.PRECONDITION_FAILED, CatalogTreeContract.SAVE_TREE, request("newest", 7L));
+    var changed = save(request("newest", 1L));
     assertThat(changed.version()).isEqualTo(2);
-    assertThat(house.ask(CatalogTreeContract.LOAD_TREES, new LoadTrees()).trees())
+    assertThat(catalog.call(CatalogTreeContract.LOAD_TREES, new LoadTrees()).trees())
         .containsExactly(changed);
     for (int i = 0; i < 2; i++) {
-      house.ask(CatalogTreeContract.DROP_TREE, new DropTree("b-1"));
+      catalog.call(CatalogTreeContract.DROP_TREE, new DropTree("b-1"));
     }
-    assertThat(house.ask(CatalogTreeContract.LOAD_TREES, new LoadTrees()).trees()).isEmpty();
+    assertThat(catalog.call(CatalogTreeContract.LOAD_TREES, new LoadTrees()).trees()).isEmpty();
   }
 
   @Test
-  void noTwoBucketsOfAnyKindHaveOneName() {
-    save(wish("priority"));
+  void treesAndBucketsShareNamespace() {
+    save(request("priority"));
     assertFails(
         FailureCode.CONFLICT,
         CatalogContract.CREATE_BUCKET,
         new CreateBucket("b-1", null, null, null));
-    house.ask(CatalogTreeContract.DROP_TREE, new DropTree("b-1"));
-    house.ask(CatalogContract.CREATE_BUCKET, new CreateBucket("b-1", null, null, null));
-    assertFails(FailureCode.CONFLICT, CatalogTreeContract.SAVE_TREE, wish("priority"));
+    catalog.call(CatalogTreeContract.DROP_TREE, new DropTree("b-1"));
+    catalog.call(CatalogContract.CREATE_BUCKET, new CreateBucket("b-1", null, null, null));
+    assertFails(FailureCode.CONFLICT, CatalogTreeContract.SAVE_TREE, request("priority"));
   }
 
   @Test
-  void anOriginThatTreesLieOnIsRemovedOnlyByForce() {
-    save(wish("priority"));
+  void originUsedByTreeIsRemovedOnlyByForce() {
+    save(request("priority"));
     assertFails(
         FailureCode.CONFLICT, CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("nas", false));
-    house.ask(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("nas", true));
+    catalog.call(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("nas", true));
   }
 
   @Test
   @DisplayName("B2: changed content is corruption only if size and modification time are unchanged")
-  void rotIsTold() {
-    var stamp = new FileStamp(5, AT, "t-1");
-    var first = record(stamp, ONE);
-    assertThat(first.rotSha256()).isNull();
-    assertThat(first.stamp()).isEqualTo(stamp);
-    var again = record(new FileStamp(5, AT, "t-2"), OTHER);
-    assertThat(again.sha256()).isEqualTo(ONE);
-    assertThat(again.rotSha256()).isEqualTo(OTHER);
+  void changedChecksumWithSameFingerprintIsCorruption() {
+    var fingerprint = new Fingerprint(5, TIME, "t-1");
+    var first = record(fingerprint, CHECKSUM);
+    assertThat(first.corruptSha256()).isNull();
+    assertThat(first.fingerprint()).isEqualTo(fingerprint);
+    var again = record(new Fingerprint(5, TIME, "t-2"), OTHER_CHECKSUM);
+    assertThat(again.sha256()).isEqualTo(CHECKSUM);
+    assertThat(again.corruptSha256()).isEqualTo(OTHER_CHECKSUM);
     assertThat(again.verified()).isEqualTo(first.verified());
-    assertThat(record(stamp, ONE).rotSha256()).as("repaired").isNull();
-    var later = record(new FileStamp(5, AT.plusNanos(1), "t-3"), OTHER);
-    assertThat(later.sha256()).isEqualTo(OTHER);
-    assertThat(later.rotSha256()).isNull();
+    assertThat(record(fingerprint, CHECKSUM).corruptSha256()).as("repaired").isNull();
+    var later = record(new Fingerprint(5, TIME.plusNanos(1), "t-3"), OTHER_CHECKSUM);
+    assertThat(later.sha256()).isEqualTo(OTHER_CHECKSUM);
+    assertThat(later.corruptSha256()).isNull();
     var found =
-        house.ask(
+        catalog.call(
             CatalogTreeContract.FIND_FILE_RECORDS,
             new FindFileRecords(List.of(new FileName("nas", "a/k"), new FileName("nas", "a\0"))));
     assertThat(found.records()).containsExactly(later);
   }
 
-  private CatalogTreeContract.FileRecord record(FileStamp stamp, String sha256) {
-    return house.ask(
-        CatalogTreeContract.SAVE_FILE_RECORD, new SaveFileRecord("nas", "a/k", stamp, sha256));
+  private CatalogTreeContract.FileRecord record(Fingerprint fingerprint, String sha256) {
+    return catalog.call(
+        CatalogTreeContract.SAVE_FILE_RECORD,
+        new SaveFileRecord("nas", "a/k", fingerprint, sha256));
   }
 
   @Test
-  void theRootOfAnOriginIsRemembered() {
+  void storesRootIdentity() {
     assertThat(root().identity()).isNull();
-    house.ask(CatalogTreeContract.SAVE_FILE_ROOT, new FileRoot("nas", "disk 7"));
+    catalog.call(CatalogTreeContract.SAVE_FILE_ROOT, new FileRoot("nas", "disk 7"));
     assertThat(root().identity()).isEqualTo("disk 7");
-    house.ask(CatalogTreeContract.SAVE_FILE_ROOT, new FileRoot("nas", null));
+    catalog.call(CatalogTreeContract.SAVE_FILE_ROOT, new FileRoot("nas", null));
     assertThat(root().identity()).isNull();
   }
 
   private FileRoot root() {
-    return house.ask(CatalogTreeContract.GET_FILE_ROOT, new GetFileRoot("nas"));
+    return catalog.call(CatalogTreeContract.GET_FILE_ROOT, new GetFileRoot("nas"));
   }
 
   @Test
   @DisplayName("A7: verification progress is stored, and only one node at a time can update it")
-  void aVerificationIsKeptAndHeldByOne() {
-    var so = new SourceVerified("nas", "a", "k", false, 7, 70, 60, 1, 1, "unreachable");
-    var open = new Verification("b-1", AT, null, List.of(so));
-    house.ask(
+  void verificationIsStoredAndLeasedToOneNode() {
+    var progress = new SourceProgress("nas", "a", "k", false, 7, 70, 60, 1, 1, "unreachable");
+    var open = new Verification("b-1", TIME, null, List.of(progress));
+    catalog.call(
         CatalogTreeVerificationContract.SAVE_VERIFICATION,
         new SaveVerification("node-1", 60_000, open));
     assertFails(
@@ -152,57 +154,64 @@ class CatalogTreeIT {
         CatalogTreeVerificationContract.SAVE_VERIFICATION,
         new SaveVerification("node-2", 60_000, open));
     assertThat(verifications()).containsExactly(open);
-    var ended = new Verification("b-1", AT, AT.plusSeconds(5), List.of(so));
-    house.ask(
+    var ended = new Verification("b-1", TIME, TIME.plusSeconds(5), List.of(progress));
+    catalog.call(
         CatalogTreeVerificationContract.SAVE_VERIFICATION,
         new SaveVerification("node-1", 0, ended));
     assertThat(verifications()).containsExactly(ended);
-    house.ask(
+    catalog.call(
         CatalogTreeVerificationContract.SAVE_VERIFICATION,
         new SaveVerification("node-2", 60_000, open));
     assertThat(verifications()).containsExactly(open);
   }
 
   private List<Verification> verifications() {
-    return house
-        .ask(CatalogTreeVerificationContract.LOAD_VERIFICATIONS, new LoadVerifications())
+    return catalog
+        .call(CatalogTreeVerificationContract.LOAD_VERIFICATIONS, new LoadVerifications())
         .verifications();
   }
 
   @Test
   @DisplayName("B2: corrupt files are listed until they are repaired or replaced")
-  void rottenFilesAreListed() {
-    var stamp = new FileStamp(5, AT, "t-1");
+  void listsCorruptFiles() {
+    var fingerprint = new Fingerprint(5, TIME, "t-1");
     for (var path : List.of("a", "b", "c")) {
-      save(path, stamp, ONE);
-      save(path, stamp, path.equals("b") ? ONE : OTHER);
+      save(path, fingerprint, CHECKSUM);
+      save(path, fingerprint, path.equals("b") ? CHECKSUM : OTHER_CHECKSUM);
     }
-    assertThat(rotten(null, null, 1)).containsExactly("a");
-    assertThat(rotten("nas", "a", 9)).containsExactly("c");
-    save("a", stamp, ONE);
-    assertThat(rotten(null, null, 9)).containsExactly("c");
-    var later = new FileStamp(5, AT.plusSeconds(9), "t-2");
+    assertThat(listCorrupt(null, null, 1)).containsExactly("a");
+    assertThat(listCorrupt("nas", "a", 9)).containsExactly("c");
+    save("a", fingerprint, CHECKSUM);
+    assertThat(listCorrupt(null, null, 9)).containsExactly("c");
+    var later = new Fingerprint(5, TIME.plusSeconds(9), "t-2");
     var expected =
-        house.ask(
-            CatalogTreeVerificationContract.EXPECT_FILE,
-            new SaveFileRecord("nas", "c", later, ONE));
-    assertThat(expected.stamp()).isEqualTo(later);
+        catalog.call(
+            CatalogTreeVerificationContract.SAVE_EXPECTED_CHECKSUM,
+            new SaveFileRecord("nas", "c", later, CHECKSUM));
+    assertThat(expected.fingerprint()).isEqualTo(later);
     assertThat(expected.verified()).isEqualTo(Instant.EPOCH);
-    assertThat(rotten(null, null, 9)).isEmpty();
-    assertThat(save("c", later, OTHER).rotSha256()).as("differs from the expected checksum").isEqualTo(OTHER);
-    house.ask(
-        CatalogTreeVerificationContract.EXPECT_FILE, new SaveFileRecord("nas", "c", later, OTHER));
-    assertThat(rotten(null, null, 9)).as("an expected checksum does not override a read").containsExactly("c");
+    assertThat(listCorrupt(null, null, 9)).isEmpty();
+    assertThat(save("c", later, OTHER_CHECKSUM).corruptSha256())
+        .as("differs from the expected checksum")
+        .isEqualTo(OTHER_CHECKSUM);
+    catalog.call(
+        CatalogTreeVerificationContract.SAVE_EXPECTED_CHECKSUM,
+        new SaveFileRecord("nas", "c", later, OTHER_CHECKSUM));
+    assertThat(listCorrupt(null, null, 9))
+        .as("an expected checksum does not override a read")
+        .containsExactly("c");
   }
 
-  private CatalogTreeContract.FileRecord save(String path, FileStamp stamp, String sha256) {
-    return house.ask(
-        CatalogTreeContract.SAVE_FILE_RECORD, new SaveFileRecord("nas", path, stamp, sha256));
+  private CatalogTreeContract.FileRecord save(String path, Fingerprint fingerprint, String sha256) {
+    return catalog.call(
+        CatalogTreeContract.SAVE_FILE_RECORD, new SaveFileRecord("nas", path, fingerprint, sha256));
   }
 
-  private List<String> rotten(@Nullable String originId, @Nullable String path, int max) {
-    return house
-        .ask(CatalogTreeVerificationContract.LIST_ROTTEN, new ListRotten(originId, path, max))
+  private List<String> listCorrupt(@Nullable String originId, @Nullable String path, int max) {
+    return catalog
+        .call(
+            CatalogTreeVerificationContract.LIST_CORRUPT_FILES,
+            new ListCorruptFiles(originId, path, max))
         .records()
         .stream()
         .map(CatalogTreeContract.FileRecord::path)

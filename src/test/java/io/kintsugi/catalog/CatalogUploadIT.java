@@ -23,7 +23,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
-import io.kintsugi.contract.catalog.CatalogContract.Wanted;
+import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
@@ -57,22 +57,22 @@ class CatalogUploadIT {
   private static final long MIB_5 = 5L << 20;
   private static final String MD5_A = "0cc175b9c0f1b6a831c399e269772661";
   private static final String MD5_B = "92eb5ffee6ae2fec3ad71c777531578f";
-  private static House house;
+  private static CatalogFixture catalog;
   private static String session;
 
   @BeforeAll
-  static void open() {
-    house = new House();
-    session = house.session();
+  static void setUp() {
+    catalog = new CatalogFixture();
+    session = catalog.openSession();
   }
 
   @AfterAll
-  static void close() {
-    house.close();
+  static void tearDown() {
+    catalog.close();
   }
 
   private static Upload upload(String bucket, String key) {
-    return house.ask(CREATE_UPLOAD, new CreateUpload(bucket, key, House.info(0, "")));
+    return catalog.call(CREATE_UPLOAD, new CreateUpload(bucket, key, CatalogFixture.info(0, "")));
   }
 
   /// Returns a commit request for a part with two segments.
@@ -81,8 +81,8 @@ class CatalogUploadIT {
     long half = sizeBytes / 2;
     var segments =
         List.of(
-            house.segment(session, 0, 0, half, layout),
-            house.segment(session, 1, half, sizeBytes - half, layout));
+            catalog.segment(session, 0, 0, half, layout),
+            catalog.segment(session, 1, half, sizeBytes - half, layout));
     return new CommitPart(
         session,
         upload.bucket(),
@@ -100,24 +100,24 @@ class CatalogUploadIT {
   }
 
   @Test
-  void completingMakesTheSegmentsOfThePartsThoseOfTheObject() {
-    house.bucket("complete");
-    var before = house.put(session, "complete", "k");
+  void completionReassignsPartSegmentsToObject() {
+    catalog.createBucket("complete");
+    var before = catalog.put(session, "complete", "k");
     var upload = upload("complete", "k");
     var first = part(upload, 1, MIB_5, MD5_A);
     var second = part(upload, 7, 10, MD5_B);
-    house.ask(COMMIT_PART, second);
-    house.ask(COMMIT_PART, first);
-    house.ask(COMMIT_PART, part(upload, 9, 10, MD5_B));
+    catalog.call(COMMIT_PART, second);
+    catalog.call(COMMIT_PART, first);
+    catalog.call(COMMIT_PART, part(upload, 9, 10, MD5_B));
     var request =
         complete(upload, new PartRef(1, MD5_A.toUpperCase(Locale.ROOT)), new PartRef(7, MD5_B));
-    var committed = house.ask(COMPLETE_UPLOAD, request);
+    var committed = catalog.call(COMPLETE_UPLOAD, request);
     // (printf of both MD5s) | xxd -r -p | md5sum
     assertThat(committed.info().etag()).isEqualTo("96e024ba2074fe77e8e965ba43a704be-2");
     assertThat(committed.versionId()).isEqualTo(first.segments().getFirst().writeId());
     assertThat(committed.seq()).isGreaterThan(before.seq());
 
-    var entry = house.ask(FIND_OBJECT, new FindObject("complete", "k", null));
+    var entry = catalog.call(FIND_OBJECT, new FindObject("complete", "k", null));
     assertThat(entry.info().sizeBytes()).isEqualTo(MIB_5 + 10);
     assertThat(entry.info().contentType()).isEqualTo("text/plain");
     assertThat(entry.info().metadata()).containsEntry("colour", "blau");
@@ -130,86 +130,88 @@ class CatalogUploadIT {
     assertThat(entry.segments())
         .extracting(Segment::writeId)
         .isEqualTo(written.stream().map(Segment::writeId).toList());
-    assertThat(house.ask(HEAD_OBJECT, new HeadObject("complete", "k", null)).partSizes())
+    assertThat(catalog.call(HEAD_OBJECT, new HeadObject("complete", "k", null)).partSizes())
         .containsExactly(MIB_5, 10L);
 
-    assertThat(house.ask(COMPLETE_UPLOAD, request)).isEqualTo(committed);
-    assertThat(house.refusal(COMPLETE_UPLOAD, complete(upload, new PartRef(1, MD5_A))).code())
+    assertThat(catalog.call(COMPLETE_UPLOAD, request)).isEqualTo(committed);
+    assertThat(
+            catalog.expectFailure(COMPLETE_UPLOAD, complete(upload, new PartRef(1, MD5_A))).code())
         .isEqualTo(FailureCode.NOT_FOUND);
-    assertThat(house.refusal(COMMIT_PART, part(upload, 2, 10, MD5_B)).detail("what"))
+    assertThat(catalog.expectFailure(COMMIT_PART, part(upload, 2, 10, MD5_B)).detail("what"))
         .isEqualTo("upload");
     assertThat(
-            house.sql(
-                "SELECT count(*) FROM segment WHERE live AND owner_id NOT IN"
-                    + " (SELECT version_id FROM object) AND owner_id NOT IN (SELECT part_id FROM part)"))
+            catalog.sql(
+                "SELECT count(*) FROM segment WHERE live AND owner_id NOT IN (SELECT version_id"
+                    + " FROM object) AND owner_id NOT IN (SELECT part_id FROM part)"))
         .isZero();
   }
 
   @Test
   @DisplayName("A range lookup returns only the segments that overlap the range")
-  void whoReadsAPieceIsToldOfNoMoreThanHoldsIt() {
-    house.bucket("pieces");
+  void rangeLookupReturnsOnlyOverlappingSegments() {
+    catalog.createBucket("pieces");
     var upload = upload("pieces", "k");
-    house.ask(COMMIT_PART, part(upload, 1, MIB_5, MD5_A));
-    house.ask(COMMIT_PART, part(upload, 2, 10, MD5_B));
-    house.ask(COMPLETE_UPLOAD, complete(upload, new PartRef(1, MD5_A), new PartRef(2, MD5_B)));
-    assertThat(holding(null, null, null)).containsExactly(0, 1, 2, 3);
-    assertThat(holding(0L, 0L, null)).containsExactly(0);
-    assertThat(holding(MIB_5 / 2 - 1, MIB_5 / 2, null)).containsExactly(0, 1);
-    assertThat(holding(MIB_5, MIB_5 + 4, null)).containsExactly(2);
-    assertThat(holding(MIB_5 + 5, Long.MAX_VALUE, null)).containsExactly(3);
-    assertThat(holding(MIB_5 + 4, null, null)).containsExactly(2, 3);
-    assertThat(holding(null, null, 5L)).containsExactly(3);
-    assertThat(holding(null, null, Long.MAX_VALUE)).containsExactly(0, 1, 2, 3);
+    catalog.call(COMMIT_PART, part(upload, 1, MIB_5, MD5_A));
+    catalog.call(COMMIT_PART, part(upload, 2, 10, MD5_B));
+    catalog.call(COMPLETE_UPLOAD, complete(upload, new PartRef(1, MD5_A), new PartRef(2, MD5_B)));
+    assertThat(segmentsInRange(null, null, null)).containsExactly(0, 1, 2, 3);
+    assertThat(segmentsInRange(0L, 0L, null)).containsExactly(0);
+    assertThat(segmentsInRange(MIB_5 / 2 - 1, MIB_5 / 2, null)).containsExactly(0, 1);
+    assertThat(segmentsInRange(MIB_5, MIB_5 + 4, null)).containsExactly(2);
+    assertThat(segmentsInRange(MIB_5 + 5, Long.MAX_VALUE, null)).containsExactly(3);
+    assertThat(segmentsInRange(MIB_5 + 4, null, null)).containsExactly(2, 3);
+    assertThat(segmentsInRange(null, null, 5L)).containsExactly(3);
+    assertThat(segmentsInRange(null, null, Long.MAX_VALUE)).containsExactly(0, 1, 2, 3);
   }
 
-  private static List<Integer> holding(
+  private static List<Integer> segmentsInRange(
       @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
-    var wanted = new Wanted(first, last, suffixBytes);
-    return house.ask(FIND_OBJECT, new FindObject("pieces", "k", null, wanted)).segments().stream()
+    var range = new RequestedRange(first, last, suffixBytes);
+    return catalog.call(FIND_OBJECT, new FindObject("pieces", "k", null, range)).segments().stream()
         .map(Segment::ordinal)
         .toList();
   }
 
   @Test
-  void whatIsNamedWronglyIsRefusedByItsReason() {
-    house.bucket("refused");
+  void invalidPartListIsRejectedWithReason() {
+    catalog.createBucket("refused");
     var upload = upload("refused", "k");
-    house.ask(COMMIT_PART, part(upload, 1, MIB_5 - 1, MD5_A));
-    house.ask(COMMIT_PART, part(upload, 2, 10, MD5_B));
-    assertThat(why(complete(upload, new PartRef(2, MD5_B), new PartRef(1, MD5_A))))
+    catalog.call(COMMIT_PART, part(upload, 1, MIB_5 - 1, MD5_A));
+    catalog.call(COMMIT_PART, part(upload, 2, 10, MD5_B));
+    assertThat(rejectionReason(complete(upload, new PartRef(2, MD5_B), new PartRef(1, MD5_A))))
         .isEqualTo("invalid-part-order");
-    assertThat(why(complete(upload, new PartRef(1, MD5_B)))).isEqualTo("invalid-part");
-    assertThat(why(complete(upload, new PartRef(3, MD5_B)))).isEqualTo("invalid-part");
-    assertThat(why(complete(upload))).isEqualTo("invalid-part");
-    assertThat(why(complete(upload, new PartRef(1, MD5_A), new PartRef(2, MD5_B))))
+    assertThat(rejectionReason(complete(upload, new PartRef(1, MD5_B)))).isEqualTo("invalid-part");
+    assertThat(rejectionReason(complete(upload, new PartRef(3, MD5_B)))).isEqualTo("invalid-part");
+    assertThat(rejectionReason(complete(upload))).isEqualTo("invalid-part");
+    assertThat(rejectionReason(complete(upload, new PartRef(1, MD5_A), new PartRef(2, MD5_B))))
         .isEqualTo("entity-too-small");
-    house.ask(COMPLETE_UPLOAD, complete(upload, new PartRef(2, MD5_B)));
+    catalog.call(COMPLETE_UPLOAD, complete(upload, new PartRef(2, MD5_B)));
   }
 
-  private static String why(CompleteUpload request) {
-    var failure = house.refusal(COMPLETE_UPLOAD, request);
+  private static String rejectionReason(CompleteUpload request) {
+    var failure = catalog.expectFailure(COMPLETE_UPLOAD, request);
     assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
     return String.valueOf(failure.detail("what"));
   }
 
   @Test
-  void aPartWrittenAgainReplacesTheOneBefore() {
-    house.bucket("again");
+  void rewrittenPartReplacesPrevious() {
+    catalog.createBucket("again");
     var upload = upload("again", "k");
     var old = part(upload, 1, 20, MD5_A);
-    var first = house.ask(COMMIT_PART, old);
-    assertThat(house.ask(COMMIT_PART, old)).isEqualTo(first);
-    var now = house.ask(COMMIT_PART, part(upload, 1, 30, MD5_B));
-    house.ask(COMMIT_PART, part(upload, 2, 5, MD5_A));
-    var parts = house.ask(LIST_PARTS, new ListParts("again", "k", upload.uploadId(), 0, 1));
-    assertThat(parts.parts()).containsExactly(now);
+    var first = catalog.call(COMMIT_PART, old);
+    assertThat(catalog.call(COMMIT_PART, old)).isEqualTo(first);
+    var replacement = catalog.call(COMMIT_PART, part(upload, 1, 30, MD5_B));
+    catalog.call(COMMIT_PART, part(upload, 2, 5, MD5_A));
+    var parts = catalog.call(LIST_PARTS, new ListParts("again", "k", upload.uploadId(), 0, 1));
+    assertThat(parts.parts()).containsExactly(replacement);
     assertThat(parts.truncated()).isTrue();
-    assertThat(house.ask(LIST_PARTS, new ListParts("again", "k", upload.uploadId(), 1, 1)).parts())
+    assertThat(
+            catalog.call(LIST_PARTS, new ListParts("again", "k", upload.uploadId(), 1, 1)).parts())
         .extracting(Part::number)
         .containsExactly(2);
     var dead =
-        house.sql(
+        catalog.sql(
             "SELECT count(*) FROM segment WHERE NOT live AND write_id IN ("
                 + "'"
                 + old.segments().get(0).writeId()
@@ -220,135 +222,145 @@ class CatalogUploadIT {
   }
 
   @Test
-  void partsWrittenAgainAtOnceLeaveNothingBehindThatLives() throws Exception {
-    house.bucket("at-once");
+  void concurrentPartRewritesLeakNoSegments() throws Exception {
+    catalog.createBucket("at-once");
     var upload = upload("at-once", "k");
-    house.ask(COMMIT_PART, part(upload, 1, 20, MD5_A));
+    catalog.call(COMMIT_PART, part(upload, 1, 20, MD5_A));
     var writes = new ArrayList<Future<Part>>();
-    try (var connection = house.connect();
-        var held = connection.createStatement()) {
+    try (var connection = catalog.connect();
+        var statement = connection.createStatement()) {
       connection.setAutoCommit(false);
-      held.execute("SELECT 1 FROM part WHERE upload_id = '" + upload.uploadId() + "' FOR UPDATE");
+      statement.execute(
+          "SELECT 1 FROM part WHERE upload_id = '" + upload.uploadId() + "' FOR UPDATE");
       for (int size = 30; size < 33; size++) {
-        writes.add(house.bus.request(COMMIT_PART, part(upload, 1, size, MD5_B)));
+        writes.add(catalog.bus.request(COMMIT_PART, part(upload, 1, size, MD5_B)));
       }
-      house.awaitWaiting(writes.size());
+      catalog.awaitLockWaiters(writes.size());
       connection.rollback();
     }
-    writes.forEach(House::await);
-    assertThat(house.sql("SELECT count(*) FROM part WHERE upload_id = '" + upload.uploadId() + "'"))
+    writes.forEach(CatalogFixture::await);
+    assertThat(
+            catalog.sql("SELECT count(*) FROM part WHERE upload_id = '" + upload.uploadId() + "'"))
         .isEqualTo(1);
     assertThat(
-            house.sql(
-                "SELECT count(*) FROM segment WHERE live AND owner_id NOT IN"
-                    + " (SELECT version_id FROM object) AND owner_id NOT IN (SELECT part_id FROM part)"))
+            catalog.sql(
+                "SELECT count(*) FROM segment WHERE live AND owner_id NOT IN (SELECT version_id"
+                    + " FROM object) AND owner_id NOT IN (SELECT part_id FROM part)"))
         .isZero();
   }
 
-  private static Future<Void> stream(Upload upload, int number, AtomicInteger parts, int enough) {
-    return parts.incrementAndGet() > enough
+  private static Future<Void> commitParts(
+      Upload upload, int number, AtomicInteger parts, int limit) {
+    return parts.incrementAndGet() > limit
         ? Future.succeededFuture()
-        : house
+        : catalog
             .bus
             .request(COMMIT_PART, part(upload, number, 20, MD5_A))
-            .compose(_ -> stream(upload, number, parts, enough));
+            .compose(_ -> commitParts(upload, number, parts, limit));
   }
 
   @Test
   @DisplayName("F6: continuous part uploads do not block object commits")
-  void partsWithoutAPauseDoNotStarveARenewal() {
-    house.bucket("stream");
+  void continuousPartCommitsDoNotStarveRenewal() {
+    catalog.createBucket("stream");
     var upload = upload("stream", "k");
     var parts = new AtomicInteger();
-    int enough = 800;
+    int limit = 800;
     var streams =
-        IntStream.range(1, 33).mapToObj(number -> stream(upload, number, parts, enough)).toList();
+        IntStream.range(1, 33)
+            .mapToObj(number -> commitParts(upload, number, parts, limit))
+            .toList();
     Awaitility.await().until(() -> parts.get() > 100);
-    house.ask(CatalogContract.RENEW_SESSION, new RenewSession(session, 0));
-    house.put(session, "stream", "a");
+    catalog.call(CatalogContract.RENEW_SESSION, new RenewSession(session, 0));
+    catalog.put(session, "stream", "a");
     assertThat(parts).hasValueLessThan(400);
-    streams.forEach(House::await);
+    streams.forEach(CatalogFixture::await);
   }
 
   @Test
   @DisplayName("F6: the cost of completing an upload is independent of other uploads")
-  void completingReadsNothingOfOtherUploads() throws SQLException {
-    house.sql(
+  void completionDoesNotScanOtherUploads() throws SQLException {
+    catalog.sql(
         "INSERT INTO segment (write_id, owner_id, leaf, ordinal, at_offset, size_bytes, k, m,"
             + " footer_bytes, footer_sha256, shard_sha256, shard_bytes, live)"
             + " SELECT gen_random_uuid(), gen_random_uuid(), 1, 1, 0, 10, 1, 1, 9, 'a', 'a', 9,"
             + " false FROM generate_series(1, 20000)");
-    var plans = new Plans(house);
+    var plans = new QueryPlanProbe(catalog);
     var parts = "array_fill(gen_random_uuid(), ARRAY[100])";
-    var adopted =
+    var reassignRows =
         plans.rowsTouched(
-            MultipartCompleter.ADOPT,
+            MultipartCompleter.REASSIGN_SEGMENTS,
             "uuid, uuid[], int[], bigint[]",
             "gen_random_uuid(), "
                 + parts
                 + ", array_fill(0, ARRAY[100]), array_fill(0::bigint, ARRAY[100])");
-    var buried =
+    var markDeadRows =
         plans.rowsTouched(
-            "WITH died AS (SELECT unnest($1) AS id, now() AS at)" + ChangeReplayer.BURY,
+            "WITH died AS (SELECT unnest($1) AS id, now() AS at)"
+                + ChangeReplayer.MARK_SEGMENTS_DEAD,
             "uuid[]",
             parts);
-    assertThat(adopted).isLessThan(2_000);
-    assertThat(buried).isLessThan(2_000);
+    assertThat(reassignRows).isLessThan(2_000);
+    assertThat(markDeadRows).isLessThan(2_000);
   }
 
   @Test
   void uploadsAreListedFoundAndAborted() {
-    house.bucket("abort");
+    catalog.createBucket("abort");
     var a = upload("abort", "a");
     var b1 = upload("abort", "b");
     var b2 = upload("abort", "b");
-    house.ask(COMMIT_PART, part(b1, 1, 10, MD5_A));
-    var page = house.ask(LIST_UPLOADS, new ListUploads("abort", "", null, null, 2));
+    catalog.call(COMMIT_PART, part(b1, 1, 10, MD5_A));
+    var page = catalog.call(LIST_UPLOADS, new ListUploads("abort", "", null, null, 2));
     assertThat(page.uploads()).hasSize(2).startsWith(a);
     assertThat(page.truncated()).isTrue();
     var last = page.uploads().getLast();
     var rest =
-        house.ask(LIST_UPLOADS, new ListUploads("abort", "", last.key(), last.uploadId(), 10));
+        catalog.call(LIST_UPLOADS, new ListUploads("abort", "", last.key(), last.uploadId(), 10));
     assertThat(rest.uploads()).hasSize(1).isSubsetOf(b1, b2);
-    assertThat(house.ask(FIND_UPLOAD, new FindUpload("abort", "b", b1.uploadId()))).isEqualTo(b1);
-    assertThat(house.refusal(FIND_UPLOAD, new FindUpload("abort", "x", b1.uploadId())).code())
+    assertThat(catalog.call(FIND_UPLOAD, new FindUpload("abort", "b", b1.uploadId())))
+        .isEqualTo(b1);
+    assertThat(
+            catalog.expectFailure(FIND_UPLOAD, new FindUpload("abort", "x", b1.uploadId())).code())
         .isEqualTo(FailureCode.NOT_FOUND);
     for (var upload : List.of(a, b1, b2, b1)) {
-      house.ask(ABORT_UPLOAD, new AbortUpload("abort", upload.key(), upload.uploadId()));
+      catalog.call(ABORT_UPLOAD, new AbortUpload("abort", upload.key(), upload.uploadId()));
     }
-    assertThat(house.refusal(COMPLETE_UPLOAD, complete(b1, new PartRef(1, MD5_A))).code())
+    assertThat(catalog.expectFailure(COMPLETE_UPLOAD, complete(b1, new PartRef(1, MD5_A))).code())
         .isEqualTo(FailureCode.NOT_FOUND);
-    house.ask(DELETE_BUCKET, new DeleteBucket("abort"));
+    catalog.call(DELETE_BUCKET, new DeleteBucket("abort"));
     assertThat(
-            house
-                .refusal(
-                    COMMIT_OBJECT, house.commitment(session, "abort", "k", WritePrecondition.NONE))
+            catalog
+                .expectFailure(
+                    COMMIT_OBJECT,
+                    catalog.commitRequest(session, "abort", "k", WritePrecondition.NONE))
                 .detail("what"))
         .isEqualTo("bucket");
   }
 
   @Test
   @DisplayName("F6: deleting an empty bucket aborts its open uploads")
-  void aBucketTakesItsOpenUploadsAlong() {
-    house.bucket("left");
+  void deletingBucketAbortsOpenUploads() {
+    catalog.createBucket("left");
     var upload = upload("left", "k");
     var part = part(upload, 1, 10, MD5_A);
-    house.ask(COMMIT_PART, part);
-    house.put(session, "left", "a");
-    assertThat(house.refusal(DELETE_BUCKET, new DeleteBucket("left")).detail("what"))
+    catalog.call(COMMIT_PART, part);
+    catalog.put(session, "left", "a");
+    assertThat(catalog.expectFailure(DELETE_BUCKET, new DeleteBucket("left")).detail("what"))
         .isEqualTo("bucket-not-empty");
-    assertThat(house.ask(LIST_PARTS, new ListParts("left", "k", upload.uploadId(), 0, 10)).parts())
+    assertThat(
+            catalog.call(LIST_PARTS, new ListParts("left", "k", upload.uploadId(), 0, 10)).parts())
         .hasSize(1);
 
-    house.ask(
+    catalog.call(
         DELETE_OBJECTS,
         new DeleteObjects("left", List.of(new DeleteKey("a", null, WritePrecondition.NONE))));
-    house.ask(DELETE_BUCKET, new DeleteBucket("left"));
-    assertThat(house.refusal(COMMIT_PART, part(upload, 2, 10, MD5_B)).detail("what"))
+    catalog.call(DELETE_BUCKET, new DeleteBucket("left"));
+    assertThat(catalog.expectFailure(COMMIT_PART, part(upload, 2, 10, MD5_B)).detail("what"))
         .isEqualTo("upload");
     // The part's segments await garbage collection.
     assertThat(
-            house.sql(
+            catalog.sql(
                 "SELECT count(*) FROM segment WHERE NOT live AND died IS NOT NULL AND owner_id = '"
                     + part.segments().getFirst().writeId()
                     + "'::uuid"))

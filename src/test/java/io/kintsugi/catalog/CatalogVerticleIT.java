@@ -1,6 +1,5 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
 import static io.kintsugi.contract.catalog.CatalogContract.CLOSE_SESSION;
 import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.CREATE_BUCKET;
@@ -11,11 +10,11 @@ import static io.kintsugi.contract.catalog.CatalogContract.GET_BUCKET;
 import static io.kintsugi.contract.catalog.CatalogContract.HEAD_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.LIST_BUCKETS;
 import static io.kintsugi.contract.catalog.CatalogContract.RENEW_SESSION;
+import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
@@ -26,6 +25,7 @@ import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardLocation;
@@ -43,97 +43,107 @@ import org.junit.jupiter.api.Test;
 /// Tests buckets, sessions and commits against PostgreSQL (A7).
 class CatalogVerticleIT {
   private static final WritePrecondition ABSENT = new WritePrecondition(null, "*");
-  private static House house;
+  private static CatalogFixture catalog;
 
   @BeforeAll
-  static void open() {
-    house = new House();
+  static void setUp() {
+    catalog = new CatalogFixture();
   }
 
   @AfterAll
-  static void close() {
-    house.close();
+  static void tearDown() {
+    catalog.close();
   }
 
   @Test
-  void aBucketIsCreatedChangedAndDeleted() {
-    var created = house.ask(CREATE_BUCKET, new CreateBucket("plain", null, null, "eu-1"));
+  void bucketIsCreatedUpdatedAndDeleted() {
+    var created = catalog.call(CREATE_BUCKET, new CreateBucket("plain", null, null, "eu-1"));
     assertThat(created.layout()).isEqualTo(new ErasureLayout(6, 2));
     assertThat(created.bucketClass()).isEqualTo("standard");
     assertThat(created.version()).isEqualTo(1);
-    assertThat(house.ask(GET_BUCKET, new GetBucket("plain"))).isEqualTo(created);
+    assertThat(catalog.call(GET_BUCKET, new GetBucket("plain"))).isEqualTo(created);
 
-    var change = new ChangeBucket("plain", new ErasureLayout(1, 0), "critical", null, "refuse", 1L);
-    var changed = house.ask(CHANGE_BUCKET, change);
+    var change = new UpdateBucket("plain", new ErasureLayout(1, 0), "critical", null, "refuse", 1L);
+    var changed = catalog.call(UPDATE_BUCKET, change);
     assertThat(changed.layout()).isEqualTo(new ErasureLayout(1, 0));
     assertThat(changed.warning()).isEqualTo("Layout 1+0 has no redundancy");
     assertThat(changed.onShortage()).isEqualTo("refuse");
     assertThat(changed.version()).isEqualTo(2);
-    assertThat(house.refusal(CHANGE_BUCKET, change).code())
+    assertThat(catalog.expectFailure(UPDATE_BUCKET, change).code())
         .isEqualTo(FailureCode.PRECONDITION_FAILED);
-    assertThat(house.ask(LIST_BUCKETS, new ListBuckets()).buckets()).contains(changed);
+    assertThat(catalog.call(LIST_BUCKETS, new ListBuckets()).buckets()).contains(changed);
 
-    house.put(house.session(), "plain", "a");
-    var notEmpty = house.refusal(DELETE_BUCKET, new DeleteBucket("plain"));
+    catalog.put(catalog.openSession(), "plain", "a");
+    var notEmpty = catalog.expectFailure(DELETE_BUCKET, new DeleteBucket("plain"));
     assertThat(notEmpty.detail("what")).isEqualTo("bucket-not-empty");
-    house.ask(
+    catalog.call(
         DELETE_OBJECTS,
         new DeleteObjects("plain", List.of(new DeleteKey("a", null, WritePrecondition.NONE))));
-    house.ask(DELETE_BUCKET, new DeleteBucket("plain"));
-    assertThat(house.refusal(GET_BUCKET, new GetBucket("plain")).detail("what"))
+    catalog.call(DELETE_BUCKET, new DeleteBucket("plain"));
+    assertThat(catalog.expectFailure(GET_BUCKET, new GetBucket("plain")).detail("what"))
         .isEqualTo("bucket");
   }
 
   @Test
-  void anObjectIsFoundAsItWasCommitted() {
-    house.bucket("found");
-    var session = house.session();
+  void lookupReturnsCommittedObject() {
+    catalog.createBucket("found");
+    var session = catalog.openSession();
     var layout = new ErasureLayout(4, 2);
     var segments =
         List.of(
-            house.segment(session, 0, 0, 70, layout), house.segment(session, 1, 70, 30, layout));
-    var request = House.commitment(session, "found", "ä/𝄞", WritePrecondition.NONE, segments);
-    var committed = house.ask(COMMIT_OBJECT, request);
-    var entry = house.ask(FIND_OBJECT, new FindObject("found", "ä/𝄞", null));
+            catalog.segment(session, 0, 0, 70, layout),
+            catalog.segment(session, 1, 70, 30, layout));
+    var request =
+        CatalogFixture.commitRequest(session, "found", "ä/𝄞", WritePrecondition.NONE, segments);
+    var committed = catalog.call(COMMIT_OBJECT, request);
+    var entry = catalog.call(FIND_OBJECT, new FindObject("found", "ä/𝄞", null));
     assertThat(entry.versionId()).isEqualTo(committed.versionId());
     assertThat(entry.info()).isEqualTo(request.info());
     assertThat(entry.segments()).isEqualTo(segments);
-    assertThat(house.ask(FIND_OBJECT, new FindObject("found", "ä/𝄞", entry.versionId())))
+    assertThat(catalog.call(FIND_OBJECT, new FindObject("found", "ä/𝄞", entry.versionId())))
         .isEqualTo(entry);
-    var head = house.ask(HEAD_OBJECT, new HeadObject("found", "ä/𝄞", null));
+    var head = catalog.call(HEAD_OBJECT, new HeadObject("found", "ä/𝄞", null));
     assertThat(head.info()).isEqualTo(request.info());
     assertThat(head.partSizes()).isEmpty();
 
-    assertThat(what(new FindObject("found", "nothing", null))).isEqualTo("key");
-    assertThat(house.ask(FIND_OBJECT, new FindObject("found", "ä/𝄞", "null"))).isEqualTo(entry);
-    assertThat(what(new FindObject("found", "ä/𝄞", "other"))).isEqualTo("version");
-    assertThat(what(new FindObject("nowhere", "ä/𝄞", null))).isEqualTo("bucket");
+    assertThat(notFoundReason(new FindObject("found", "nothing", null))).isEqualTo("key");
+    assertThat(catalog.call(FIND_OBJECT, new FindObject("found", "ä/𝄞", "null"))).isEqualTo(entry);
+    assertThat(notFoundReason(new FindObject("found", "ä/𝄞", "other"))).isEqualTo("version");
+    assertThat(notFoundReason(new FindObject("nowhere", "ä/𝄞", null))).isEqualTo("bucket");
   }
 
   @Test
-  void aShardInAPackIsFoundWhereItLies() {
-    house.bucket("packed");
-    var session = house.session();
-    var file = house.segment(session, 0, 0, 70, new ErasureLayout(1, 2));
+  void lookupReturnsPackLocations() {
+    catalog.createBucket("packed");
+    var session = catalog.openSession();
+    var file = catalog.segment(session, 0, 0, 70, new ErasureLayout(1, 2));
     var locations = new ArrayList<ShardLocation>();
-    for (var at : file.locations()) {
-      var packed = at.index() == 1 ? null : new PackLocation("packs/" + session + "-7", 64, 700);
+    for (var location : file.locations()) {
+      var packed =
+          location.index() == 1 ? null : new PackLocation("packs/" + session + "-7", 64, 700);
       locations.add(
           new ShardLocation(
-              at.index(), at.attemptId(), at.originId(), at.incarnation(), true, packed));
+              location.index(),
+              location.attemptId(),
+              location.originId(),
+              location.incarnation(),
+              true,
+              packed));
     }
     var segments = List.of(file.withLocations(locations));
-    house.ask(
-        COMMIT_OBJECT, House.commitment(session, "packed", "k", WritePrecondition.NONE, segments));
-    assertThat(house.ask(FIND_OBJECT, new FindObject("packed", "k", null)).segments())
+    catalog.call(
+        COMMIT_OBJECT,
+        CatalogFixture.commitRequest(session, "packed", "k", WritePrecondition.NONE, segments));
+    assertThat(catalog.call(FIND_OBJECT, new FindObject("packed", "k", null)).segments())
         .isEqualTo(segments);
     assertThat(
-            house.sql(
-                "SELECT count(*) FROM change WHERE body->>'key' = 'k' AND body->>'bucket' = 'packed'"
-                    + " AND body->'segments'->0->'locations'->2->'packed'->>'sizeBytes' = '700'"))
+            catalog.sql(
+                "SELECT count(*) FROM change WHERE body->>'key' = 'k' AND body->>'bucket' ="
+                    + " 'packed' AND body->'segments'->0->'locations'->2->'packed'->>'sizeBytes' ="
+                    + " '700'"))
         .isEqualTo(1);
     assertThat(
-            house.sql(
+            catalog.sql(
                 "SELECT count(*) FROM location WHERE origin_id = 'o2' AND at_offset = 64"
                     + " AND length = 700 AND container = 'packs/"
                     + session
@@ -141,51 +151,51 @@ class CatalogVerticleIT {
         .isEqualTo(1);
   }
 
-  private static String what(FindObject request) {
-    var failure = house.refusal(FIND_OBJECT, request);
+  private static String notFoundReason(FindObject request) {
+    var failure = catalog.expectFailure(FIND_OBJECT, request);
     assertThat(failure.code()).isEqualTo(FailureCode.NOT_FOUND);
     return String.valueOf(failure.detail("what"));
   }
 
   @Test
-  void aCommitAskedForTwiceIsAnsweredTheSameEvenOnceItWasReplaced() {
-    house.bucket("twice");
-    var session = house.session();
-    var request = house.commitment(session, "twice", "k", ABSENT);
-    var first = house.ask(COMMIT_OBJECT, request);
-    assertThat(house.ask(COMMIT_OBJECT, request)).isEqualTo(first);
-    var second = house.put(session, "twice", "k");
+  void commitIsIdempotentEvenAfterOverwrite() {
+    catalog.createBucket("twice");
+    var session = catalog.openSession();
+    var request = catalog.commitRequest(session, "twice", "k", ABSENT);
+    var first = catalog.call(COMMIT_OBJECT, request);
+    assertThat(catalog.call(COMMIT_OBJECT, request)).isEqualTo(first);
+    var second = catalog.put(session, "twice", "k");
     assertThat(second.seq()).isGreaterThan(first.seq());
-    assertThat(house.ask(COMMIT_OBJECT, request)).isEqualTo(first);
-    house.ask(CLOSE_SESSION, new CloseSession(session));
-    assertThat(house.ask(COMMIT_OBJECT, request)).isEqualTo(first);
-    assertThat(house.ask(FIND_OBJECT, new FindObject("twice", "k", null)).versionId())
+    assertThat(catalog.call(COMMIT_OBJECT, request)).isEqualTo(first);
+    catalog.call(CLOSE_SESSION, new CloseSession(session));
+    assertThat(catalog.call(COMMIT_OBJECT, request)).isEqualTo(first);
+    assertThat(catalog.call(FIND_OBJECT, new FindObject("twice", "k", null)).versionId())
         .isEqualTo(second.versionId());
   }
 
   @Test
-  void membersOfABatchDropOutAlone() {
-    house.bucket("drops");
-    var good = house.session();
-    var closed = house.session();
-    var low = house.session();
-    house.ask(CLOSE_SESSION, new CloseSession(closed));
-    house.put(good, "drops", "taken");
-    var below = house.commitment(low, "drops", "below", WritePrecondition.NONE);
-    house.ask(RENEW_SESSION, new RenewSession(low, 1_000_000));
-    var responses = new ArrayList<Future<Committed>>();
+  void rejectedCommitDoesNotAffectItsBatch() {
+    catalog.createBucket("drops");
+    var good = catalog.openSession();
+    var closed = catalog.openSession();
+    var low = catalog.openSession();
+    catalog.call(CLOSE_SESSION, new CloseSession(closed));
+    catalog.put(good, "drops", "taken");
+    var below = catalog.commitRequest(low, "drops", "below", WritePrecondition.NONE);
+    catalog.call(RENEW_SESSION, new RenewSession(low, 1_000_000));
+    var responses = new ArrayList<Future<CommitResult>>();
     for (var request :
         List.of(
-            house.commitment(good, "drops", "fine-1", WritePrecondition.NONE),
-            house.commitment(closed, "drops", "closed", WritePrecondition.NONE),
+            catalog.commitRequest(good, "drops", "fine-1", WritePrecondition.NONE),
+            catalog.commitRequest(closed, "drops", "closed", WritePrecondition.NONE),
             below,
-            house.commitment(good, "nowhere", "x", WritePrecondition.NONE),
-            house.commitment(good, "drops", "taken", ABSENT),
-            house.commitment(good, "drops", "nul\u0000", WritePrecondition.NONE),
-            house.commitment(good, "drops", "fine-2", ABSENT))) {
-      responses.add(house.bus.request(COMMIT_OBJECT, request));
+            catalog.commitRequest(good, "nowhere", "x", WritePrecondition.NONE),
+            catalog.commitRequest(good, "drops", "taken", ABSENT),
+            catalog.commitRequest(good, "drops", "nul\u0000", WritePrecondition.NONE),
+            catalog.commitRequest(good, "drops", "fine-2", ABSENT))) {
+      responses.add(catalog.bus.request(COMMIT_OBJECT, request));
     }
-    House.await(Future.join(responses).transform(_ -> Future.succeededFuture()));
+    CatalogFixture.await(Future.join(responses).transform(_ -> Future.succeededFuture()));
     assertThat(responses.stream().map(CatalogVerticleIT::outcome))
         .containsExactly(
             "done",
@@ -197,7 +207,7 @@ class CatalogVerticleIT {
             "done");
   }
 
-  private static String outcome(Future<Committed> response) {
+  private static String outcome(Future<CommitResult> response) {
     if (response.succeeded()) {
       return "done";
     }
@@ -206,17 +216,17 @@ class CatalogVerticleIT {
   }
 
   @Test
-  void ofFiftyWhoCreateTheSameKeyExactlyOneWins() {
-    house.bucket("race");
-    var session = house.session();
+  void exactlyOneConcurrentCreateSucceeds() {
+    catalog.createBucket("race");
+    var session = catalog.openSession();
     for (int round = 0; round < 5; round++) {
       var key = "k" + round;
       var responses =
           IntStream.range(0, 50)
-              .mapToObj(_ -> house.commitment(session, "race", key, ABSENT))
-              .map(request -> house.bus.request(COMMIT_OBJECT, request))
+              .mapToObj(_ -> catalog.commitRequest(session, "race", key, ABSENT))
+              .map(request -> catalog.bus.request(COMMIT_OBJECT, request))
               .toList();
-      House.await(Future.join(responses).transform(_ -> Future.succeededFuture()));
+      CatalogFixture.await(Future.join(responses).transform(_ -> Future.succeededFuture()));
       assertThat(responses.stream().filter(Future::succeeded)).hasSize(1);
       assertThat(responses.stream().filter(Future::failed).map(CatalogVerticleIT::outcome))
           .hasSize(49)
@@ -225,25 +235,25 @@ class CatalogVerticleIT {
   }
 
   @Test
-  void deletingSaysWhatWasThereAndKeepsConditions() {
-    house.bucket("gone");
-    var session = house.session();
-    var kept = house.put(session, "gone", "kept");
-    house.put(session, "gone", "a");
-    var wishes =
+  void deleteReportsExistenceAndChecksPreconditions() {
+    catalog.createBucket("gone");
+    var session = catalog.openSession();
+    var kept = catalog.put(session, "gone", "kept");
+    catalog.put(session, "gone", "a");
+    var deleteKeys =
         List.of(
             new DeleteKey("a", null, WritePrecondition.NONE),
             new DeleteKey("a", null, WritePrecondition.NONE),
             new DeleteKey("never", null, WritePrecondition.NONE),
             new DeleteKey("kept", null, new WritePrecondition("other", null)));
-    assertThat(house.ask(DELETE_OBJECTS, new DeleteObjects("gone", wishes)).keys())
+    assertThat(catalog.call(DELETE_OBJECTS, new DeleteObjects("gone", deleteKeys)).keys())
         .containsExactly(
             new DeletedKey("a", true, null),
             new DeletedKey("a", false, null),
             new DeletedKey("never", false, null),
             new DeletedKey("kept", true, "PRECONDITION_FAILED"));
-    assertThat(what(new FindObject("gone", "a", null))).isEqualTo("key");
-    assertThat(house.ask(FIND_OBJECT, new FindObject("gone", "kept", null)).versionId())
+    assertThat(notFoundReason(new FindObject("gone", "a", null))).isEqualTo("key");
+    assertThat(catalog.call(FIND_OBJECT, new FindObject("gone", "kept", null)).versionId())
         .isEqualTo(kept.versionId());
   }
 }

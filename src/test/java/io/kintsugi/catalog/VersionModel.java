@@ -1,11 +1,11 @@
 package io.kintsugi.catalog;
 
-import static io.kintsugi.contract.catalog.CatalogContract.CHANGE_BUCKET;
 import static io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS;
+import static io.kintsugi.contract.catalog.CatalogContract.UPDATE_BUCKET;
 
-import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.WritePrecondition;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -27,7 +27,7 @@ public final class VersionModel {
   /// Counts violations of the invariants between `object`, `version` and `segment`: each live
   /// version is either current or noncurrent, the current one is the newest, their flags agree, and
   /// segments are live exactly if their version is.
-  private static final String STRAY =
+  private static final String COUNT_INCONSISTENT =
       """
       SELECT (SELECT count(*) FROM version v LEFT JOIN object o USING (version_id)
                WHERE (v.died_at IS NULL) <> (v.past OR o.version_id IS NOT NULL)
@@ -41,75 +41,76 @@ public final class VersionModel {
                WHERE s.live <> (v.died_at IS NULL))
       """;
 
-  public record Kept(String id, boolean marker, boolean isNull) {
+  public record ModelVersion(String id, boolean marker, boolean isNull) {
     public String publicId() {
       return isNull ? "null" : id;
     }
   }
 
-  public final TreeMap<String, List<Kept>> keys = new TreeMap<>(BY_BYTES);
-  private final House house;
+  public final TreeMap<String, List<ModelVersion>> keys = new TreeMap<>(BY_BYTES);
+  private final CatalogFixture catalog;
   private final String session;
   private final String bucket;
   private final Random random;
   private @Nullable String versioning;
 
-  public VersionModel(House house, String session, String bucket, Random random) {
-    this.house = house;
+  public VersionModel(CatalogFixture catalog, String session, String bucket, Random random) {
+    this.catalog = catalog;
     this.session = session;
     this.bucket = bucket;
     this.random = random;
   }
 
-  public static long strayRows(House house) {
-    return house.sql(STRAY);
+  public static long countInconsistentRows(CatalogFixture catalog) {
+    return catalog.sql(COUNT_INCONSISTENT);
   }
 
-  public void set(String word) {
-    house.ask(CHANGE_BUCKET, new ChangeBucket(bucket, null, null, null, null, null, word));
-    versioning = word;
+  public void setVersioning(String status) {
+    catalog.call(UPDATE_BUCKET, new UpdateBucket(bucket, null, null, null, null, null, status));
+    versioning = status;
   }
 
   public void put(String key) {
-    var committed = house.put(session, bucket, key);
-    add(key, new Kept(committed.versionId(), false, !"Enabled".equals(versioning)));
+    var committed = catalog.put(session, bucket, key);
+    add(key, new ModelVersion(committed.versionId(), false, !"Enabled".equals(versioning)));
   }
 
-  private void add(String key, Kept kept) {
+  private void add(String key, ModelVersion version) {
     var versions = keys.computeIfAbsent(key, _ -> new ArrayList<>());
-    if (kept.isNull()) {
-      versions.removeIf(Kept::isNull);
+    if (version.isNull()) {
+      versions.removeIf(ModelVersion::isNull);
     }
-    versions.addFirst(kept);
+    versions.addFirst(version);
   }
 
   /// Deletes random keys or versions in one request.
-  public void deleteSome(List<String> names) {
-    var wishes = new ArrayList<DeleteKey>();
+  public void deleteRandom(List<String> names) {
+    var deleteKeys = new ArrayList<DeleteKey>();
     for (int i = 0; i <= random.nextInt(3); i++) {
       var key = names.get(random.nextInt(names.size()));
-      wishes.add(
-          new DeleteKey(key, random.nextInt(3) == 0 ? null : named(key), WritePrecondition.NONE));
+      deleteKeys.add(
+          new DeleteKey(
+              key, random.nextInt(3) == 0 ? null : randomVersionId(key), WritePrecondition.NONE));
     }
-    var responses = house.ask(DELETE_OBJECTS, new DeleteObjects(bucket, wishes)).keys();
+    var responses = catalog.call(DELETE_OBJECTS, new DeleteObjects(bucket, deleteKeys)).keys();
     var marked = new ArrayList<String>();
-    for (int i = 0; i < wishes.size(); i++) {
-      var request = wishes.get(i);
+    for (int i = 0; i < deleteKeys.size(); i++) {
+      var request = deleteKeys.get(i);
       var versions = keys.computeIfAbsent(request.key(), _ -> new ArrayList<>());
       if (request.versionId() != null) {
-        versions.removeIf(kept -> kept.publicId().equals(request.versionId()));
+        versions.removeIf(version -> version.publicId().equals(request.versionId()));
       } else if (versioning == null) {
         versions.clear();
       } else if (!marked.contains(request.key())) {
         marked.add(request.key());
         var id = String.valueOf(responses.get(i).markerId());
-        add(request.key(), new Kept(id, true, versioning.equals("Suspended")));
+        add(request.key(), new ModelVersion(id, true, versioning.equals("Suspended")));
       }
     }
     keys.values().removeIf(List::isEmpty);
   }
 
-  private String named(String key) {
+  private String randomVersionId(String key) {
     var versions = keys.getOrDefault(key, List.of());
     return versions.isEmpty() || random.nextInt(8) == 0
         ? "null"

@@ -25,44 +25,44 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the CLI's help, error messages and exit codes (F8).
 class KintsugiCliTest {
-  private record Ended(int code, String out, String err) {}
+  private record Result(int code, String out, String err) {}
 
-  private static Ended run(String... words) {
+  private static Result run(String... args) {
     var out = new ByteArrayOutputStream();
     var err = new ByteArrayOutputStream();
     int code =
         KintsugiCli.run(
             new PrintStream(out, true, StandardCharsets.UTF_8),
             new PrintStream(err, true, StandardCharsets.UTF_8),
-            words);
-    return new Ended(
+            args);
+    return new Result(
         code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
   }
 
   @Test
-  void withoutWordsItExplainsItself() {
-    var ended = run();
-    assertThat(ended.code()).isZero();
-    assertThat(ended.out())
+  void printsHelpWithoutArguments() {
+    var result = run();
+    assertThat(result.code()).isZero();
+    assertThat(result.out())
         .contains("dev", "status", "scan", "heal", "policy", "buckets", "origins", "standing")
         .contains("mount", "unmount", "logging", "demo", "data is lost");
   }
 
   @Test
-  void itTellsItsVersion() {
+  void printsVersion() {
     assertThat(run("--version").out()).startsWith("kintsugi 0.");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"nonsense", "scan start --no-such", "heal request only-one", "status x"})
-  void wrongUseEndsWithTwo(String words) {
-    var ended = run(words.split(" ", -1));
-    assertThat(ended.code()).isEqualTo(2);
-    assertThat(ended.err()).isNotBlank();
+  void syntaxErrorExitsWithTwo(String args) {
+    var result = run(args.split(" ", -1));
+    assertThat(result.code()).isEqualTo(2);
+    assertThat(result.err()).isNotBlank();
   }
 
   @Test
-  void wordsThatNoNodeCanMeanEndWithTwo() {
+  void invalidValueExitsWithTwo() {
     assertThat(run("--url", "nonsense", "status").code()).isEqualTo(2);
     assertThat(run("buckets", "b", "--layout", "six").code()).isEqualTo(2);
     assertThat(run("trees", "put", "b", "nas:a:first").code()).isEqualTo(2);
@@ -74,26 +74,26 @@ class KintsugiCliTest {
 
   @Test
   @DisplayName("B9: credentials are rejected as command-line arguments")
-  void credentialsComeFromFiles() {
-    var ended = run("origins", "add", "nas", "smb", "host=nas", "credentials.password=x");
-    assertThat(ended.code()).isEqualTo(2);
-    assertThat(ended.err()).contains("--credential-file");
+  void rejectsCredentialsInArguments() {
+    var result = run("origins", "add", "nas", "smb", "host=nas", "credentials.password=x");
+    assertThat(result.code()).isEqualTo(2);
+    assertThat(result.err()).contains("--credential-file");
   }
 
   @Test
-  void whereNoNodeAnswersItSaysSo() throws Exception {
+  void reportsUnreachableNode() throws Exception {
     // Reserve the port without listening on it.
-    try (var silent = new Socket()) {
-      silent.bind(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0));
-      int port = silent.getLocalPort();
-      var ended = run("status", "--url", "http://127.0.0.1:" + port);
-      assertThat(ended.code()).isEqualTo(1);
-      assertThat(ended.err()).contains("cannot connect to http://127.0.0.1:" + port);
+    try (var unreachable = new Socket()) {
+      unreachable.bind(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0));
+      int port = unreachable.getLocalPort();
+      var result = run("status", "--url", "http://127.0.0.1:" + port);
+      assertThat(result.code()).isEqualTo(1);
+      assertThat(result.err()).contains("cannot connect to http://127.0.0.1:" + port);
     }
   }
 
   @Test
-  void aMountNeedsAnEmptyDirectoryAndANode(@TempDir Path directory) throws Exception {
+  void mountRequiresEmptyDirectoryAndNode(@TempDir Path directory) throws Exception {
     var missing = run("mount", "b", directory.resolve("none").toString());
     assertThat(missing.code()).isEqualTo(2);
     assertThat(missing.err()).contains("does not exist", "create it first");
@@ -102,18 +102,18 @@ class KintsugiCliTest {
         .contains("is not a directory");
     assertThat(run("mount", "b", directory.toString()).err()).contains("is not empty");
     var empty = Files.createDirectory(directory.resolve("empty")).toString();
-    var silent = run("mount", "b", empty, "--url", "http://127.0.0.1:1");
-    assertThat(silent.code()).isEqualTo(1);
-    assertThat(silent.err()).contains("cannot connect to http://127.0.0.1:1");
+    var unreachable = run("mount", "b", empty, "--url", "http://127.0.0.1:1");
+    assertThat(unreachable.code()).isEqualTo(1);
+    assertThat(unreachable.err()).contains("cannot connect to http://127.0.0.1:1");
     assertThat(run("unmount", empty).err()).contains("no bucket is mounted at " + empty);
   }
 
   /// Runs a command against a stub server that returns `data` for every request.
-  private static Ended against(String data, String... words) throws Exception {
-    return answered(200, "{\"success\":true,\"data\":" + data + "}", words);
+  private static Result runWithData(String data, String... args) throws Exception {
+    return runWithResponse(200, "{\"success\":true,\"data\":" + data + "}", args);
   }
 
-  private static Ended answered(int status, String text, String... words) throws Exception {
+  private static Result runWithResponse(int status, String text, String... args) throws Exception {
     var node = HttpServer.create(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0), 0);
     var response = text.getBytes(StandardCharsets.UTF_8);
     node.createContext(
@@ -126,7 +126,7 @@ class KintsugiCliTest {
         });
     node.start();
     try {
-      var all = new ArrayList<>(List.of(words));
+      var all = new ArrayList<>(List.of(args));
       all.addAll(List.of("--url", "http://127.0.0.1:" + node.getAddress().getPort()));
       return run(all.toArray(String[]::new));
     } finally {
@@ -135,14 +135,14 @@ class KintsugiCliTest {
   }
 
   @Test
-  void whatTheNodeAdvisesIsPassedOn() throws Exception {
-    var refusal =
+  void printsServerHint() throws Exception {
+    var error =
         """
         {"code": "CONFLICT", "message": "origin a is in use", "details": {"hint": "drain it first"}}\
         """;
-    var ended = answered(409, refusal, "origins", "remove", "a");
-    assertThat(ended.code()).isEqualTo(1);
-    assertThat(ended.err()).contains("origin a is in use (CONFLICT)", "drain it first");
+    var result = runWithResponse(409, error, "origins", "remove", "a");
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(result.err()).contains("origin a is in use (CONFLICT)", "drain it first");
   }
 
   private static final String INCOMPLETE =
@@ -152,76 +152,83 @@ class KintsugiCliTest {
       """;
 
   @Test
-  void aScanThatCouldNotLookEverywhereFailsAndSaysSo() throws Exception {
-    var watched = against(INCOMPLETE, "scan", "status", "scan-9", "--watch");
+  void incompleteScanFails() throws Exception {
+    var watched = runWithData(INCOMPLETE, "scan", "status", "scan-9", "--watch");
     assertThat(watched.code()).isEqualTo(1);
     assertThat(watched.out()).contains("INCOMPLETE: 12 shards unknown");
-    assertThat(against(INCOMPLETE, "scan", "status", "scan-9").out())
+    assertThat(runWithData(INCOMPLETE, "scan", "status", "scan-9").out())
         .contains("INCOMPLETE: 12 shards unknown");
-    assertThat(against("{\"scans\":[" + INCOMPLETE + "]}", "scan", "list").out())
+    assertThat(runWithData("{\"scans\":[" + INCOMPLETE + "]}", "scan", "list").out())
         .contains("Completed, incomplete");
   }
 
   @Test
-  void aScanThatLookedEverywhereIsDone() throws Exception {
+  void completeScanSucceeds() throws Exception {
     var complete = INCOMPLETE.replace("false", "true").replace("\"12 shards unknown\"", "null");
-    var watched = against(complete, "scan", "status", "scan-9", "--watch");
+    var watched = runWithData(complete, "scan", "status", "scan-9", "--watch");
     assertThat(watched.code()).isZero();
     assertThat(watched.out()).contains("scan-9 Completed").doesNotContain("INCOMPLETE");
   }
 
   @Test
-  void aHealThatIsBeyondRepairEndsWithThree() throws Exception {
+  void unrecoverableHealExitsWithThree() throws Exception {
     var heal = "{\"heal_request_id\":\"heal-1\",\"status\":\"Unrecoverable\"}";
-    assertThat(against(heal, "heal", "status", "heal-1", "--watch").code()).isEqualTo(3);
-    assertThat(against(heal, "heal", "status", "heal-1").code()).isZero();
-    assertThat(against(heal, "heal", "cancel", "heal-1").out()).startsWith("heal-1 Unrecoverable");
+    assertThat(runWithData(heal, "heal", "status", "heal-1", "--watch").code()).isEqualTo(3);
+    assertThat(runWithData(heal, "heal", "status", "heal-1").code()).isZero();
+    assertThat(runWithData(heal, "heal", "cancel", "heal-1").out())
+        .startsWith("heal-1 Unrecoverable");
   }
 
   @Test
   @DisplayName("F8: --watch fails if the operation does not complete")
-  void whatWasWatchedInVainHasFailed() throws Exception {
+  void watchFailsIfOperationIsIncomplete() throws Exception {
     var drain = "{\"id\":\"old\",\"state\":\"%s\",\"segments_left\":%d,\"moved\":1}";
-    assertThat(against(drain.formatted("paused", 7), "origins", "drain", "old", "--watch").code())
+    assertThat(
+            runWithData(drain.formatted("paused", 7), "origins", "drain", "old", "--watch").code())
         .isEqualTo(1);
-    assertThat(against(drain.formatted("drained", 0), "origins", "drain", "old", "--watch").code())
+    assertThat(
+            runWithData(drain.formatted("drained", 0), "origins", "drain", "old", "--watch").code())
         .isZero();
     var read = "{\"verification\":{\"status\":\"completed\",\"files\":9,\"unread\":%d}}";
-    assertThat(against(read.formatted(2), "trees", "verify", "photos", "--watch").code())
+    assertThat(runWithData(read.formatted(2), "trees", "verify", "photos", "--watch").code())
         .isEqualTo(1);
-    assertThat(against(read.formatted(0), "trees", "verify", "photos", "--watch").code()).isZero();
+    assertThat(runWithData(read.formatted(0), "trees", "verify", "photos", "--watch").code())
+        .isZero();
   }
 
   @Test
-  void theStandingNamesWhatIsUnknown() throws Exception {
-    var standing = "{\"buckets\":[{\"bucket\":\"photos\",\"warning\":\"no answer from disk-7\"}]}";
-    assertThat(against(standing, "standing").out())
+  void durabilityPrintsWarnings() throws Exception {
+    var durability =
+        "{\"buckets\":[{\"bucket\":\"photos\",\"warning\":\"no answer from disk-7\"}]}";
+    assertThat(runWithData(durability, "standing").out())
         .contains("UNKNOWN in photos: no answer from disk-7");
   }
 
   @Test
   @DisplayName("B7: a cached listing is labeled")
-  void aListingFromMemorySaysSo() throws Exception {
+  void labelsCachedListing() throws Exception {
     var files = "{\"files\":[],\"as_of\":\"2026-05-01T00:00:00Z\"}";
-    assertThat(against(files, "trees", "files", "photos").out())
+    assertThat(runWithData(files, "trees", "files", "photos").out())
         .contains("cached listing as of 2026-05-01T00:00:00Z");
     var now = files.replace("\"2026-05-01T00:00:00Z\"", "null");
-    assertThat(against(now, "trees", "files", "photos").out()).doesNotContain("cached listing");
+    assertThat(runWithData(now, "trees", "files", "photos").out()).doesNotContain("cached listing");
   }
 
   @Test
-  void valuesOfPoliciesAreNumbersFlagsWordsAndObjects() {
-    assertThat(PolicyCommand.body(Map.of("a", "12")).toString()).isEqualTo("{\"a\":12}");
-    assertThat(PolicyCommand.body(Map.of("a", "true")).toString()).isEqualTo("{\"a\":true}");
-    assertThat(PolicyCommand.body(Map.of("a", "12h")).toString()).isEqualTo("{\"a\":\"12h\"}");
-    assertThat(PolicyCommand.body(Map.of("a", "[\"x\"]")).toString()).isEqualTo("{\"a\":[\"x\"]}");
-    assertThat(PolicyCommand.body(Map.of("m.critical_buckets", "High")).toString())
+  void parsesPolicyValues() {
+    assertThat(PolicyCommand.parseFields(Map.of("a", "12")).toString()).isEqualTo("{\"a\":12}");
+    assertThat(PolicyCommand.parseFields(Map.of("a", "true")).toString()).isEqualTo("{\"a\":true}");
+    assertThat(PolicyCommand.parseFields(Map.of("a", "12h")).toString())
+        .isEqualTo("{\"a\":\"12h\"}");
+    assertThat(PolicyCommand.parseFields(Map.of("a", "[\"x\"]")).toString())
+        .isEqualTo("{\"a\":[\"x\"]}");
+    assertThat(PolicyCommand.parseFields(Map.of("m.critical_buckets", "High")).toString())
         .isEqualTo("{\"m\":{\"critical_buckets\":\"High\"}}");
   }
 
   @Test
   @DisplayName("tables replace control characters and let long cells overflow")
-  void tablesArePlain() {
+  void tableSanitizesCells() {
     var out = new ByteArrayOutputStream();
     var wide = "x".repeat(300);
     new TextTable("KEY", "SIZE")
@@ -233,7 +240,7 @@ class KintsugiCliTest {
   }
 
   @Test
-  void progressWithoutATerminalIsALineForEveryTenth() {
+  void progressPrintsEveryTenPercentWithoutTerminal() {
     var out = new ByteArrayOutputStream();
     var bar = new ProgressBar(new PrintStream(out, true, StandardCharsets.UTF_8), "scan", false);
     for (int i = 0; i <= 1000; i++) {

@@ -22,8 +22,8 @@ class ClientConfigTest {
   }
 
   @Test
-  void theKeysOfADevelopmentNodeAreKnown() {
-    var settings = ClientConfig.read(Map.of());
+  void defaultsToDevelopmentCredentials() {
+    var settings = ClientConfig.load(Map.of());
     assertThat(settings.s3AccessKey()).isEqualTo("kintsugi");
     assertThat(settings.s3SecretKey().reveal()).isEqualTo("kintsugi-secret");
     assertThat(settings.mountPoint()).isNull();
@@ -33,7 +33,7 @@ class ClientConfigTest {
 
   @Test
   @DisplayName("B11: settings are read from the file and overridden by the environment")
-  void theFileAndTheEnvironment() throws IOException {
+  void environmentOverridesFile() throws IOException {
     var secret = Files.writeString(directory.resolve("secret"), "from-file\n");
     var env =
         env(
@@ -47,7 +47,7 @@ class ClientConfigTest {
             content_cache_gb = 3
             """
                 .formatted(secret));
-    var settings = ClientConfig.read(env);
+    var settings = ClientConfig.load(env);
     assertThat(settings.s3AccessKey()).isEqualTo("mine");
     assertThat(settings.s3SecretKey().reveal()).isEqualTo("from-file");
     assertThat(settings.toString()).doesNotContain("from-file");
@@ -56,14 +56,14 @@ class ClientConfigTest {
     assertThat(settings.cacheGb()).isEqualTo(3);
     env.put("KINTSUGI_S3_ACCESS_KEY", "theirs");
     env.put("KINTSUGI_S3_SECRET_KEY", "from-env");
-    assertThat(ClientConfig.read(env).s3AccessKey()).isEqualTo("theirs");
-    assertThat(ClientConfig.read(env).s3SecretKey().reveal()).isEqualTo("from-env");
+    assertThat(ClientConfig.load(env).s3AccessKey()).isEqualTo("theirs");
+    assertThat(ClientConfig.load(env).s3SecretKey().reveal()).isEqualTo("from-env");
   }
 
   @Test
-  void aSecretThatCannotBeReadIsSaid() throws IOException {
+  void reportsUnreadableSecretFile() throws IOException {
     var env = env("[s3]\nsecret_file = \"/no/such/secret\"\n");
-    assertThatThrownBy(() -> ClientConfig.read(env))
+    assertThatThrownBy(() -> ClientConfig.load(env))
         .isInstanceOf(StartupException.class)
         .hasMessageContaining("/no/such/secret");
   }

@@ -36,57 +36,58 @@ class NodeOptionsTest {
     return env;
   }
 
-  private static void refused(Map<String, String> env, List<String> flags, String... words) {
+  private static void assertRejected(
+      Map<String, String> env, List<String> flags, String... messageParts) {
     assertThatThrownBy(() -> resolve(env, flags.toArray(String[]::new)))
         .isInstanceOf(StartupException.class)
-        .hasMessageContainingAll(words);
+        .hasMessageContainingAll(messageParts);
   }
 
   @Test
   @DisplayName("B11: metadata_cache_mb sets the size of the federated metadata cache")
-  void metadataHaveTheirRoom() throws IOException {
-    assertThat(resolve(env("[cache]\nmetadata_cache_mb = 7\n")).metadataBytes())
+  void parsesMetadataCacheSize() throws IOException {
+    assertThat(resolve(env("[cache]\nmetadata_cache_mb = 7\n")).metadataCacheBytes())
         .isEqualTo(7_000_000);
-    refused(env("[cache]\nmetadata_cache_mb = -1\n"), List.of(), "metadata_cache_mb");
+    assertRejected(env("[cache]\nmetadata_cache_mb = -1\n"), List.of(), "metadata_cache_mb");
   }
 
   /// Docker Compose passes unset variables as empty strings.
   @Test
-  void anEmptyVariableSaysNothing() {
+  void ignoresEmptyEnvironmentVariables() {
     var config =
         resolve(Map.of("KINTSUGI_POSTGRES", "", "KINTSUGI_CONFIG", "", "KINTSUGI_DATA", ""));
-    assertThat(config.postgres()).isNull();
-    assertThat(config.data()).isEqualTo(Path.of("data").toAbsolutePath());
+    assertThat(config.postgresUri()).isNull();
+    assertThat(config.dataDir()).isEqualTo(Path.of("data").toAbsolutePath());
   }
 
   @Test
-  void theKeysOfS3MayComeFromTheEnvironmentAndAreNotShown() {
+  void readsS3CredentialsFromEnvironmentAndHidesSecret() {
     var config =
         resolve(Map.of("KINTSUGI_S3_ACCESS_KEY", "me", "KINTSUGI_S3_SECRET_KEY", "hush-hush"));
     assertThat(config.s3AccessKey()).isEqualTo("me");
     assertThat(config.s3Secret()).isEqualTo(new Secret("hush-hush"));
-    assertThat(config.isForDevelopment()).isFalse();
+    assertThat(config.usesDevCredentials()).isFalse();
     assertThat(config.toString()).doesNotContain("hush-hush");
-    assertThat(resolve(Map.of("KINTSUGI_S3_SECRET_KEY", "")).isForDevelopment()).isTrue();
+    assertThat(resolve(Map.of("KINTSUGI_S3_SECRET_KEY", "")).usesDevCredentials()).isTrue();
   }
 
   @Test
-  void theDefaultsAreThoseOfTheManual() {
+  void usesDocumentedDefaults() {
     var config = resolve(Map.of());
     assertThat(config.node()).isEqualTo("node-1");
-    assertThat(config.data()).isEqualTo(Path.of("data").toAbsolutePath());
+    assertThat(config.dataDir()).isEqualTo(Path.of("data").toAbsolutePath());
     assertThat(config.hosts()).containsExactly("127.0.0.1", "::1");
     assertThat(config.httpPort()).isEqualTo(9000);
     assertThat(config.s3Port()).isEqualTo(9001);
     assertThat(config.s3AccessKey()).isEqualTo(NodeConfig.DEV_ACCESS_KEY);
     assertThat(config.s3SecretFile()).isNull();
-    assertThat(config.postgres()).isNull();
-    assertThat(config.graceMillis()).isEqualTo(86_400_000);
-    assertThat(config.compactPercent()).isEqualTo(50);
-    assertThat(config.metadataBytes()).isEqualTo(100_000_000);
+    assertThat(config.postgresUri()).isNull();
+    assertThat(config.gcGraceMillis()).isEqualTo(86_400_000);
+    assertThat(config.compactBelowPercent()).isEqualTo(50);
+    assertThat(config.metadataCacheBytes()).isEqualTo(100_000_000);
     assertThat(config.logFormat()).isEqualTo("text");
     assertThat(config.logLevels()).isEmpty();
-    assertThat(config.verticles()).isEqualTo(Path.of("verticles.json"));
+    assertThat(config.verticlesFile()).isEqualTo(Path.of("verticles.json"));
     assertThat(config.origins())
         .hasSize(8)
         .first()
@@ -94,25 +95,25 @@ class NodeOptionsTest {
             OriginDefinition.of(
                 "disk-1",
                 "local",
-                Map.of("path", config.data().resolve("origins/disk-1").toString())));
+                Map.of("path", config.dataDir().resolve("origins/disk-1").toString())));
   }
 
   @Test
-  void theGraceIsADurationAndSparsePacksAShare() throws IOException {
+  void parsesGcGraceAndCompactionThreshold() throws IOException {
     var toml = "[collect]\ngrace = \"2h30m\"\ncompact_below_percent = 0\n";
-    assertThat(resolve(env(toml)).graceMillis()).isEqualTo(9_000_000);
-    assertThat(resolve(env(toml)).compactPercent()).isZero();
+    assertThat(resolve(env(toml)).gcGraceMillis()).isEqualTo(9_000_000);
+    assertThat(resolve(env(toml)).compactBelowPercent()).isZero();
     var env = env(toml, "KINTSUGI_COLLECT_GRACE", "90s", "KINTSUGI_COMPACT_BELOW_PERCENT", "70");
-    assertThat(resolve(env).graceMillis()).isEqualTo(90_000);
-    assertThat(resolve(env).compactPercent()).isEqualTo(70);
-    refused(env("[cache]\ncontent = \"some\"\n"), List.of(), "off, remote or all", "some");
-    refused(env("[collect]\ngrace = \"a day\"\n"), List.of(), "grace", "a day");
-    refused(env("[collect]\ngrace = \"0s\"\n"), List.of(), "grace");
-    refused(env("[collect]\ncompact_below_percent = 91\n"), List.of(), "0 (never) to 90");
+    assertThat(resolve(env).gcGraceMillis()).isEqualTo(90_000);
+    assertThat(resolve(env).compactBelowPercent()).isEqualTo(70);
+    assertRejected(env("[cache]\ncontent = \"some\"\n"), List.of(), "off, remote or all", "some");
+    assertRejected(env("[collect]\ngrace = \"a day\"\n"), List.of(), "grace", "a day");
+    assertRejected(env("[collect]\ngrace = \"0s\"\n"), List.of(), "grace");
+    assertRejected(env("[collect]\ncompact_below_percent = 91\n"), List.of(), "0 (never) to 90");
   }
 
   @Test
-  void theEnvironmentWinsOverTheFileAndAFlagOverBoth() throws IOException {
+  void flagsOverrideEnvironmentWhichOverridesFile() throws IOException {
     var toml =
         """
         data = "/from/file"
@@ -126,7 +127,7 @@ class NodeOptionsTest {
         heal = "debug"
         """;
     var fromFile = resolve(env(toml));
-    assertThat(fromFile.data()).isEqualTo(Path.of("/from/file"));
+    assertThat(fromFile.dataDir()).isEqualTo(Path.of("/from/file"));
     assertThat(fromFile.httpPort()).isEqualTo(1001);
     assertThat(fromFile.logFormat()).isEqualTo("json");
 
@@ -142,7 +143,7 @@ class NodeOptionsTest {
             "KINTSUGI_LOG_LEVELS",
             "scan=warn");
     var fromEnv = resolve(env);
-    assertThat(fromEnv.data()).isEqualTo(Path.of("/from/env"));
+    assertThat(fromEnv.dataDir()).isEqualTo(Path.of("/from/env"));
     assertThat(fromEnv.httpPort()).isEqualTo(2001);
     assertThat(fromEnv.s3Port()).isEqualTo(1002);
     assertThat(fromEnv.logFormat()).isEqualTo("text");
@@ -151,14 +152,14 @@ class NodeOptionsTest {
 
     var fromFlag =
         resolve(env, "--data", "/from/flag", "--http-port", "3001", "--log-levels", "root=error");
-    assertThat(fromFlag.data()).isEqualTo(Path.of("/from/flag"));
+    assertThat(fromFlag.dataDir()).isEqualTo(Path.of("/from/flag"));
     assertThat(fromFlag.httpPort()).isEqualTo(3001);
     assertThat(fromFlag.s3Port()).isEqualTo(1002);
     assertThat(fromFlag.logLevels()).containsEntry("root", "error");
   }
 
   @Test
-  void everyFlagHasAVariable() {
+  void flagsHaveEnvironmentEquivalents() {
     var config =
         resolve(
             Map.of(
@@ -169,15 +170,15 @@ class NodeOptionsTest {
                 "KINTSUGI_VERTICLES", "/etc/v.json"));
     assertThat(config.node()).isEqualTo("n9");
     assertThat(config.s3Port()).isZero();
-    assertThat(config.postgres()).isEqualTo("postgresql://u@h/d");
+    assertThat(config.postgresUri()).isEqualTo("postgresql://u@h/d");
     assertThat(config.origins()).hasSize(3);
-    assertThat(config.verticles()).isEqualTo(Path.of("/etc/v.json"));
-    assertThat(resolve(Map.of(), "--postgres", "postgresql://x/y", "--origins", "1").postgres())
+    assertThat(config.verticlesFile()).isEqualTo(Path.of("/etc/v.json"));
+    assertThat(resolve(Map.of(), "--postgres", "postgresql://x/y", "--origins", "1").postgresUri())
         .isEqualTo("postgresql://x/y");
   }
 
   @Test
-  void theFileMayNameSecretsAndOrigins() throws IOException {
+  void readsSecretFilesAndOriginsFromFile() throws IOException {
     var uri = Files.writeString(directory.resolve("uri"), "postgresql://u@h/d\n");
     var toml =
         """
@@ -196,20 +197,19 @@ class NodeOptionsTest {
     var config = resolve(env(toml));
     assertThat(config.s3AccessKey()).isEqualTo("mine");
     assertThat(config.s3SecretFile()).isEqualTo(Path.of("/run/secret"));
-    assertThat(config.postgres()).isEqualTo("postgresql://u@h/d");
+    assertThat(config.postgresUri()).isEqualTo("postgresql://u@h/d");
     assertThat(config.origins())
         .containsExactly(
-            OriginDefinition.of("attic", "local", Map.of("path", "/mnt/attic"))
-                .draft()
+            OriginDefinition.of("attic", "local", Map.of("path", "/mnt/attic")).toBuilder()
                 .domain("house")
                 .reserveBytes(1_000_000L)
-                .done());
-    refused(env(toml), List.of("--origins", "2"), "mutually exclusive");
+                .build());
+    assertRejected(env(toml), List.of("--origins", "2"), "mutually exclusive");
   }
 
   @Test
   @DisplayName("B11: file origins are configured separately from shard origins")
-  void originsForPlainFiles() throws IOException {
+  void addsDefaultShardOriginsWhenOnlyFileOriginsAreConfigured() throws IOException {
     var files =
         """
         [[origins]]
@@ -217,50 +217,51 @@ class NodeOptionsTest {
         role = "files"
         path = "/mnt/nas"
         """;
-    var alone = resolve(env(files), "--origins", "2");
-    assertThat(alone.origins())
+    var filesOnly = resolve(env(files), "--origins", "2");
+    assertThat(filesOnly.origins())
         .extracting(OriginDefinition::id)
         .containsExactly("nas", "disk-1", "disk-2");
-    assertThat(alone.origins().getFirst())
+    assertThat(filesOnly.origins().getFirst())
         .isEqualTo(
             OriginDefinition.of("nas", "local", Map.of("path", "/mnt/nas"))
-                .as(OriginDefinition.FILES));
-    assertThat(alone.originsForShards()).hasSize(2);
+                .withRole(OriginDefinition.FILES));
+    assertThat(filesOnly.shardOrigins()).hasSize(2);
     var both = files + "[[origins]]\nid = \"attic\"\nrole = \"shards\"\npath = \"/mnt/attic\"\n";
-    assertThat(resolve(env(both)).originsForShards())
+    assertThat(resolve(env(both)).shardOrigins())
         .containsExactly(OriginDefinition.of("attic", "local", Map.of("path", "/mnt/attic")));
-    refused(env(both), List.of("--origins", "2"), "mutually exclusive");
-    refused(env(files.replace("files", "tapes")), List.of(), "nas", "shards or files", "'tapes'");
+    assertRejected(env(both), List.of("--origins", "2"), "mutually exclusive");
+    assertRejected(
+        env(files.replace("files", "tapes")), List.of(), "nas", "shards or files", "'tapes'");
   }
 
   @Test
-  void portsMustBePortsAndDiffer() {
-    refused(Map.of(), List.of("--http-port", "65536"), "HTTP port", "65536");
-    refused(Map.of(), List.of("--s3-port", "-1"), "S3 port", "-1");
-    refused(Map.of(), List.of("--s3-port", "abc"), "--s3-port", "KINTSUGI_S3_PORT", "abc");
-    refused(Map.of("KINTSUGI_HTTP_PORT", "9001"), List.of(), "both 9001");
+  void rejectsInvalidOrEqualPorts() {
+    assertRejected(Map.of(), List.of("--http-port", "65536"), "HTTP port", "65536");
+    assertRejected(Map.of(), List.of("--s3-port", "-1"), "S3 port", "-1");
+    assertRejected(Map.of(), List.of("--s3-port", "abc"), "--s3-port", "KINTSUGI_S3_PORT", "abc");
+    assertRejected(Map.of("KINTSUGI_HTTP_PORT", "9001"), List.of(), "both 9001");
     assertThat(resolve(Map.of(), "--http-port", "0", "--s3-port", "0").s3Port()).isZero();
   }
 
   @Test
-  void whatMakesNoSenseIsRefusedInWords() throws IOException {
-    refused(Map.of(), List.of("--origins", "0"), "1 to 24", "0");
-    refused(Map.of(), List.of("--origins", "25"), "1 to 24", "25");
-    refused(Map.of(), List.of("--log-format", "xml"), "text or json", "xml");
-    refused(Map.of(), List.of("--log-levels", "debug"), "scan=debug,root=info", "debug");
-    refused(Map.of(), List.of("--config", "/no/such/file.toml"), "/no/such/file.toml");
-    refused(env("[[origins]]\nid = \"A B\"\npath = \"/x\"\n"), List.of(), "id must be");
-    refused(env("[[origins]]\nid = \"a\"\n"), List.of(), "a: path is missing");
-    refused(
+  void rejectsInvalidValues() throws IOException {
+    assertRejected(Map.of(), List.of("--origins", "0"), "1 to 24", "0");
+    assertRejected(Map.of(), List.of("--origins", "25"), "1 to 24", "25");
+    assertRejected(Map.of(), List.of("--log-format", "xml"), "text or json", "xml");
+    assertRejected(Map.of(), List.of("--log-levels", "debug"), "scan=debug,root=info", "debug");
+    assertRejected(Map.of(), List.of("--config", "/no/such/file.toml"), "/no/such/file.toml");
+    assertRejected(env("[[origins]]\nid = \"A B\"\npath = \"/x\"\n"), List.of(), "id must be");
+    assertRejected(env("[[origins]]\nid = \"a\"\n"), List.of(), "a: path is missing");
+    assertRejected(
         env("[[origins]]\nid = \"a\"\nkind = \"tape\"\npath = \"/x\"\n"),
         List.of(),
         "tape",
         "local");
-    refused(
+    assertRejected(
         env("[[origins]]\nid = \"a\"\npath = \"/x\"\n[[origins]]\nid = \"a\"\npath = \"/y\"\n"),
         List.of(),
         "twice");
-    refused(
+    assertRejected(
         env("[[origins]]\nid = \"a\"\npath = \"/x\"\n[[origins]]\nid = \"b\"\npath = \"/x/.\"\n"),
         List.of(),
         "/x");

@@ -11,12 +11,12 @@ import org.junit.jupiter.api.io.TempDir;
 /// Tests the permissions of secret files.
 class SecretFileTest {
   @Test
-  void whatWasCopiedBackFromABackupMayBeOpenToOthers(@TempDir Path directory) throws Exception {
+  void detectsFileReadableByOthers(@TempDir Path directory) throws Exception {
     var key = directory.resolve("cluster.key");
-    assertThat(SecretFile.isOpenToOthers(key)).isFalse();
+    assertThat(SecretFile.isReadableByOthers(key)).isFalse();
     SecretFile.write(key, "secret");
-    assertThat(SecretFile.isOpenToOthers(key)).isFalse();
+    assertThat(SecretFile.isReadableByOthers(key)).isFalse();
     Files.setPosixFilePermissions(key, PosixFilePermissions.fromString("rw-r--r--"));
-    assertThat(SecretFile.isOpenToOthers(key)).isTrue();
+    assertThat(SecretFile.isReadableByOthers(key)).isTrue();
   }
 }

@@ -23,14 +23,14 @@ class TomlConfigTest {
     return TomlConfig.read(Files.writeString(directory.resolve("kintsugi.toml"), toml));
   }
 
-  private void refused(String toml, String... words) {
+  private void assertRejected(String toml, String... messageParts) {
     assertThatThrownBy(() -> read(toml))
         .isInstanceOf(StartupException.class)
-        .hasMessageContainingAll(words);
+        .hasMessageContainingAll(messageParts);
   }
 
   @Test
-  void everyKeyHasItsPlace() throws IOException {
+  void parsesAllKeys() throws IOException {
     var toml =
         """
         node = "n1"
@@ -74,21 +74,20 @@ class TomlConfigTest {
     assertThat(file.log()).isEqualTo(new TomlConfig.Log("json", Map.of("scan", "debug")));
     assertThat(file.collect()).isEqualTo(new TomlConfig.Collect("36h", 40));
     assertThat(file.cache()).isEqualTo(new TomlConfig.Cache("all", null, 3));
-    var origins = OriginConfigParser.origins(Objects.requireNonNull(file.origins()));
+    var origins = OriginConfigParser.parseOrigins(Objects.requireNonNull(file.origins()));
     assertThat(origins)
         .containsExactly(
-            OriginDefinition.of("d1", "local", Map.of("path", "/mnt/1"))
-                .draft()
+            OriginDefinition.of("d1", "local", Map.of("path", "/mnt/1")).toBuilder()
                 .priority(5)
                 .domain("shelf")
                 .reserveBytes(7L)
-                .done(),
+                .build(),
             OriginDefinition.of("d2", "local", Map.of("path", "/mnt/2")));
   }
 
   @Test
   @DisplayName("test_parse_config")
-  void theExampleOfOthersParsesAsItStands() throws IOException {
+  void parsesMusicFsExampleUnchanged() throws IOException {
     var file =
         read(
             """
@@ -108,19 +107,19 @@ class TomlConfigTest {
             bucket = "music-backup"
             region = "us-east-1"
             """);
-    var origins = OriginConfigParser.origins(Objects.requireNonNull(file.origins()));
+    var origins = OriginConfigParser.parseOrigins(Objects.requireNonNull(file.origins()));
     assertThat(origins).hasSize(2);
     assertThat(origins.get(0).priority()).isEqualTo(1);
     assertThat(origins.get(0).enabled()).isTrue();
     assertThat(origins.get(1).kind()).isEqualTo("s3");
     assertThat(origins.get(1).settings())
         .isEqualTo(Map.of("bucket", "music-backup", "region", "us-east-1"));
-    assertThat(OriginConfigParser.pool(file)).isEqualTo(PoolConfig.DEFAULT);
+    assertThat(OriginConfigParser.parsePool(file)).isEqualTo(PoolConfig.DEFAULT);
   }
 
   @Test
   @DisplayName("All origin and pool settings can be configured")
-  void backendsAndThePool() throws IOException {
+  void parsesOriginAndPoolSettings() throws IOException {
     var file =
         read(
             """
@@ -151,15 +150,14 @@ class TomlConfigTest {
             write_enabled = false
             weight = 2.5
             """);
-    assertThat(OriginConfigParser.pool(file))
+    assertThat(OriginConfigParser.parsePool(file))
         .isEqualTo(new PoolConfig("CostAware", 2, 10_000, false, 3));
     assertThat(OriginConfigParser.checkTimeoutMillis(file)).isEqualTo(1500);
     assertThat(OriginConfigParser.unhealthyThresholds(file))
         .isEqualTo(Map.of("local", 2, "nfs", 3, "smb", 3, "sftp", 5, "s3", 3));
-    assertThat(OriginConfigParser.origins(Objects.requireNonNull(file.origins())))
+    assertThat(OriginConfigParser.parseOrigins(Objects.requireNonNull(file.origins())))
         .containsExactly(
-            OriginDefinition.of("d1", "local", Map.of("path", "/mnt/1"))
-                .draft()
+            OriginDefinition.of("d1", "local", Map.of("path", "/mnt/1")).toBuilder()
                 .enabled(false)
                 .readEnabled(false)
                 .writeEnabled(false)
@@ -167,13 +165,13 @@ class TomlConfigTest {
                 .costPerGb(0.023)
                 .sizeThresholdBytes(65_536L)
                 .weight(2.5)
-                .done());
+                .build());
   }
 
   @Test
-  void whatAnOriginCannotBeIsSaidWithItsName() throws IOException {
-    refused("[[origins]]\nid = \"a\"\ncolour = \"red\"\n", "line 3", "colour");
-    for (var wrong :
+  void rejectsInvalidOrigins() throws IOException {
+    assertRejected("[[origins]]\nid = \"a\"\ncolour = \"red\"\n", "line 3", "colour");
+    for (var testCase :
         Map.of(
                 "id = \"a\"\norigin_type = \"tape\"", "unknown kind 'tape'",
                 "id = \"a\"\npath = \"/x\"\nbucket = \"b\"", "no setting of kind local",
@@ -184,25 +182,25 @@ class TomlConfigTest {
                 "id = \"a\"\npath = \"/x\"\npriority = -1", "priority must not be negative",
                 "path = \"/x\"", "an entry has no id")
             .entrySet()) {
-      var tables = Objects.requireNonNull(read("[[origins]]\n" + wrong.getKey()).origins());
-      assertThatThrownBy(() -> OriginConfigParser.origins(tables))
+      var tables = Objects.requireNonNull(read("[[origins]]\n" + testCase.getKey()).origins());
+      assertThatThrownBy(() -> OriginConfigParser.parseOrigins(tables))
           .isInstanceOf(StartupException.class)
-          .hasMessageContainingAll("a", wrong.getValue());
+          .hasMessageContainingAll("a", testCase.getValue());
     }
   }
 
   @Test
-  void thresholdsOfKindsThatAreNotThereAreRefused() throws IOException {
-    for (var wrong :
+  void validatesUnhealthyThresholds() throws IOException {
+    for (var testCase :
         Map.of(
                 "unhealthy_threshold = 0", "unhealthy_threshold must be positive",
                 "per_origin_thresholds = {tape = 3}", "unknown kind 'tape'",
                 "per_origin_thresholds = {s3 = -1}", "s3 must be positive")
             .entrySet()) {
-      var file = read("[health]\n" + wrong.getKey());
+      var file = read("[health]\n" + testCase.getKey());
       assertThatThrownBy(() -> OriginConfigParser.unhealthyThresholds(file))
           .isInstanceOf(StartupException.class)
-          .hasMessageContaining(wrong.getValue());
+          .hasMessageContaining(testCase.getValue());
     }
     var general = read("[health]\nunhealthy_threshold = 4\n");
     assertThat(OriginConfigParser.unhealthyThresholds(general)).containsEntry("s3", 4);
@@ -211,44 +209,42 @@ class TomlConfigTest {
   }
 
   @Test
-  void anEmptyFileSaysNothing() throws IOException {
+  void parsesEmptyFile() throws IOException {
     assertThat(read("# nothing\n")).isEqualTo(TomlConfig.EMPTY);
   }
 
   @Test
-  void anUnknownKeyIsRefusedWithItsLineAndTheKnownOnes() {
-    refused(
+  void reportsUnknownKeyWithLineAndAlternatives() {
+    assertRejected(
         "node = \"n\"\n[server]\nhttp_prot = 1\n",
         "kintsugi.toml",
         "line 3",
         "http_prot",
         "http_port");
-    refused("colour = \"red\"\n", "line 1", "colour");
-    refused("[[origins]]\nid = \"a\"\npaht = \"/x\"\n", "line 3", "paht");
+    assertRejected("colour = \"red\"\n", "line 1", "colour");
+    assertRejected("[[origins]]\nid = \"a\"\npaht = \"/x\"\n", "line 3", "paht");
   }
 
   @Test
-  void whatIsNoTomlIsRefusedWithLineAndColumn() {
-    refused("node = \"n\"\n[server\n", "line 2", "column");
-    refused("node = \n", "line 1", "column");
+  void reportsSyntaxErrorWithLineAndColumn() {
+    assertRejected("node = \"n\"\n[server\n", "line 2", "column");
+    assertRejected("node = \n", "line 1", "column");
   }
 
   @Test
-  void aWrongTypeIsRefusedWithItsLine() {
-    refused(
-        "\n[server]\nhttp_port = \"many\"\n",
-        "line 3",
-        "http_port must be an integer, not 'many'");
-    refused("[server]\nhosts = 7\n", "line 2", "hosts must be a list");
-    refused("server = 7\n", "line 1", "server must be a table");
-    refused(
+  void reportsTypeMismatchWithLine() {
+    assertRejected(
+        "\n[server]\nhttp_port = \"many\"\n", "line 3", "http_port must be an integer, not 'many'");
+    assertRejected("[server]\nhosts = 7\n", "line 2", "hosts must be a list");
+    assertRejected("server = 7\n", "line 1", "server must be a table");
+    assertRejected(
         "[[origins]]\nid = \"a\"\nenabled = \"perhaps\"\n",
         "line 3",
         "enabled must be true or false, not 'perhaps'");
   }
 
   @Test
-  void aFileThatIsNotThereIsNamed() {
+  void reportsMissingFile() {
     assertThatThrownBy(() -> TomlConfig.read(directory.resolve("none.toml")))
         .isInstanceOf(StartupException.class)
         .hasMessageContaining("none.toml");

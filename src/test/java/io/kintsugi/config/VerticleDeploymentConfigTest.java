@@ -23,18 +23,18 @@ class VerticleDeploymentConfigTest {
         Files.writeString(directory.resolve("verticles.json"), json));
   }
 
-  private void refused(String json, String... words) {
+  private void assertRejected(String json, String... messageParts) {
     assertThatThrownBy(() -> read(json))
         .isInstanceOf(StartupException.class)
-        .hasMessageContainingAll(words);
+        .hasMessageContainingAll(messageParts);
   }
 
-  private static String scan(String more) {
-    return "{\"verticles\":{\"scan\":{\"class\":\"" + SCAN + "\"" + more + "}}}";
+  private static String scan(String extraFields) {
+    return "{\"verticles\":{\"scan\":{\"class\":\"" + SCAN + "\"" + extraFields + "}}}";
   }
 
   @Test
-  void whatIsNotSaidHasADefault() throws IOException {
+  void appliesDefaults() throws IOException {
     assertThat(read(scan("")).entries())
         .containsExactly(
             new VerticleDeploymentConfig.Entry(
@@ -42,11 +42,11 @@ class VerticleDeploymentConfigTest {
   }
 
   @Test
-  void everythingCanBeSaid() throws IOException {
-    var more =
+  void parsesAllOptions() throws IOException {
+    var extraFields =
         ",\"required\":false,\"instances\":3,\"threadingModel\":\"VIRTUAL_THREAD\","
             + "\"config\":{\"depth\":7}";
-    assertThat(read(scan(more).replace("\"scan\"", "\"object\"")).entries())
+    assertThat(read(scan(extraFields).replace("\"scan\"", "\"object\"")).entries())
         .containsExactly(
             new VerticleDeploymentConfig.Entry(
                 "object",
@@ -58,7 +58,7 @@ class VerticleDeploymentConfigTest {
   }
 
   @Test
-  void verticlesAreDeployedInTheOrderOfTheFile() throws IOException {
+  void preservesFileOrder() throws IOException {
     var json =
         """
         {"verticles": {
@@ -72,40 +72,41 @@ class VerticleDeploymentConfigTest {
   }
 
   @Test
-  void anUnknownKeyIsRefusedByName() {
-    refused(scan(",\"instanses\":2"), "verticles.json", "instanses", "instances");
-    refused("{\"verticle\":{}}", "verticle", "verticles");
+  void rejectsUnknownKey() {
+    assertRejected(scan(",\"instanses\":2"), "verticles.json", "instanses", "instances");
+    assertRejected("{\"verticle\":{}}", "verticle", "verticles");
   }
 
   @Test
-  void aClassMustBeNamedExistAndBeAVerticle() {
-    refused("{\"verticles\":{\"scan\":{}}}", "scan", "'class' is missing");
-    refused("{\"verticles\":{\"scan\":{\"class\":\"io.kintsugi.Nope\"}}}", "class not found", "Nope");
-    refused("{\"verticles\":{\"scan\":{\"class\":\"java.lang.String\"}}}", "not a verticle");
+  void rejectsMissingOrInvalidClass() {
+    assertRejected("{\"verticles\":{\"scan\":{}}}", "scan", "'class' is missing");
+    assertRejected(
+        "{\"verticles\":{\"scan\":{\"class\":\"io.kintsugi.Nope\"}}}", "class not found", "Nope");
+    assertRejected("{\"verticles\":{\"scan\":{\"class\":\"java.lang.String\"}}}", "not a verticle");
   }
 
   @Test
-  void threadingAndInstancesMustMakeSense() {
-    refused(scan(",\"threadingModel\":\"GREEN\""), "scan", "threadingModel", "GREEN");
-    refused(scan(",\"instances\":0"), "scan", "instances", "0");
-    refused(scan(",\"instances\":65"), "65");
-    refused(scan(",\"instances\":\"many\""), "cannot be read");
+  void rejectsInvalidThreadingModelOrInstanceCount() {
+    assertRejected(scan(",\"threadingModel\":\"GREEN\""), "scan", "threadingModel", "GREEN");
+    assertRejected(scan(",\"instances\":0"), "scan", "instances", "0");
+    assertRejected(scan(",\"instances\":65"), "65");
+    assertRejected(scan(",\"instances\":\"many\""), "cannot be read");
   }
 
   @Test
-  void whatKeepsWhatItKnowsIsDeployedOnce() {
-    refused(scan(",\"instances\":2"), "scan", "one instance");
-    var one = "\"scan\":{\"class\":\"" + SCAN + "\"}";
-    refused("{\"verticles\":{" + one + "," + one + "}}", "scan");
+  void rejectsMultipleInstancesOfStatefulVerticle() {
+    assertRejected(scan(",\"instances\":2"), "scan", "one instance");
+    var entry = "\"scan\":{\"class\":\"" + SCAN + "\"}";
+    assertRejected("{\"verticles\":{" + entry + "," + entry + "}}", "scan");
   }
 
   @Test
-  void aFileThatIsNotThereOrHasNothingIsRefused() {
-    refused("{}", "missing or empty");
-    refused("{\"verticles\":{}}", "missing or empty");
-    refused("{", "cannot be read");
-    refused("null", "missing or empty");
-    refused("{\"verticles\":{\"scan\":null}}", "scan");
+  void rejectsMissingOrEmptyFile() {
+    assertRejected("{}", "missing or empty");
+    assertRejected("{\"verticles\":{}}", "missing or empty");
+    assertRejected("{", "cannot be read");
+    assertRejected("null", "missing or empty");
+    assertRejected("{\"verticles\":{\"scan\":null}}", "scan");
     assertThatThrownBy(() -> VerticleDeploymentConfig.read(directory.resolve("none.json")))
         .isInstanceOf(StartupException.class)
         .hasMessageContaining("none.json");

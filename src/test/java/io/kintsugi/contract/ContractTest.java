@@ -40,11 +40,11 @@ class ContractTest {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
-  void everyRecordIsTheSameAfterTheWire(long seed) {
+  void recordsSurviveJsonRoundTrip(long seed) {
     var random = new Random(seed);
     for (var type : TYPES) {
       if (type.isRecord()) {
-        var sent = (Record) value(type, random);
+        var sent = (Record) randomValue(type, random);
         assertThat(JsonCodec.decode(JsonCodec.encode(sent), type))
             .as(type.getSimpleName())
             .isEqualTo(sent);
@@ -53,7 +53,7 @@ class ContractTest {
   }
 
   @Test
-  void everyFieldOfARecordIsImmutable() {
+  void recordComponentsAreImmutable() {
     for (var type : TYPES) {
       if (type.isRecord()) {
         for (var component : type.getRecordComponents()) {
@@ -87,12 +87,12 @@ class ContractTest {
   }
 
   @Test
-  void collectionsAreCopiedOnTheWayIn() {
+  void constructorsCopyCollections() {
     for (var type : TYPES) {
       if (type.isRecord()) {
         for (var component : type.getRecordComponents()) {
           if (component.getType() == List.class && !isNullable(component)) {
-            var list = (List<?>) get(component, value(type, new Random(7)));
+            var list = (List<?>) get(component, randomValue(type, new Random(7)));
             assertThat(list).as("%s.%s", type, component.getName()).isEqualTo(List.copyOf(list));
             assertThat(list.getClass().getName()).contains("ImmutableCollections");
           }
@@ -109,7 +109,7 @@ class ContractTest {
   @Test
   void addressesAreUniqueAndWellFormed() throws ReflectiveOperationException {
     var seen = new TreeMap<String, String>();
-    for (var field : addresses()) {
+    for (var field : addressFields()) {
       var address = address(field);
       var kind = field.getType() == RpcMethod.class ? "call" : "event";
       assertThat(address).matches("[a-z0-9]+\\." + kind + "\\.[a-z0-9-]+\\.v[0-9]+");
@@ -119,23 +119,23 @@ class ContractTest {
   }
 
   @Test
-  void theProtocolPageNamesEveryAddressAndNoOther() throws Exception {
+  void protocolReferenceListsExactlyTheDeclaredAddresses() throws Exception {
     var page = Files.readString(Path.of("docs/protocol.md"));
-    var written = new ArrayList<String>();
+    var documented = new ArrayList<String>();
     var matcher =
         java.util.regex.Pattern.compile("`([a-z0-9]+\\.(?:call|event)\\.[a-z0-9-]+\\.v[0-9]+)`")
             .matcher(page);
     while (matcher.find()) {
-      written.add(matcher.group(1));
+      documented.add(matcher.group(1));
     }
-    var real = new ArrayList<String>();
-    for (var field : addresses()) {
-      real.add(address(field));
+    var declared = new ArrayList<String>();
+    for (var field : addressFields()) {
+      declared.add(address(field));
     }
-    assertThat(written).containsExactlyInAnyOrderElementsOf(real);
+    assertThat(documented).containsExactlyInAnyOrderElementsOf(declared);
   }
 
-  private static List<Field> addresses() {
+  private static List<Field> addressFields() {
     var fields = new ArrayList<Field>();
     for (var type : TYPES) {
       for (var field : type.getDeclaredFields()) {
@@ -152,19 +152,19 @@ class ContractTest {
     return value instanceof RpcMethod<?, ?> call ? call.address() : ((Topic<?>) value).address();
   }
 
-  private static Object value(Type type, Random random) {
+  private static Object randomValue(Type type, Random random) {
     if (type instanceof ParameterizedType parameterized) {
       var arguments = parameterized.getActualTypeArguments();
       return parameterized.getRawType() == List.class
-          ? List.of(value(arguments[0], random), value(arguments[0], random))
-          : Map.of("a-key", value(arguments[1], random));
+          ? List.of(randomValue(arguments[0], random), randomValue(arguments[0], random))
+          : Map.of("a-key", randomValue(arguments[1], random));
     }
     var c = (Class<?>) type;
     if (c == ErasureLayout.class) {
       return new ErasureLayout(1 + random.nextInt(16), random.nextInt(9));
     }
     if (c.isRecord()) {
-      return record(c, random);
+      return randomRecord(c, random);
     }
     if (c.isEnum()) {
       var constants = c.getEnumConstants();
@@ -182,13 +182,13 @@ class ContractTest {
     };
   }
 
-  private static Object record(Class<?> type, Random random) {
+  private static Object randomRecord(Class<?> type, Random random) {
     var components = type.getRecordComponents();
     var types = new Class<?>[components.length];
     var values = new Object[components.length];
     for (int i = 0; i < components.length; i++) {
       types[i] = components[i].getType();
-      values[i] = value(components[i].getGenericType(), random);
+      values[i] = randomValue(components[i].getGenericType(), random);
     }
     try {
       var constructor = type.getDeclaredConstructor(types);

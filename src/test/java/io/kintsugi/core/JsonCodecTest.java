@@ -18,21 +18,22 @@ class JsonCodecTest {
   private static final Thing THING = new Thing("ä\n", Long.MAX_VALUE, null, List.of("a"));
 
   @Test
-  void aRecordComesBackEqual() {
+  void roundTripsRecord() {
     assertThat(JsonCodec.decode(JsonCodec.encode(THING), Thing.class)).isEqualTo(THING);
-    assertThat(JsonCodec.decode(JsonCodec.text(THING), Thing.class)).isEqualTo(THING);
-    assertThat(JsonCodec.decode(JsonCodec.text(new Empty()), Empty.class)).isEqualTo(new Empty());
-    assertThat(JsonCodec.tree(THING).get("sizeBytes").asLong()).isEqualTo(Long.MAX_VALUE);
+    assertThat(JsonCodec.decode(JsonCodec.encodeToString(THING), Thing.class)).isEqualTo(THING);
+    assertThat(JsonCodec.decode(JsonCodec.encodeToString(new Empty()), Empty.class))
+        .isEqualTo(new Empty());
+    assertThat(JsonCodec.toTree(THING).get("sizeBytes").asLong()).isEqualTo(Long.MAX_VALUE);
   }
 
   @Test
-  void unknownFieldsAreIgnored() {
+  void ignoresUnknownFields() {
     var json = "{\"name\":\"n\",\"sizeBytes\":1,\"tags\":[],\"colour\":\"red\"}";
     assertThat(JsonCodec.decode(json, Thing.class)).isEqualTo(new Thing("n", 1, null, List.of()));
   }
 
   @Test
-  void anAbsentNumberIsRefusedRatherThanZero() {
+  void rejectsMissingPrimitive() {
     for (var json : List.of("{\"name\":\"n\"}", "{\"name\":\"n\",\"sizeBytes\":null}")) {
       assertThatThrownBy(() -> JsonCodec.decode(json, Thing.class))
           .isInstanceOf(IllegalArgumentException.class)
@@ -41,7 +42,7 @@ class JsonCodecTest {
   }
 
   @Test
-  void whatIsNoRecordIsRefused() {
+  void rejectsNonObjectJson() {
     for (var json : List.of("", "null", "[]", "{", "7")) {
       assertThatThrownBy(() -> JsonCodec.decode(json, Thing.class))
           .as(json)
@@ -50,20 +51,20 @@ class JsonCodecTest {
   }
 
   @Test
-  void aParcelIsTheSameRecordInAJvmAndAnEqualOneWhenItMustBeJson() {
+  void envelopePassesReferenceUnlessJsonIsForced() {
     var codec = new MessageEnvelope.Codec(false);
-    assertThat(codec.transform(MessageEnvelope.of(THING)).open(Thing.class)).isSameAs(THING);
+    assertThat(codec.transform(MessageEnvelope.of(THING)).unwrap(Thing.class)).isSameAs(THING);
     var json =
-        new MessageEnvelope.Codec(true).transform(MessageEnvelope.of(THING)).open(Thing.class);
+        new MessageEnvelope.Codec(true).transform(MessageEnvelope.of(THING)).unwrap(Thing.class);
     assertThat(json).isEqualTo(THING).isNotSameAs(THING);
   }
 
   @Test
-  void parcelsAndFramesComeOffTheWireAsTheyWentOn() {
+  void roundTripsEnvelopesAndFrames() {
     var wire = Buffer.buffer("head");
     new MessageEnvelope.Codec(false).encodeToWire(wire, MessageEnvelope.of(THING));
-    var parcel = new MessageEnvelope.Codec(false).decodeFromWire(4, wire);
-    assertThat(parcel.open(Thing.class)).isEqualTo(THING);
+    var envelope = new MessageEnvelope.Codec(false).decodeFromWire(4, wire);
+    assertThat(envelope.unwrap(Thing.class)).isEqualTo(THING);
     for (var kind : StreamFrame.Kind.values()) {
       var from = new StreamFrame.Address("blob.node-ä.1", 7);
       var frame = new StreamFrame(kind, 1L << 40, -1, from, Buffer.buffer("data"));

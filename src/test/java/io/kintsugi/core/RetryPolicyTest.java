@@ -14,15 +14,15 @@ import org.junit.jupiter.params.provider.EnumSource;
 /// Tests retries (B6) in simulated time.
 class RetryPolicyTest {
   private final SimulatedTime time = new SimulatedTime(null);
-  private final List<Long> triedMillis = new ArrayList<>();
+  private final List<Long> attemptMillis = new ArrayList<>();
 
-  private Future<String> run(FailureCode code, int wellAtTry) {
+  private Future<String> run(FailureCode code, int successfulAttempt) {
     return RetryPolicy.run(
         time,
         RetryPolicy.DELAYS,
         () -> {
-          triedMillis.add(time.nanos() / 1_000_000);
-          return triedMillis.size() == wellAtTry
+          attemptMillis.add(time.nanos() / 1_000_000);
+          return attemptMillis.size() == successfulAttempt
               ? Future.succeededFuture("well")
               : Future.failedFuture(KintsugiException.of(code, "not now"));
         });
@@ -30,43 +30,43 @@ class RetryPolicyTest {
 
   @Test
   @DisplayName("test_retry_delays_match_spec")
-  void delays() {
+  void retriesOnSpecifiedSchedule() {
     assertThat(RetryPolicy.DELAYS)
         .containsExactly(Duration.ofMillis(100), Duration.ofMillis(500), Duration.ofMillis(2_000));
     var outcome = run(FailureCode.UNAVAILABLE, -1);
-    time.pass(Duration.ofSeconds(10));
-    assertThat(triedMillis).containsExactly(0L, 100L, 600L, 2_600L);
+    time.advance(Duration.ofSeconds(10));
+    assertThat(attemptMillis).containsExactly(0L, 100L, 600L, 2_600L);
     assertThat(outcome.failed()).isTrue();
   }
 
   @Test
   @DisplayName("test_retry_config_default")
-  void byDefault() {
+  void defaultsToThreeRetries() {
     assertThat(RetryPolicy.DELAYS).hasSize(3);
     assertThat(RetryPolicy.DELAYS.getFirst()).isEqualTo(Duration.ofMillis(100));
   }
 
   @Test
   @DisplayName("test_backoff_calculation")
-  void pauses() {
+  void usesFixedDelays() {
     run(FailureCode.UNAVAILABLE, -1);
-    time.pass(Duration.ofSeconds(10));
-    var pauses = new ArrayList<Long>();
-    for (int retry = 1; retry < triedMillis.size(); retry++) {
-      pauses.add(triedMillis.get(retry) - triedMillis.get(retry - 1));
+    time.advance(Duration.ofSeconds(10));
+    var delays = new ArrayList<Long>();
+    for (int retry = 1; retry < attemptMillis.size(); retry++) {
+      delays.add(attemptMillis.get(retry) - attemptMillis.get(retry - 1));
     }
-    assertThat(pauses).containsExactly(100L, 500L, 2_000L);
+    assertThat(delays).containsExactly(100L, 500L, 2_000L);
   }
 
   @Test
   @DisplayName("test_retry_with_backoff")
-  void untilItGoesWell() {
+  void stopsRetryingAfterSuccess() {
     var outcome = run(FailureCode.TIMEOUT, 3);
-    time.pass(Duration.ofMillis(599));
+    time.advance(Duration.ofMillis(599));
     assertThat(outcome.isComplete()).isFalse();
-    time.pass(Duration.ofSeconds(10));
+    time.advance(Duration.ofSeconds(10));
     assertThat(outcome.result()).isEqualTo("well");
-    assertThat(triedMillis).hasSize(3);
+    assertThat(attemptMillis).hasSize(3);
   }
 
   @ParameterizedTest
@@ -74,9 +74,9 @@ class RetryPolicyTest {
       names = {"UNAVAILABLE", "TIMEOUT"},
       mode = EnumSource.Mode.EXCLUDE)
   @DisplayName("B6: permanent failures are not retried")
-  void neverAgain(FailureCode code) {
+  void doesNotRetryPermanentFailures(FailureCode code) {
     assertThat(run(code, -1).failed()).isTrue();
-    time.pass(Duration.ofSeconds(10));
-    assertThat(triedMillis).containsExactly(0L);
+    time.advance(Duration.ofSeconds(10));
+    assertThat(attemptMillis).containsExactly(0L);
   }
 }

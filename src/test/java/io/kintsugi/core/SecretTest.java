@@ -8,18 +8,18 @@ class SecretTest {
   private record Holder(String user, Secret password) {}
 
   @Test
-  void onlyWhoAsksForItByNameSeesIt() {
+  void onlyRevealExposesValue() {
     var secret = new Secret("pa55word");
     assertThat(secret.reveal()).isEqualTo("pa55word");
     assertThat(secret.toString()).isEqualTo("***");
     assertThat(new Holder("me", secret).toString()).doesNotContain("pa55word");
-    assertThat(JsonCodec.text(new Holder("me", secret)))
+    assertThat(JsonCodec.encodeToString(new Holder("me", secret)))
         .isEqualTo("{\"user\":\"me\",\"password\":\"***\"}");
     assertThat(secret.hashCode()).isEqualTo(new Secret("other").hashCode());
   }
 
   @Test
-  void equalSecretsAreEqual() {
+  void comparesByValue() {
     assertThat(new Secret("a")).isEqualTo(new Secret("a")).isNotEqualTo(new Secret("b"));
   }
 }

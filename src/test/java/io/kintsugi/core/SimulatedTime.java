@@ -16,64 +16,66 @@ import org.jspecify.annotations.Nullable;
 /// An environment with a manually advanced clock. The bus, streams and compute pool come from an
 /// optional delegate.
 public final class SimulatedTime implements RuntimeEnvironment {
-  private static final Instant BEGIN = Instant.parse("2026-01-01T00:00:00Z");
+  private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
 
-  private final @Nullable RuntimeEnvironment real;
+  private final @Nullable RuntimeEnvironment delegate;
   private final RandomGenerator random = new Random(1);
-  private final PriorityQueue<Alarm> alarms =
+  private final PriorityQueue<ScheduledTask> scheduledTasks =
       new PriorityQueue<>(
-          Comparator.comparingLong((Alarm alarm) -> alarm.atNanos)
-              .thenComparingLong(alarm -> alarm.number));
+          Comparator.comparingLong((ScheduledTask scheduled) -> scheduled.atNanos)
+              .thenComparingLong(scheduled -> scheduled.sequence));
   private long nowNanos;
-  private long numbers;
+  private long nextSequence;
 
-  private static final class Alarm {
+  private static final class ScheduledTask {
     final long atNanos;
-    final long number;
+    final long sequence;
     final Runnable task;
 
-    Alarm(long atNanos, long number, Runnable task) {
+    ScheduledTask(long atNanos, long sequence, Runnable task) {
       this.atNanos = atNanos;
-      this.number = number;
+      this.sequence = sequence;
       this.task = task;
     }
   }
 
-  public SimulatedTime(@Nullable RuntimeEnvironment real) {
-    this.real = real;
+  public SimulatedTime(@Nullable RuntimeEnvironment delegate) {
+    this.delegate = delegate;
   }
 
   /// Advances the clock and runs the tasks that become due.
-  public void pass(Duration time) {
+  public void advance(Duration time) {
     long until = nowNanos + time.toNanos();
-    for (var next = alarms.peek(); next != null && next.atNanos <= until; next = alarms.peek()) {
-      alarms.remove();
+    for (var next = scheduledTasks.peek();
+        next != null && next.atNanos <= until;
+        next = scheduledTasks.peek()) {
+      scheduledTasks.remove();
       nowNanos = next.atNanos;
       next.task.run();
     }
     nowNanos = until;
   }
 
-  private RuntimeEnvironment real() {
-    if (real == null) {
+  private RuntimeEnvironment delegate() {
+    if (delegate == null) {
       throw new AssertionError("SimulatedTime has no delegate environment");
     }
-    return real;
+    return delegate;
   }
 
   @Override
   public MessageBus bus() {
-    return real().bus();
+    return delegate().bus();
   }
 
   @Override
   public StreamTransport streams() {
-    return real().streams();
+    return delegate().streams();
   }
 
   @Override
   public InstantSource clock() {
-    return () -> BEGIN.plusNanos(nowNanos);
+    return () -> START.plusNanos(nowNanos);
   }
 
   @Override
@@ -98,25 +100,25 @@ public final class SimulatedTime implements RuntimeEnvironment {
 
   @Override
   public Timer after(Duration delay, Runnable task) {
-    var alarm = new Alarm(nowNanos + delay.toNanos(), numbers++, task);
-    alarms.add(alarm);
-    return () -> alarms.remove(alarm);
+    var scheduled = new ScheduledTask(nowNanos + delay.toNanos(), nextSequence++, task);
+    scheduledTasks.add(scheduled);
+    return () -> scheduledTasks.remove(scheduled);
   }
 
   @Override
   public Timer every(Duration period, Runnable task) {
     var latest = new Timer[1];
-    latest[0] = after(period, () -> again(period, task, latest));
+    latest[0] = after(period, () -> reschedule(period, task, latest));
     return () -> latest[0].cancel();
   }
 
-  private void again(Duration period, Runnable task, Timer[] latest) {
-    latest[0] = after(period, () -> again(period, task, latest));
+  private void reschedule(Duration period, Runnable task, Timer[] latest) {
+    latest[0] = after(period, () -> reschedule(period, task, latest));
     task.run();
   }
 
   @Override
   public <T> Future<T> compute(Callable<T> work) {
-    return real().compute(work);
+    return delegate().compute(work);
   }
 }

@@ -28,36 +28,36 @@ final class ConformanceTable implements TestWatcher, AfterAllCallback {
   private static final Path DIRECTORY = Path.of("target", "conformance");
   private static final Path TABLE = Path.of("target", "conformance.md");
 
-  private final Map<String, String> found = new ConcurrentHashMap<>();
+  private final Map<String, String> results = new ConcurrentHashMap<>();
 
-  private void note(ExtensionContext context, String word) {
+  private void recordResult(ExtensionContext context, String outcome) {
     var name = context.getRequiredTestMethod().getName();
     boolean shared =
         Stream.of(DriverConformance.class, ListingConformance.class)
             .flatMap(suite -> Arrays.stream(suite.getDeclaredMethods()))
             .anyMatch(method -> method.getName().equals(name));
     if (shared) {
-      found.put(sentence(name), word);
+      results.put(splitCamelCase(name), outcome);
     }
   }
 
-  private static String sentence(String name) {
+  private static String splitCamelCase(String name) {
     return name.replaceAll("(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z])", " ").toLowerCase(Locale.ROOT);
   }
 
   @Override
   public void testSuccessful(ExtensionContext context) {
-    note(context, "yes");
+    recordResult(context, "yes");
   }
 
   @Override
   public void testFailed(ExtensionContext context, @Nullable Throwable cause) {
-    note(context, "**no**");
+    recordResult(context, "**no**");
   }
 
   @Override
   public void testAborted(ExtensionContext context, @Nullable Throwable cause) {
-    note(context, "**no**");
+    recordResult(context, "**no**");
   }
 
   @Override
@@ -65,7 +65,7 @@ final class ConformanceTable implements TestWatcher, AfterAllCallback {
     var driver = context.getRequiredTestClass().getSimpleName().replaceAll("(IT|Test)$", "");
     Files.createDirectories(DIRECTORY);
     var lines = new ArrayList<String>();
-    new TreeMap<>(found).forEach((promise, word) -> lines.add(promise + "\t" + word));
+    new TreeMap<>(results).forEach((test, outcome) -> lines.add(test + "\t" + outcome));
     // Another test JVM may be writing the table concurrently.
     try (var lock = FileChannel.open(DIRECTORY.resolve("lock"), CREATE, WRITE)) {
       lock.lock();
@@ -78,25 +78,25 @@ final class ConformanceTable implements TestWatcher, AfterAllCallback {
     var drivers = new TreeMap<String, Map<String, String>>();
     try (var files = Files.newDirectoryStream(DIRECTORY, "*.tsv")) {
       for (var file : files) {
-        var words = new TreeMap<String, String>();
+        var outcomes = new TreeMap<String, String>();
         for (var line : Files.readAllLines(file)) {
           var parts = line.split("\t", -1);
-          words.put(parts[0], parts[1]);
+          outcomes.put(parts[0], parts[1]);
         }
-        drivers.put(file.getFileName().toString().replace(".tsv", ""), words);
+        drivers.put(file.getFileName().toString().replace(".tsv", ""), outcomes);
       }
     }
-    var promises = new TreeSet<String>();
-    drivers.values().forEach(words -> promises.addAll(words.keySet()));
+    var tests = new TreeSet<String>();
+    drivers.values().forEach(outcomes -> tests.addAll(outcomes.keySet()));
     var lines = new ArrayList<String>();
     lines.add(row("promise", drivers.keySet()));
     lines.add("|---".repeat(drivers.size() + 1) + "|");
-    for (var promise : promises) {
+    for (var test : tests) {
       lines.add(
           row(
-              promise,
+              test,
               drivers.values().stream()
-                  .map(words -> words.getOrDefault(promise, "not run"))
+                  .map(outcomes -> outcomes.getOrDefault(test, "not run"))
                   .toList()));
     }
     return lines;

@@ -35,17 +35,17 @@ public abstract class DriverConformance extends AssemblingConformance {
   public abstract boolean canAppend();
 
   @Test
-  void aRootThatIsNotThereIsNotFoundAndNothingMakesItInPassing() throws Exception {
-    assertFault(DriverError.NotFound.class, () -> driver.identity());
-    assertFault(DriverError.NotFound.class, () -> driver.list(""));
-    assertFault(DriverError.NotFound.class, () -> driver.createNew("objects/0a1/x"));
-    assertFault(DriverError.NotFound.class, () -> driver.createDirectory("objects"));
-    assertFault(DriverError.NotFound.class, () -> driver.createSmall("marker", new byte[] {1}));
-    assertFault(DriverError.NotFound.class, () -> driver.identity());
+  void missingRootIsNeverCreatedImplicitly() throws Exception {
+    assertFailsWith(DriverError.NotFound.class, () -> driver.identity());
+    assertFailsWith(DriverError.NotFound.class, () -> driver.list(""));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.createNew("objects/0a1/x"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.createDirectory("objects"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.createSmall("marker", new byte[] {1}));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.identity());
   }
 
   @Test
-  void aNewRootIsEmptyAndKeepsItsIdentity() throws Exception {
+  void newRootIsEmptyWithStableIdentity() throws Exception {
     driver.createRoot();
     assertThat(driver.list("")).isEmpty();
     var identity = driver.identity();
@@ -55,7 +55,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void whatIsWrittenInPiecesIsReadAtAnyPosition() throws Exception {
+  void readsWrittenDataAtAnyPosition() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
     write("objects/0a1/x", "hello ", "world");
@@ -73,7 +73,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void aBufferThatWasWrittenMayBeFilledAnewAtOnce() throws Exception {
+  void bufferIsReusableAfterWrite() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
     var block = new byte[256 * 1024];
@@ -81,8 +81,8 @@ public abstract class DriverConformance extends AssemblingConformance {
     new Random(3).nextBytes(all);
 
     try (var file = driver.createNew("objects/0a1/x", all.length)) {
-      for (int at = 0; at < all.length; at += block.length) {
-        System.arraycopy(all, at, block, 0, block.length);
+      for (int pos = 0; pos < all.length; pos += block.length) {
+        System.arraycopy(all, pos, block, 0, block.length);
         file.write(ByteBuffer.wrap(block).asReadOnlyBuffer());
         Arrays.fill(block, (byte) 0);
       }
@@ -93,37 +93,38 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void aNameIsWrittenOnce() throws Exception {
+  void createRejectsExistingName() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
     write("objects/0a1/x", "first");
-    assertFault(DriverError.Exists.class, () -> write("objects/0a1/x", "second"));
-    assertFault(
-        DriverError.Exists.class, () -> driver.createSmall("objects/0a1/x", new byte[] {1}));
+    assertFailsWith(DriverError.AlreadyExists.class, () -> write("objects/0a1/x", "second"));
+    assertFailsWith(
+        DriverError.AlreadyExists.class, () -> driver.createSmall("objects/0a1/x", new byte[] {1}));
     assertThat(driver.readSmall("objects/0a1/x", 100)).isEqualTo("first".getBytes(UTF_8));
   }
 
   @Test
-  void onlyTheLastFolderOfANewNameIsMade() throws Exception {
+  void createsOnlyImmediateParent() throws Exception {
     driver.createRoot();
-    assertFault(DriverError.NotFound.class, () -> driver.createNew("objects/0a1/x"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.createNew("objects/0a1/x"));
     assertThat(driver.list("")).isEmpty();
   }
 
   @Test
-  void whatIsNotThereIsNotFound() throws Exception {
+  void missingPathsFailWithNotFound() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
-    assertFault(DriverError.NotFound.class, () -> driver.openRead("objects/0a1/x"));
-    assertFault(DriverError.NotFound.class, () -> driver.sizeOf("objects/0a1/x"));
-    assertFault(DriverError.NotFound.class, () -> driver.list("objects/0a1"));
-    assertFault(DriverError.NotFound.class, () -> driver.readSmall("marker", 10));
-    assertFault(DriverError.NotFound.class, () -> driver.rewriteSmall("marker", new byte[] {1}));
-    assertFault(DriverError.NotFound.class, () -> driver.flushDirectory("objects/0a1"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.openRead("objects/0a1/x"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.sizeOf("objects/0a1/x"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.list("objects/0a1"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.readSmall("marker", 10));
+    assertFailsWith(
+        DriverError.NotFound.class, () -> driver.rewriteSmall("marker", new byte[] {1}));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.flushDirectory("objects/0a1"));
   }
 
   @Test
-  void aSmallFileIsCutAtTheBoundAndRewrittenWhole() throws Exception {
+  void readsAndRewritesSmallFiles() throws Exception {
     driver.createRoot();
     driver.createSmall("marker", "abcdef".getBytes(UTF_8));
     assertThat(driver.readSmall("marker", 3)).isEqualTo("abc".getBytes(UTF_8));
@@ -132,7 +133,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void aRemovedNameIsGoneAndRemovingItAgainIsNoError() throws Exception {
+  void removeIsIdempotent() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
     write("objects/0a1/x", "x");
@@ -145,7 +146,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void aMovedFileIsUnderItsNewNameAloneAndNothingIsReplaced() throws Exception {
+  void moveRenamesWithoutOverwriting() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
     write("objects/0a1/x", "x");
@@ -156,14 +157,15 @@ public abstract class DriverConformance extends AssemblingConformance {
     assertThat(driver.readSmall("quarantine/x", 10)).isEqualTo("x".getBytes(UTF_8));
 
     write("objects/0a1/x", "another");
-    assertFault(DriverError.Exists.class, () -> driver.move("objects/0a1/x", "quarantine/x"));
+    assertFailsWith(
+        DriverError.AlreadyExists.class, () -> driver.move("objects/0a1/x", "quarantine/x"));
     assertThat(driver.readSmall("quarantine/x", 10)).isEqualTo("x".getBytes(UTF_8));
-    assertFault(DriverError.NotFound.class, () -> driver.move("objects/0a1/z", "quarantine/z"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.move("objects/0a1/z", "quarantine/z"));
     assertThat(driver.list("quarantine")).containsExactly("x");
   }
 
   @Test
-  void noNameLeadsOutOfTheRoot() throws Exception {
+  void rejectsPathsOutsideRoot() throws Exception {
     driver.createRoot();
     for (var name : new String[] {"../x", "objects/../../x", "/etc/passwd", "a//b", "./a"}) {
       assertThatThrownBy(() -> driver.openRead(name)).isInstanceOf(DriverException.class);
@@ -172,7 +174,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void itTellsItsRoom() throws Exception {
+  void reportsCapacity() throws Exception {
     driver.createRoot();
     var space = driver.space();
     assertThat(space.totalBytes()).isPositive();
@@ -183,7 +185,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void whatIsReadPastTheCacheIsTheSameAtAnyPosition() throws Exception {
+  void uncachedReadsMatchAtAnyPosition() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
     var content = new byte[3_000_001];
@@ -194,8 +196,10 @@ public abstract class DriverConformance extends AssemblingConformance {
     }
     try (var file = driver.openUncached("objects/0a1/x")) {
       assertThat(file.sizeBytes()).isEqualTo(content.length);
-      int[] borders = {0, 1, 511, 4095, 4096, 4097, 1 << 20, (1 << 20) + 1, 2_999_000, 3_000_000};
-      for (int from : borders) {
+      int[] boundaries = {
+        0, 1, 511, 4095, 4096, 4097, 1 << 20, (1 << 20) + 1, 2_999_000, 3_000_000
+      };
+      for (int from : boundaries) {
         for (int length : new int[] {1, 4096, 5000, 1 << 20, content.length}) {
           int end = Math.min(content.length, from + length);
           assertThat(bytesOf(file, from, length))
@@ -206,34 +210,34 @@ public abstract class DriverConformance extends AssemblingConformance {
       assertThat(bytesOf(file, content.length, 10)).isEmpty();
       assertThat(bytesOf(file, 2L * content.length, 10)).isEmpty();
     }
-    assertFault(DriverError.NotFound.class, () -> driver.openUncached("objects/0a1/y"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.openUncached("objects/0a1/y"));
   }
 
   @Test
-  void whatIsExpectedIsReadAheadAndIsTheSameInPiecesOfAnySize() throws Exception {
+  void readAheadMatchesForAnyReadSize() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
     var content = new byte[5_000_001];
     new Random(2).nextBytes(content);
     try (var file = driver.createNew("objects/0a1/x", content.length)) {
-      for (int at = 0; at < content.length; at += 700_000) {
-        file.write(ByteBuffer.wrap(content, at, Math.min(700_000, content.length - at)));
+      for (int pos = 0; pos < content.length; pos += 700_000) {
+        file.write(ByteBuffer.wrap(content, pos, Math.min(700_000, content.length - pos)));
       }
       file.flush();
     }
-    for (int piece : new int[] {10_000, 262_144, 1 << 20, 3_000_000}) {
+    for (int chunk : new int[] {10_000, 262_144, 1 << 20, 3_000_000}) {
       try (var file = driver.openRead("objects/0a1/x")) {
-        file.expect(0, content.length + 1_000_000L);
-        for (int at = 0; at < content.length; at += piece) {
-          assertThat(bytesOf(file, at, piece))
-              .as("%d bytes at offset %d", piece, at)
-              .isEqualTo(Arrays.copyOfRange(content, at, Math.min(content.length, at + piece)));
-          if (at % 7 == 3) {
+        file.adviseSequentialRead(0, content.length + 1_000_000L);
+        for (int pos = 0; pos < content.length; pos += chunk) {
+          assertThat(bytesOf(file, pos, chunk))
+              .as("%d bytes at offset %d", chunk, pos)
+              .isEqualTo(Arrays.copyOfRange(content, pos, Math.min(content.length, pos + chunk)));
+          if (pos % 7 == 3) {
             assertThat(bytesOf(file, 77, 3)).isEqualTo(Arrays.copyOfRange(content, 77, 80));
           }
         }
         assertThat(bytesOf(file, content.length, 10)).isEmpty();
-        file.expect(1_000_000, 3_000_000);
+        file.adviseSequentialRead(1_000_000, 3_000_000);
         assertThat(bytesOf(file, 1_000_000, 500_000))
             .isEqualTo(Arrays.copyOfRange(content, 1_000_000, 1_500_000));
       }
@@ -242,33 +246,34 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void whatOthersDoIsToldByAWatchOfWhichNothingStays() throws Exception {
+  void watchReportsChangesAndReleasesResources() throws Exception {
     driver.createRoot();
     driver.createDirectory("docs");
     driver.createSmall("docs/kept", bytes("kept").array());
     driver.createSmall("docs/changed", bytes("before").array());
     driver.createSmall("docs/gone", bytes("gone").array());
-    var told = new LinkedBlockingQueue<StorageDriver.Change>();
+    var events = new LinkedBlockingQueue<StorageDriver.Change>();
     var watch =
-        DirectoryWatchers.begin(
-            driver, "docs", Duration.ofMillis(50), DirectoryWatchers.Told.ALL, told::add);
+        DirectoryWatchers.start(
+            driver, "docs", Duration.ofMillis(50), DirectoryWatchers.PollScope.ALL, events::add);
     try {
       // A polling watch reports nothing until it has taken its baseline.
-      for (int i = 0; isBlind(told); i++) {
+      for (int i = 0; sawNoNewFile(events); i++) {
         driver.createSmall("docs/new" + i, bytes("new").array());
         assertThat(i).as("files created without an event").isLessThan(100);
       }
       driver.remove("docs/gone");
       driver.rewriteSmall("docs/changed", bytes("and after").array());
-      var wanted =
+      var expected =
           new HashSet<StorageDriver.Change>(
               List.of(
-                  new StorageDriver.Change.Vanished("docs/gone"),
-                  new StorageDriver.Change.Appeared("docs/changed", false)));
-      while (!wanted.isEmpty()) {
-        wanted.remove(Objects.requireNonNull(told.poll(30, TimeUnit.SECONDS), "no event received"));
+                  new StorageDriver.Change.Deleted("docs/gone"),
+                  new StorageDriver.Change.Updated("docs/changed", false)));
+      while (!expected.isEmpty()) {
+        expected.remove(
+            Objects.requireNonNull(events.poll(30, TimeUnit.SECONDS), "no event received"));
       }
-      assertThat(told).doesNotContain(new StorageDriver.Change.Appeared("docs/kept", false));
+      assertThat(events).doesNotContain(new StorageDriver.Change.Updated("docs/kept", false));
     } finally {
       watch.close();
     }
@@ -281,12 +286,12 @@ public abstract class DriverConformance extends AssemblingConformance {
         });
   }
 
-  private static boolean isBlind(BlockingQueue<StorageDriver.Change> told)
+  private static boolean sawNoNewFile(BlockingQueue<StorageDriver.Change> events)
       throws InterruptedException {
-    for (var next = told.poll(300, TimeUnit.MILLISECONDS);
+    for (var next = events.poll(300, TimeUnit.MILLISECONDS);
         next != null;
-        next = told.poll(300, TimeUnit.MILLISECONDS)) {
-      if (next instanceof StorageDriver.Change.Appeared(var path, _)
+        next = events.poll(300, TimeUnit.MILLISECONDS)) {
+      if (next instanceof StorageDriver.Change.Updated(var path, _)
           && path.startsWith("docs/new")) {
         return false;
       }
@@ -304,9 +309,12 @@ public abstract class DriverConformance extends AssemblingConformance {
   /// Returns the unlinked snapshot files that this process has open.
   private static List<String> watchFiles() throws IOException {
     var open = new ArrayList<String>();
-    try (var links = Files.list(Path.of("/proc/self/fd"))) {
-      for (var link : (Iterable<Path>) links::iterator) {
-        var target = Files.exists(link, NOFOLLOW_LINKS) ? Files.readSymbolicLink(link) : link;
+    try (var descriptors = Files.list(Path.of("/proc/self/fd"))) {
+      for (var descriptor : (Iterable<Path>) descriptors::iterator) {
+        var target =
+            Files.exists(descriptor, NOFOLLOW_LINKS)
+                ? Files.readSymbolicLink(descriptor)
+                : descriptor;
         if (target.toString().contains("kintsugi-watch-")) {
           open.add(target.toString());
         }
@@ -316,23 +324,23 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void whatADeadProcessNeverPublishedIsSweptOnceItIsOld() throws Exception {
+  void sweepsOldTempFiles() throws Exception {
     driver.createRoot();
     driver.createDirectory("docs");
     driver.createDirectory("apart");
     write("docs/x", "x");
     var stale = List.of("docs/.kintsugi-0123.part", "apart/.kintsugi-0123.part");
-    if (onDisk() != null) {
+    if (localRoot() != null) {
       for (var name : stale) {
         write(name, "half");
       }
       write("docs/.kintsugi-foreign", "whole");
     }
     var now = Instant.now();
-    var apart = Set.of("apart");
-    assertThat(TempFileCleanup.sweep(driver, now.minusSeconds(3600), apart, _ -> true)).isZero();
-    int swept = TempFileCleanup.sweep(driver, now.plusSeconds(3600), apart, _ -> true);
-    if (onDisk() != null) {
+    var excluded = Set.of("apart");
+    assertThat(TempFileCleanup.sweep(driver, now.minusSeconds(3600), excluded, _ -> true)).isZero();
+    int swept = TempFileCleanup.sweep(driver, now.plusSeconds(3600), excluded, _ -> true);
+    if (localRoot() != null) {
       assertThat(swept).isEqualTo(1);
       assertThat(driver.list("docs")).containsExactlyInAnyOrder("x", ".kintsugi-foreign");
       assertThat(driver.list("apart")).containsExactly(".kintsugi-0123.part");
@@ -341,7 +349,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void aFolderIsMadeOnceAndMayBeAskedForAgain() throws Exception {
+  void createDirectoryIsIdempotent() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
     driver.createDirectory("objects");
@@ -351,7 +359,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void aFolderIsTakenAwayOnlyIfNothingLiesInIt() throws Exception {
+  void removesOnlyEmptyDirectories() throws Exception {
     driver.createRoot();
     driver.createDirectory("folder");
     write("folder/file", "x");
@@ -364,7 +372,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void aFileGrowsByOffsetWhileItIsReadWhereThePlaceCanDoThat() throws Exception {
+  void appendsWhileFileIsRead() throws Exception {
     driver.createRoot();
     assertThat(driver.canAppend()).isEqualTo(canAppend());
     if (!canAppend()) {
@@ -382,10 +390,10 @@ public abstract class DriverConformance extends AssemblingConformance {
         assertThat(read(reader, 0, 11)).isEqualTo("hello world");
         assertThat(read(reader, 11, 12)).isEqualTo("\0".repeat(9) + "far");
       }
-      assertFault(DriverError.Exists.class, () -> driver.createAppending("packs/x"));
+      assertFailsWith(DriverError.AlreadyExists.class, () -> driver.createAppending("packs/x"));
     }
     assertThat(driver.sizeOf("packs/x")).isEqualTo(23);
-    assertFault(DriverError.NotFound.class, () -> driver.createAppending("a/b/x"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.createAppending("a/b/x"));
     driver.flushDirectory("packs");
     try (var pack = driver.createAppending("packs/y")) {
       pack.write(bytes("far"), (1L << 32) + 7);
@@ -398,7 +406,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void manyThreadsReadOneOpenFile() throws Exception {
+  void supportsConcurrentReads() throws Exception {
     driver.createRoot();
     driver.createDirectory("objects");
     write("objects/0a1/x", "0123456789".repeat(1000));
@@ -406,8 +414,8 @@ public abstract class DriverConformance extends AssemblingConformance {
         var threads = Executors.newFixedThreadPool(4)) {
       var reads = new ArrayList<Future<String>>();
       for (int i = 0; i < 400; i++) {
-        int at = i * 20 + 3;
-        reads.add(threads.submit(() -> read(file, at, 10)));
+        int pos = i * 20 + 3;
+        reads.add(threads.submit(() -> read(file, pos, 10)));
       }
       for (var read : reads) {
         assertThat(read.get()).isEqualTo("3456789012");
@@ -416,7 +424,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void whatReplacesAFileIsSeenWholeAndOnlyOnceItIsPublished() throws Exception {
+  void replacementIsVisibleOnlyAfterPublish() throws Exception {
     driver.createRoot();
     driver.createDirectory("docs");
     write("docs/x", "old");
@@ -435,7 +443,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void whatReplacesNothingMakesItsFolderAndMayBeEmptyOrOfUnknownLength() throws Exception {
+  void replaceCreatesParentAndAllowsUnknownSize() throws Exception {
     driver.createRoot();
     try (var file = driver.createReplacing("docs/x", -1)) {
       file.publish();
@@ -446,11 +454,11 @@ public abstract class DriverConformance extends AssemblingConformance {
     }
     assertThat(driver.sizeOf("docs/x")).isZero();
     assertThat(text("docs/y")).isEqualTo("y");
-    assertFault(DriverError.NotFound.class, () -> driver.createReplacing("no/where/x", 1));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.createReplacing("no/where/x", 1));
   }
 
   @Test
-  void whatWasNotPublishedLeavesNothingBehind() throws Exception {
+  void unpublishedReplacementIsDiscarded() throws Exception {
     driver.createRoot();
     driver.createDirectory("docs");
     write("docs/x", "old");
@@ -466,12 +474,12 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void aFolderIsNotReplacedByAFile() throws Exception {
+  void fileCannotReplaceDirectory() throws Exception {
     driver.createRoot();
     driver.createDirectory("docs");
     write("docs/x", "x");
-    assertFault(
-        DriverError.Exists.class,
+    assertFailsWith(
+        DriverError.AlreadyExists.class,
         () -> {
           try (var file = driver.createReplacing("docs", 3)) {
             file.write(bytes("new"));
@@ -483,7 +491,7 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void readersSeeTheOldOrTheNewWhileAFileIsReplacedAgainAndAgain() throws Exception {
+  void replaceIsAtomicForReaders() throws Exception {
     driver.createRoot();
     driver.createSmall("x", "0".repeat(1000).getBytes(UTF_8));
     try (var threads = Executors.newSingleThreadExecutor()) {
@@ -509,49 +517,49 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   @Test
-  void closingEndsWhatIsUnderWayAndAllThatComesLater() throws Exception {
+  void closeFailsPendingAndLaterOperations() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[100_000]);
-    var begun = new CountDownLatch(1);
+    var started = new CountDownLatch(1);
     try (var threads = Executors.newSingleThreadExecutor()) {
       var reader =
           threads.submit(() -> {
             try (var file = driver.openRead("x")) {
               while (true) {
                 file.read(ByteBuffer.allocate(100_000), 0);
-                begun.countDown();
+                started.countDown();
               }
             }
           });
-      begun.await();
+      started.await();
       driver.close();
       driver.close();
       assertThatThrownBy(() -> reader.get(20, TimeUnit.SECONDS))
           .cause()
           .asInstanceOf(type(DriverException.class))
-          .extracting(DriverException::fault)
+          .extracting(DriverException::error)
           .isInstanceOf(DriverError.Disconnected.class);
     }
-    assertFault(DriverError.Disconnected.class, () -> driver.identity());
-    assertFault(DriverError.Disconnected.class, () -> driver.openRead("x"));
-    assertFault(DriverError.Disconnected.class, () -> driver.createNew("y"));
-    assertFault(DriverError.Disconnected.class, () -> driver.list("", "", 10));
-    assertFault(DriverError.Disconnected.class, () -> driver.space());
+    assertFailsWith(DriverError.Disconnected.class, () -> driver.identity());
+    assertFailsWith(DriverError.Disconnected.class, () -> driver.openRead("x"));
+    assertFailsWith(DriverError.Disconnected.class, () -> driver.createNew("y"));
+    assertFailsWith(DriverError.Disconnected.class, () -> driver.list("", "", 10));
+    assertFailsWith(DriverError.Disconnected.class, () -> driver.space());
   }
 
   @Test
-  void aFileBeyondFourGibibytesIsReadInTheRightRangesWithAFlatHeap() throws Exception {
+  void readsLargeFileWithBoundedHeap() throws Exception {
     driver.createRoot();
     long size = 5L << 30;
-    long[] spots = {0, (1L << 31) - 3, (1L << 32) - 3, (1L << 32) + 12_345, size - 6};
-    plantSparse("big", size, spots);
+    long[] markerOffsets = {0, (1L << 31) - 3, (1L << 32) - 3, (1L << 32) + 12_345, size - 6};
+    createSparseFile("big", size, markerOffsets);
     assertThat(driver.sizeOf("big")).isEqualTo(size);
     assertThat(driver.stat("big").sizeBytes()).isEqualTo(size);
     try (var file = driver.openRead("big")) {
       assertThat(file.sizeBytes()).isEqualTo(size);
-      for (long spot : spots) {
-        assertThat(read(file, spot, 6)).as("at %d", spot).isEqualTo("marked");
-        assertThat(read(file, spot + 6, 1)).isEqualTo(spot == size - 6 ? "" : "\0");
+      for (long offset : markerOffsets) {
+        assertThat(read(file, offset, 6)).as("at %d", offset).isEqualTo("marked");
+        assertThat(read(file, offset + 6, 1)).isEqualTo(offset == size - 6 ? "" : "\0");
       }
       assertThat(read(file, size - 3, 100)).isEqualTo("ked");
       assertThat(read(file, size, 100)).isEmpty();
@@ -559,25 +567,25 @@ public abstract class DriverConformance extends AssemblingConformance {
     // Reading everything is slow, and the tail is enough to measure heap use.
     long from = Boolean.getBoolean("kintsugi.long") ? 0 : size - (128L << 20);
     try (var file = driver.openRead("big")) {
-      assertThat(marks(file, from, size))
-          .isEqualTo(Arrays.stream(spots).filter(spot -> spot >= from).count());
+      assertThat(countMarkers(file, from, size))
+          .isEqualTo(Arrays.stream(markerOffsets).filter(offset -> offset >= from).count());
     }
   }
 
   /// Counts the letter `m` in the range and asserts that heap use stays bounded.
-  private static long marks(StorageDriver.Reading file, long from, long end)
+  private static long countMarkers(StorageDriver.ReadHandle file, long from, long end)
       throws DriverException {
-    var piece = ByteBuffer.allocate(1 << 20);
+    var chunk = ByteBuffer.allocate(1 << 20);
     long count = 0;
-    long least = usedHeap();
-    for (long at = from; at < end; at += piece.position()) {
-      piece.clear();
-      assertThat(file.read(piece, at)).isEqualTo((int) Math.min(1 << 20, end - at));
-      for (int i = 0; i < piece.position(); i++) {
-        count += piece.get(i) == 'm' ? 1 : 0;
+    long heapBefore = usedHeap();
+    for (long pos = from; pos < end; pos += chunk.position()) {
+      chunk.clear();
+      assertThat(file.read(chunk, pos)).isEqualTo((int) Math.min(1 << 20, end - pos));
+      for (int i = 0; i < chunk.position(); i++) {
+        count += chunk.get(i) == 'm' ? 1 : 0;
       }
     }
-    assertThat(usedHeap() - least).as("heap growth in bytes").isLessThan(64L << 20);
+    assertThat(usedHeap() - heapBefore).as("heap growth in bytes").isLessThan(64L << 20);
     return count;
   }
 
@@ -587,12 +595,14 @@ public abstract class DriverConformance extends AssemblingConformance {
   }
 
   /// Creates a zero-filled file directly on the backend, with `marked` at the given offsets.
-  void plantSparse(String name, long sizeBytes, long[] spots) throws Exception {
-    var disk = Objects.requireNonNull(onDisk(), "backends without a local root must override this method");
+  void createSparseFile(String name, long sizeBytes, long[] markerOffsets) throws Exception {
+    var disk =
+        Objects.requireNonNull(
+            localRoot(), "backends without a local root must override this method");
     try (var file = new RandomAccessFile(disk.resolve(name).toFile(), "rw")) {
       file.setLength(sizeBytes);
-      for (long spot : spots) {
-        file.seek(spot);
+      for (long offset : markerOffsets) {
+        file.seek(offset);
         file.write("marked".getBytes(UTF_8));
       }
     }
@@ -602,7 +612,7 @@ public abstract class DriverConformance extends AssemblingConformance {
     return new String(driver.readSmall(name, 100_000), UTF_8);
   }
 
-  private static byte[] bytesOf(StorageDriver.Reading file, long position, int length)
+  private static byte[] bytesOf(StorageDriver.ReadHandle file, long position, int length)
       throws DriverException {
     var target = ByteBuffer.allocate(length);
     int read = file.read(target, position);

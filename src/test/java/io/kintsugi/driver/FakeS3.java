@@ -24,12 +24,12 @@ public final class FakeS3 implements AutoCloseable {
   public static final String SECRET_KEY = "ThisIsTheSecretThatNobodyMaySee";
 
   /// The method and URI of each received request.
-  public final List<String> asked = new CopyOnWriteArrayList<>();
+  public final List<String> requests = new CopyOnWriteArrayList<>();
 
   public final Map<String, Buffer> objects = new ConcurrentSkipListMap<>();
 
   /// Runs before the default handler and returns true if it handled the request.
-  public volatile Predicate<HttpServerRequest> first = _ -> false;
+  public volatile Predicate<HttpServerRequest> interceptor = _ -> false;
 
   private final HttpServer server;
 
@@ -56,7 +56,7 @@ public final class FakeS3 implements AutoCloseable {
         endpoint(), "b", "p/", new Secret(ACCESS_KEY), new Secret(SECRET_KEY));
   }
 
-  public static void answer(HttpServerRequest request, int status, String body) {
+  public static void respond(HttpServerRequest request, int status, String body) {
     var response = request.response().setStatusCode(status);
     response.putHeader("content-type", "application/xml").putHeader("x-amz-request-id", "1");
     if (request.method().name().equals("HEAD")) {
@@ -67,7 +67,7 @@ public final class FakeS3 implements AutoCloseable {
   }
 
   public static void error(HttpServerRequest request, int status, String code) {
-    answer(
+    respond(
         request,
         status,
         "<Error><Code>"
@@ -80,9 +80,9 @@ public final class FakeS3 implements AutoCloseable {
   }
 
   private void handle(HttpServerRequest request) {
-    asked.add(request.method() + " " + request.uri());
+    requests.add(request.method() + " " + request.uri());
     request.response().exceptionHandler(_ -> {});
-    if (!first.test(request)) {
+    if (!interceptor.test(request)) {
       var key = String.valueOf(request.path()).replaceFirst("^/b/?", "");
       switch (request.method().name()) {
         case "PUT" -> put(request, key);
@@ -103,7 +103,7 @@ public final class FakeS3 implements AutoCloseable {
           if (request.getParam("uploads") == null) {
             objects.put(key, Buffer.buffer("joined"));
           }
-          answer(request, 200, "<R><UploadId>u1</UploadId><ETag>\"e-1\"</ETag></R>");
+          respond(request, 200, "<R><UploadId>u1</UploadId><ETag>\"e-1\"</ETag></R>");
         });
   }
 
@@ -125,7 +125,7 @@ public final class FakeS3 implements AutoCloseable {
             objects.put(key, content);
           }
           request.response().putHeader("etag", etag(content));
-          answer(request, 200, "<R><ETag>\"x\"</ETag></R>");
+          respond(request, 200, "<R><ETag>\"x\"</ETag></R>");
         });
   }
 
@@ -171,7 +171,7 @@ public final class FakeS3 implements AutoCloseable {
             xml.append(content.length()).append("</Size></Contents>");
           }
         });
-    answer(request, 200, xml.append("</ListBucketResult>").toString());
+    respond(request, 200, xml.append("</ListBucketResult>").toString());
   }
 
   @Override

@@ -40,10 +40,10 @@ public abstract class ListingConformance {
   public abstract StorageDriver newDriver() throws Exception;
 
   /// Returns the local path behind the latest driver's root, or null if there is none.
-  public abstract @Nullable Path onDisk();
+  public abstract @Nullable Path localRoot();
 
-  public boolean tellsLinks() {
-    return onDisk() != null;
+  public boolean reportsSymlinks() {
+    return localRoot() != null;
   }
 
   @BeforeEach
@@ -57,7 +57,7 @@ public abstract class ListingConformance {
   }
 
   @Test
-  void aNameIsToldWithItsKindItsSizeAndItsTime() throws Exception {
+  void statReportsKindSizeAndTime() throws Exception {
     driver.createRoot();
     write("folder/file", "hello");
     var file = driver.stat("folder/file");
@@ -69,16 +69,16 @@ public abstract class ListingConformance {
     assertThat(driver.stat("folder/file")).isEqualTo(file);
     var directory = driver.stat("folder");
     assertThat(directory.name()).isEqualTo("folder");
-    assertThat(directory.kind()).isEqualTo(Kind.FOLDER);
+    assertThat(directory.kind()).isEqualTo(Kind.DIRECTORY);
     assertThat(directory.sizeBytes()).isZero();
-    assertThat(driver.stat("").kind()).isEqualTo(Kind.FOLDER);
+    assertThat(driver.stat("").kind()).isEqualTo(Kind.DIRECTORY);
     assertThat(driver.stat("").name()).isEmpty();
-    assertFault(DriverError.NotFound.class, () -> driver.stat("folder/other"));
-    assertFault(DriverError.NotFound.class, () -> driver.stat("other/file"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.stat("folder/other"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.stat("other/file"));
   }
 
   @Test
-  void otherContentIsAnotherTagWhereThereAreTags() throws Exception {
+  void tagChangesWithContent() throws Exception {
     driver.createRoot();
     driver.createSmall("file", bytes("one").array());
     var before = driver.stat("file").tag();
@@ -91,10 +91,10 @@ public abstract class ListingConformance {
   }
 
   @Test
-  void aLinkIsOfAnotherKindAndNotFollowed() throws Exception {
+  void symlinksAreNotFollowed() throws Exception {
     driver.createRoot();
-    var disk = onDisk();
-    if (disk == null || !tellsLinks()) {
+    var disk = localRoot();
+    if (disk == null || !reportsSymlinks()) {
       return;
     }
     write("folder/file", "x");
@@ -103,12 +103,12 @@ public abstract class ListingConformance {
     assertThat(driver.stat("link").kind()).isEqualTo(Kind.OTHER);
     assertThat(driver.list("", "", 10).entries())
         .extracting(Entry::key, Entry::kind)
-        .containsExactly(tuple("folder/", Kind.FOLDER), tuple("link", Kind.OTHER));
+        .containsExactly(tuple("folder/", Kind.DIRECTORY), tuple("link", Kind.OTHER));
     assertThat(walk(10)).containsExactly("folder/", "folder/broken", "folder/file", "link");
   }
 
   @Test
-  void aListingComesInPagesInTheOrderOfBytesWhateverTheirSize() throws Exception {
+  void listsInByteOrderForAnyPageSize() throws Exception {
     driver.createRoot();
     driver.createDirectory("f");
     for (var name : FILES) {
@@ -132,7 +132,7 @@ public abstract class ListingConformance {
     assertThat(driver.list("f", "\ud834\udd1e", 3).entries()).isEmpty();
     var sizes = driver.list("f", "", 1).entries().getFirst();
     assertThat(sizes.sizeBytes()).isEqualTo(1);
-    assertFault(DriverError.NotFound.class, () -> driver.list("g", "", 10));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.list("g", "", 10));
   }
 
   private List<String> pages(String directory, int limit) throws DriverException {
@@ -148,8 +148,8 @@ public abstract class ListingConformance {
   }
 
   @Test
-  void aWalkMeetsEachPathOnceInTheOrderOfBytes() throws Exception {
-    var expected = plantTree();
+  void walkVisitsEachPathOnceInByteOrder() throws Exception {
+    var expected = createTree();
     assertThat(walk(1000)).isEqualTo(expected);
     assertThat(walk(3)).isEqualTo(expected);
     assertThat(expected)
@@ -158,11 +158,11 @@ public abstract class ListingConformance {
   }
 
   @Test
-  void aWalkIsTakenUpAfterAnyPathEvenOneThatIsGone() throws Exception {
-    var expected = plantTree();
+  void walkResumesAfterAnyPath() throws Exception {
+    var expected = createTree();
     for (int i = 0; i < expected.size(); i++) {
-      var rest = walk(new DirectoryWalker(driver, "", expected.get(i), 2), 4);
-      assertThat(rest).as("after %s", expected.get(i)).isEqualTo(tail(expected, i + 1));
+      var remaining = walk(new DirectoryWalker(driver, "", expected.get(i), 2), 4);
+      assertThat(remaining).as("after %s", expected.get(i)).isEqualTo(tail(expected, i + 1));
     }
     driver.remove("t/a/y");
     assertThat(walk(new DirectoryWalker(driver, "", "t/a/y", 2), 4))
@@ -174,26 +174,26 @@ public abstract class ListingConformance {
   }
 
   @Test
-  void aWalkThatEndsInAFaultSaysSo() throws Exception {
-    plantTree();
-    assertFault(
+  void walkPropagatesErrors() throws Exception {
+    createTree();
+    assertFailsWith(
         DriverError.NotFound.class, () -> new DirectoryWalker(driver, "nowhere", "").next(10));
-    var walk = new DirectoryWalker(driver, "", "", 2);
-    var first = walk.next(3);
-    assertThat(first.found()).hasSize(3);
+    var walker = new DirectoryWalker(driver, "", "", 2);
+    var first = walker.next(3);
+    assertThat(first.entries()).hasSize(3);
     assertThat(first.end()).isFalse();
     driver.close();
-    assertFault(
+    assertFailsWith(
         DriverError.Disconnected.class,
         () -> {
-          while (!walk.next(3).end()) {
-            assertThat(walk).isNotNull();
+          while (!walker.next(3).end()) {
+            assertThat(walker).isNotNull();
           }
         });
   }
 
   /// Creates a small tree and returns its cursors in order.
-  private List<String> plantTree() throws DriverException {
+  private List<String> createTree() throws DriverException {
     driver.createRoot();
     for (var directory : List.of("t", "t/a", "t/a/deep", "t/a/deep/er", "t/empty", "u")) {
       driver.createDirectory(directory);
@@ -225,15 +225,15 @@ public abstract class ListingConformance {
     return walk(new DirectoryWalker(driver, "", ""), limit);
   }
 
-  private static List<String> walk(DirectoryWalker walk, int limit) throws DriverException {
+  private static List<String> walk(DirectoryWalker walker, int limit) throws DriverException {
     var cursors = new ArrayList<String>();
-    var batch = walk.next(limit);
+    var batch = walker.next(limit);
     while (!batch.end()) {
-      assertThat(batch.found()).hasSize(limit);
-      batch.found().forEach(found -> cursors.add(found.cursor()));
-      batch = walk.next(limit);
+      assertThat(batch.entries()).hasSize(limit);
+      batch.entries().forEach(found -> cursors.add(found.cursor()));
+      batch = walker.next(limit);
     }
-    batch.found().forEach(found -> cursors.add(found.cursor()));
+    batch.entries().forEach(found -> cursors.add(found.cursor()));
     assertThat(new HashSet<>(cursors)).hasSameSizeAs(cursors);
     return cursors;
   }
@@ -244,24 +244,25 @@ public abstract class ListingConformance {
 
   public void write(String name, String... pieces) throws DriverException {
     try (var file = driver.createNew(name)) {
-      for (var piece : pieces) {
-        file.write(bytes(piece));
+      for (var chunk : pieces) {
+        file.write(bytes(chunk));
       }
       file.flush();
     }
-    driver.flushDirectory(PathValidator.directory(name));
+    driver.flushDirectory(PathValidator.parent(name));
   }
 
-  static String read(StorageDriver.Reading file, long position, int length) throws DriverException {
+  static String read(StorageDriver.ReadHandle file, long position, int length)
+      throws DriverException {
     var target = ByteBuffer.allocate(length);
     int read = file.read(target, position);
     return new String(target.array(), 0, read, UTF_8);
   }
 
-  public static void assertFault(Class<? extends DriverError> fault, ThrowingCallable work) {
-    assertThatThrownBy(work)
+  public static void assertFailsWith(Class<? extends DriverError> error, ThrowingCallable action) {
+    assertThatThrownBy(action)
         .asInstanceOf(type(DriverException.class))
-        .extracting(DriverException::fault)
-        .isInstanceOf(fault);
+        .extracting(DriverException::error)
+        .isInstanceOf(error);
   }
 }

@@ -19,14 +19,14 @@ import org.junit.jupiter.api.io.TempDir;
 class S3ProxyDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
   @TempDir private static Path directory;
-  private static S3Servers server;
+  private static ExternalS3Server server;
   private static Vertx vertx;
   private String root = "";
 
   @BeforeAll
   static void start() throws Exception {
     vertx = Vertx.vertx();
-    server = S3Servers.proxy(directory);
+    server = ExternalS3Server.startS3Proxy(directory);
   }
 
   @AfterAll
@@ -42,17 +42,17 @@ class S3ProxyDriverIT extends DriverConformance {
   }
 
   @Override
-  public StorageDriver newDriverOfTheSameRoot() {
+  public StorageDriver newDriverForSameRoot() {
     return new S3Driver(vertx, server.settings(root + "/"));
   }
 
   @Override
-  StorageDriver newDriverOfSmallParts() {
+  StorageDriver newDriverWithSmallParts() {
     return new S3Driver(vertx, server.settings(root + "/").withParts(5 << 20, 5 << 20));
   }
 
   @Override
-  boolean showsUnpublished() {
+  boolean canReadStaged() {
     return false;
   }
 
@@ -62,41 +62,41 @@ class S3ProxyDriverIT extends DriverConformance {
   }
 
   @Override
-  public @Nullable Path onDisk() {
+  public @Nullable Path localRoot() {
     return null;
   }
 
   /// Objects above 512 MiB are copied in parts.
   @Test
-  void aLongObjectIsMovedByTheServerInParts() throws Exception {
+  void movesLargeObjectWithMultipartCopy() throws Exception {
     driver.createRoot();
     long size = Boolean.getBoolean("kintsugi.long") ? 5L << 30 : 700L << 20;
-    long[] spots = {0, 100, (512L << 20) - 3, 513L << 20, size - 6};
-    plantSparse("long", size, spots);
+    long[] markerOffsets = {0, 100, (512L << 20) - 3, 513L << 20, size - 6};
+    createSparseFile("long", size, markerOffsets);
     driver.move("long", "moved/long");
     assertThat(driver.list("")).containsExactly("moved");
     assertThat(driver.sizeOf("moved/long")).isEqualTo(size);
     try (var file = driver.openRead("moved/long")) {
-      for (long spot : spots) {
-        assertThat(read(file, spot, 6)).as("at %d", spot).isEqualTo("marked");
-        assertThat(read(file, spot + 6, 1)).isEqualTo(spot == size - 6 ? "" : "\0");
+      for (long offset : markerOffsets) {
+        assertThat(read(file, offset, 6)).as("at %d", offset).isEqualTo("marked");
+        assertThat(read(file, offset + 6, 1)).isEqualTo(offset == size - 6 ? "" : "\0");
       }
     }
     driver.remove("moved/long");
   }
 
   @Test
-  void aLongObjectIsWrittenWithAFlatHeap() throws Exception {
+  void writesLargeObjectWithBoundedHeap() throws Exception {
     driver.createRoot();
     long size = Boolean.getBoolean("kintsugi.long") ? 5L << 30 : 200L << 20;
-    var piece = ByteBuffer.allocateDirect(1 << 20);
+    var chunk = ByteBuffer.allocateDirect(1 << 20);
     long before = usedHeap();
     try (var file = driver.createNew("long", size)) {
-      for (long at = 0; at < size; at += piece.capacity()) {
-        piece.clear();
-        piece.putLong(0, at);
-        file.write(piece);
-        if (at % (64 << 20) == 0) {
+      for (long pos = 0; pos < size; pos += chunk.capacity()) {
+        chunk.clear();
+        chunk.putLong(0, pos);
+        file.write(chunk);
+        if (pos % (64 << 20) == 0) {
           assertThat(usedHeap() - before).as("heap growth in bytes").isLessThan(32L << 20);
         }
       }
@@ -104,37 +104,40 @@ class S3ProxyDriverIT extends DriverConformance {
     }
     var found = ByteBuffer.allocate(8);
     try (var file = driver.openRead("long")) {
-      for (long at = 0; at < size; at += 37L << 20) {
-        file.read(found.clear(), at);
-        assertThat(found.getLong(0)).isEqualTo(at);
+      for (long pos = 0; pos < size; pos += 37L << 20) {
+        file.read(found.clear(), pos);
+        assertThat(found.getLong(0)).isEqualTo(pos);
       }
     }
     driver.remove("long");
   }
 
   @Test
-  void anUploadThatNeverEndedIsGivenUpIfItIsOldAndTheAskersOwn() throws Exception {
+  void abortsOnlyOldOwnedUploads() throws Exception {
     driver.createRoot();
-    var piece = ByteBuffer.allocate(6 << 20);
+    var chunk = ByteBuffer.allocate(6 << 20);
     var now = Instant.now();
     try (var parts = new S3Driver(vertx, server.settings(root + "/").withParts(5 << 20, 5 << 20));
         var ours = parts.createNew("ours", 12 << 20);
         var theirs = parts.createNew("theirs", 12 << 20)) {
-      ours.write(piece.clear());
-      theirs.write(piece.clear());
-      assertThat(driver.giveUp(now.minusSeconds(3600), _ -> true)).isZero();
-      assertThat(driver.giveUp(now.plusSeconds(3600), name -> name.equals("ours"))).isEqualTo(1);
-      assertThat(driver.giveUp(now.plusSeconds(3600), name -> name.equals("ours"))).isZero();
-      theirs.write(piece.clear());
+      ours.write(chunk.clear());
+      theirs.write(chunk.clear());
+      assertThat(driver.abortStaleUploads(now.minusSeconds(3600), _ -> true)).isZero();
+      assertThat(driver.abortStaleUploads(now.plusSeconds(3600), name -> name.equals("ours")))
+          .isEqualTo(1);
+      assertThat(driver.abortStaleUploads(now.plusSeconds(3600), name -> name.equals("ours")))
+          .isZero();
+      theirs.write(chunk.clear());
       theirs.flush();
     }
     assertThat(driver.sizeOf("theirs")).isEqualTo(12 << 20);
-    assertFault(DriverError.NotFound.class, () -> driver.sizeOf("ours"));
+    assertFailsWith(DriverError.NotFound.class, () -> driver.sizeOf("ours"));
     driver.remove("theirs");
   }
 
   @Override
-  void plantSparse(String name, long sizeBytes, long[] spots) throws Exception {
-    S3Servers.plantSparse(server.bucket().resolve(root).resolve(name), sizeBytes, spots);
+  void createSparseFile(String name, long sizeBytes, long[] markerOffsets) throws Exception {
+    ExternalS3Server.createSparseFile(
+        server.bucketDirectory().resolve(root).resolve(name), sizeBytes, markerOffsets);
   }
 }

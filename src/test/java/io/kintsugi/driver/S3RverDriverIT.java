@@ -25,14 +25,14 @@ import org.junit.jupiter.api.io.TempDir;
 class S3RverDriverIT extends DriverConformance {
   private static final AtomicInteger ROOTS = new AtomicInteger();
   @TempDir private static Path directory;
-  private static S3Servers server;
+  private static ExternalS3Server server;
   private static Vertx vertx;
   private String root = "";
 
   @BeforeAll
   static void start() throws Exception {
     vertx = Vertx.vertx();
-    server = S3Servers.sloppy(directory);
+    server = ExternalS3Server.startS3rver(directory);
   }
 
   @AfterAll
@@ -48,17 +48,17 @@ class S3RverDriverIT extends DriverConformance {
   }
 
   @Override
-  public StorageDriver newDriverOfTheSameRoot() {
+  public StorageDriver newDriverForSameRoot() {
     return new S3Driver(vertx, server.settings(root + "/"));
   }
 
   @Override
-  StorageDriver newDriverOfSmallParts() {
+  StorageDriver newDriverWithSmallParts() {
     return new S3Driver(vertx, server.settings(root + "/").withParts(5 << 20, 5 << 20));
   }
 
   @Override
-  boolean showsUnpublished() {
+  boolean canReadStaged() {
     return false;
   }
 
@@ -68,19 +68,19 @@ class S3RverDriverIT extends DriverConformance {
   }
 
   @Override
-  public boolean copiesRanges() {
+  public boolean supportsRangeCopy() {
     return false;
   }
 
   @Override
-  public @Nullable Path onDisk() {
+  public @Nullable Path localRoot() {
     return null;
   }
 
   @Override
-  void plantSparse(String name, long sizeBytes, long[] spots) throws Exception {
-    var file = server.bucket().resolve(root).resolve(name + "._S3rver_object");
-    S3Servers.plantSparse(file, sizeBytes, spots);
+  void createSparseFile(String name, long sizeBytes, long[] markerOffsets) throws Exception {
+    var file = server.bucketDirectory().resolve(root).resolve(name + "._S3rver_object");
+    ExternalS3Server.createSparseFile(file, sizeBytes, markerOffsets);
     Files.writeString(file.resolveSibling(name + "._S3rver_object.md5"), "0".repeat(32));
     Files.writeString(file.resolveSibling(name + "._S3rver_metadata.json"), "{}");
   }
@@ -88,18 +88,20 @@ class S3RverDriverIT extends DriverConformance {
   @Override
   @Test
   @DisplayName("B10: missing range copy support is detected on first use")
-  void itSaysWhetherItCopiesRangesByItself() throws Exception {
+  void reportsRangeCopySupport() throws Exception {
     driver.createRoot();
     var content = new byte[6 << 20];
     try (var file = driver.createReplacing("x", content.length)) {
       file.write(ByteBuffer.wrap(content));
       file.publish();
     }
-    assertThat(driver.copying()).isInstanceOf(StorageDriver.Copying.Within.class);
+    assertThat(driver.rangeCopySupport())
+        .isInstanceOf(StorageDriver.RangeCopySupport.ServerSide.class);
     try (var file = driver.createAssembling("x", "x", content.length)) {
       assertThatThrownBy(() -> file.copy(0, content.length)).hasMessageContaining("501");
     }
-    assertThat(driver.copying()).isInstanceOf(StorageDriver.Copying.Never.class);
+    assertThat(driver.rangeCopySupport())
+        .isInstanceOf(StorageDriver.RangeCopySupport.Unsupported.class);
     assertThat(driver.sizeOf("x")).isEqualTo(content.length);
   }
 
@@ -107,12 +109,12 @@ class S3RverDriverIT extends DriverConformance {
   /// prevent this; such a shard fails verification.
   @Override
   @Test
-  void whatADeadProcessLeftIsSweptAwayOnceItIsOld() throws Exception {
+  void sweepsCrashedAssemblyOnceOld() throws Exception {
     driver.createRoot();
-    var died = newDriverOfTheSameRoot();
-    var file = died.createAssembling("x", null, 12 << 20);
+    var crashed = newDriverForSameRoot();
+    var file = crashed.createAssembling("x", null, 12 << 20);
     file.write(ByteBuffer.allocate(6 << 20));
-    died.close();
+    crashed.close();
     var later = Instant.now().plus(Duration.ofHours(24));
     assertThat(TempFileCleanup.sweep(driver, later, Set.of(), _ -> false)).isZero();
   }
@@ -121,7 +123,7 @@ class S3RverDriverIT extends DriverConformance {
   /// checked.
   @Override
   @Test
-  void readersSeeTheOldOrTheNewWhileAFileIsReplacedAgainAndAgain() throws Exception {
+  void replaceIsAtomicForReaders() throws Exception {
     driver.createRoot();
     for (int i = 1; i < 20; i++) {
       var content = String.valueOf(i % 10).repeat(1000).getBytes(UTF_8);
@@ -134,14 +136,14 @@ class S3RverDriverIT extends DriverConformance {
   }
 
   @Test
-  void thatItWritesNamesTwiceIsFoundOutAndSaid() throws Exception {
+  void detectsMissingConditionalWrites() throws Exception {
     var s3 = (S3Driver) driver;
     driver.createRoot();
-    assertThat(s3.limits()).isEmpty();
+    assertThat(s3.detectedLimitations()).isEmpty();
     try (var file = driver.createNew("x", 1)) {
       file.write(ByteBuffer.allocate(1));
       file.flush();
     }
-    assertThat(s3.limits()).singleElement().asString().contains("twice");
+    assertThat(s3.detectedLimitations()).singleElement().asString().contains("twice");
   }
 }

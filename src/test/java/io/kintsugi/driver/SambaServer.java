@@ -111,7 +111,7 @@ public final class SambaServer implements AutoCloseable {
   }
 
   public SmbSettings settings(String root) {
-    return settings("data", root, PASSWORD, ConnectionPoolSettings.USUAL.timeout());
+    return settings("data", root, PASSWORD, ConnectionPoolSettings.DEFAULT.timeout());
   }
 
   public SmbSettings settings(String share, String root, String password, Duration timeout) {
@@ -124,7 +124,7 @@ public final class SambaServer implements AutoCloseable {
         null,
         new Secret(password),
         false,
-        ConnectionPoolSettings.USUAL.within(timeout));
+        ConnectionPoolSettings.DEFAULT.withTimeout(timeout));
   }
 
   public void kill() {

@@ -30,7 +30,7 @@ public final class ServerProcess {
 
   /// Starts a program and appends its output to the log.
   public static ServerProcess start(Path log, String... command) throws IOException {
-    require(command[0]);
+    requireInstalled(command[0]);
     var process =
         new ProcessBuilder(command)
             .redirectErrorStream(true)
@@ -39,7 +39,7 @@ public final class ServerProcess {
     return new ServerProcess(process, log);
   }
 
-  private static void require(String program) {
+  private static void requireInstalled(String program) {
     assertThat(Path.of(program))
         .as("%s is missing; bin/verify installs the required packages", program)
         .isExecutable();
@@ -47,14 +47,14 @@ public final class ServerProcess {
 
   /// Runs a program and asserts that it succeeds.
   public static void run(String input, String... command) throws IOException, InterruptedException {
-    require(command[0]);
+    requireInstalled(command[0]);
     var process = new ProcessBuilder(command).redirectErrorStream(true).start();
     try (var stdin = process.outputWriter()) {
       stdin.write(input);
     }
-    var said = new String(process.getInputStream().readAllBytes(), UTF_8);
+    var output = new String(process.getInputStream().readAllBytes(), UTF_8);
     assertThat(process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)).isTrue();
-    assertThat(process.exitValue()).as("%s printed %s", List.of(command), said).isZero();
+    assertThat(process.exitValue()).as("%s printed %s", List.of(command), output).isZero();
   }
 
   public static int freePort() throws IOException {
@@ -68,15 +68,15 @@ public final class ServerProcess {
   }
 
   public interface Condition {
-    boolean holds() throws IOException;
+    boolean isMet() throws IOException;
   }
 
-  public void await(String otherwise, Condition condition)
+  public void await(String failureMessage, Condition condition)
       throws InterruptedException, IOException {
     long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
-    while (!condition.holds()) {
+    while (!condition.isMet()) {
       assertThat(process.isAlive() && System.nanoTime() < end)
-          .as("%s; process output: %s", otherwise, Files.readString(log))
+          .as("%s; process output: %s", failureMessage, Files.readString(log))
           .isTrue();
       TimeUnit.MILLISECONDS.sleep(20);
     }
@@ -91,25 +91,25 @@ public final class ServerProcess {
     }
   }
 
-  private List<ProcessHandle> all() {
+  private List<ProcessHandle> processTree() {
     return Stream.concat(Stream.of(process.toHandle()), process.descendants()).toList();
   }
 
   /// Simulates a hang with SIGSTOP and waits until every thread has stopped.
   public void freeze() throws IOException, InterruptedException {
-    var all = all();
-    signal("-STOP", all);
-    for (var one : all) {
-      await(one.pid() + " does not stop", () -> isStopped(one));
+    var processes = processTree();
+    signal("-STOP", processes);
+    for (var handle : processes) {
+      await(handle.pid() + " does not stop", () -> isStopped(handle));
     }
   }
 
-  private static boolean isStopped(ProcessHandle one) throws IOException {
+  private static boolean isStopped(ProcessHandle handle) throws IOException {
     try (var tasks =
-        Files.newDirectoryStream(Path.of("/proc", String.valueOf(one.pid()), "task"))) {
+        Files.newDirectoryStream(Path.of("/proc", String.valueOf(handle.pid()), "task"))) {
       for (var task : tasks) {
-        var told = Files.readString(task.resolve("stat"));
-        if (told.charAt(told.lastIndexOf(')') + 2) != 'T') {
+        var stat = Files.readString(task.resolve("stat"));
+        if (stat.charAt(stat.lastIndexOf(')') + 2) != 'T') {
           return false;
         }
       }
@@ -120,24 +120,25 @@ public final class ServerProcess {
   }
 
   public void thaw() throws IOException, InterruptedException {
-    signal("-CONT", all());
+    signal("-CONT", processTree());
   }
 
   private static void signal(String signal, List<ProcessHandle> processes)
       throws IOException, InterruptedException {
     var command = new ArrayList<>(List.of("/usr/bin/kill", signal));
-    processes.forEach(one -> command.add(String.valueOf(one.pid())));
+    processes.forEach(handle -> command.add(String.valueOf(handle.pid())));
     new ProcessBuilder(command).start().waitFor();
   }
 
   /// Sends SIGKILL to the process tree and waits for it to exit.
   public void kill() {
-    var processes = all();
+    var processes = processTree();
     processes.forEach(ProcessHandle::destroyForcibly);
-    processes.forEach(one -> one.onExit().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join());
+    processes.forEach(
+        handle -> handle.onExit().orTimeout(TIMEOUT_SECONDS, TimeUnit.SECONDS).join());
   }
 
-  boolean ended() throws InterruptedException {
+  boolean awaitExit() throws InterruptedException {
     return process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS);
   }
 }

@@ -58,12 +58,12 @@ public final class SshServer implements AutoCloseable {
   }
 
   private String knownHost(String publicKey) throws IOException {
-    var words = Files.readString(directory.resolve(publicKey)).split(" ", -1);
-    return "[127.0.0.1]:%d %s %s%n".formatted(port, words[0], words[1]);
+    var fields = Files.readString(directory.resolve(publicKey)).split(" ", -1);
+    return "[127.0.0.1]:%d %s %s%n".formatted(port, fields[0], fields[1]);
   }
 
   /// @param key `host` or `other`
-  public void restartAs(String key) throws Exception {
+  public void restartWithHostKey(String key) throws Exception {
     var file = directory.resolve("sshd_config");
     var lines = Files.readString(file);
     Files.writeString(
@@ -112,49 +112,49 @@ public final class SshServer implements AutoCloseable {
         file("user"),
         null,
         file("known_hosts"),
-        ConnectionPoolSettings.USUAL);
+        ConnectionPoolSettings.DEFAULT);
   }
 
   public SftpSettings settings(String root, Duration timeout) {
-    var usual = settings(root);
+    var defaults = settings(root);
     return new SftpSettings(
-        usual.host(),
-        usual.port(),
-        usual.user(),
-        usual.root(),
+        defaults.host(),
+        defaults.port(),
+        defaults.user(),
+        defaults.root(),
         null,
-        usual.keyFile(),
+        defaults.keyFile(),
         null,
-        usual.knownHosts(),
-        usual.links().within(timeout));
+        defaults.knownHosts(),
+        defaults.pool().withTimeout(timeout));
   }
 
   public SftpSettings withPassword(String root, String password) {
-    var usual = settings(root);
+    var defaults = settings(root);
     return new SftpSettings(
-        usual.host(),
-        usual.port(),
-        usual.user(),
-        usual.root(),
+        defaults.host(),
+        defaults.port(),
+        defaults.user(),
+        defaults.root(),
         new Secret(password),
         null,
         null,
-        usual.knownHosts(),
-        usual.links());
+        defaults.knownHosts(),
+        defaults.pool());
   }
 
   public SftpSettings withFiles(String root, Path keyFile, Path knownHosts) {
-    var usual = settings(root);
+    var defaults = settings(root);
     return new SftpSettings(
-        usual.host(),
-        usual.port(),
-        usual.user(),
-        usual.root(),
+        defaults.host(),
+        defaults.port(),
+        defaults.user(),
+        defaults.root(),
         null,
         keyFile,
         null,
         knownHosts,
-        usual.links());
+        defaults.pool());
   }
 
   public void kill() {

@@ -7,16 +7,16 @@ import java.nio.file.Path;
 
 /// An sshfs mount. Freezing its process simulates a hung network mount.
 public final class SshfsMount implements AutoCloseable {
-  private final Path point;
+  private final Path mountPoint;
   private final ServerProcess process;
 
-  private SshfsMount(Path point, ServerProcess process) {
-    this.point = point;
+  private SshfsMount(Path mountPoint, ServerProcess process) {
+    this.mountPoint = mountPoint;
     this.process = process;
   }
 
-  public static SshfsMount start(SshServer server, Path point) throws Exception {
-    Files.createDirectories(point);
+  public static SshfsMount start(SshServer server, Path mountPoint) throws Exception {
+    Files.createDirectories(mountPoint);
     var process =
         ServerProcess.start(
             server.file("sshfs.log"),
@@ -32,13 +32,13 @@ public final class SshfsMount implements AutoCloseable {
                 + ",StrictHostKeyChecking=yes,PasswordAuthentication=no"
                 + ",dir_cache=no,attr_timeout=0,entry_timeout=0",
             SshServer.USER + "@127.0.0.1:" + server.data(),
-            point.toString());
-    process.await("nothing is mounted at " + point, () -> MountTable.has(point));
-    return new SshfsMount(point, process);
+            mountPoint.toString());
+    process.await("nothing is mounted at " + mountPoint, () -> MountTable.isMounted(mountPoint));
+    return new SshfsMount(mountPoint, process);
   }
 
-  public Path point() {
-    return point;
+  public Path mountPoint() {
+    return mountPoint;
   }
 
   public ServerProcess process() {
@@ -46,17 +46,17 @@ public final class SshfsMount implements AutoCloseable {
   }
 
   public void unmount() throws IOException, InterruptedException {
-    ServerProcess.run("", "/usr/bin/fusermount", "-u", "-z", point.toString());
+    ServerProcess.run("", "/usr/bin/fusermount", "-u", "-z", mountPoint.toString());
   }
 
   @Override
   public void close() throws IOException {
     try {
       process.thaw();
-      if (MountTable.has(point)) {
+      if (MountTable.isMounted(mountPoint)) {
         unmount();
       }
-      if (!process.ended()) {
+      if (!process.awaitExit()) {
         process.kill();
       }
     } catch (InterruptedException e) {

@@ -19,54 +19,56 @@ class TempFileCleanupTest {
 
   @TempDir Path root;
 
-  private void leave(String directory) throws Exception {
+  private void createTempFile(String directory) throws Exception {
     Files.createDirectories(root.resolve(directory));
     Files.write(root.resolve(directory).resolve(NAME), new byte[1]);
   }
 
-  private long left() throws Exception {
+  private long countTempFiles() throws Exception {
     try (var all = Files.walk(root)) {
       return all.filter(path -> path.endsWith(NAME)).count();
     }
   }
 
-  private TempFileCleanup leftovers(StorageDriver driver) {
+  private TempFileCleanup cleanup(StorageDriver driver) {
     return new TempFileCleanup(driver, Instant.now().plusSeconds(60), Set.of("apart"), _ -> false);
   }
 
   @Test
   @DisplayName("B2: repeated partial sweeps eventually cover every directory")
-  void aSweepWithoutTimeComesToEachFolderSomeDay() throws Exception {
+  void repeatedPartialSweepsCoverEveryDirectory() throws Exception {
     for (int i = 0; i < 4; i++) {
-      leave("a/b" + i + "/c");
-      leave("z" + i);
+      createTempFile("a/b" + i + "/c");
+      createTempFile("z" + i);
     }
-    leave("apart/x");
+    createTempFile("apart/x");
     var random = new Random(7);
     try (var driver = new LocalDriver(root)) {
-      int days = 0;
-      while (left() > 1) {
-        assertThat(leftovers(driver).sweep(Duration.ZERO, random).whole()).isFalse();
-        assertThat(++days).isLessThan(5_000);
+      int sweeps = 0;
+      while (countTempFiles() > 1) {
+        assertThat(cleanup(driver).sweep(Duration.ZERO, random).complete()).isFalse();
+        assertThat(++sweeps).isLessThan(5_000);
       }
-      assertThat(days).isGreaterThanOrEqualTo(8);
+      assertThat(sweeps).isGreaterThanOrEqualTo(8);
     }
     assertThat(root.resolve("apart/x").resolve(NAME)).exists();
   }
 
   @Test
-  void aSweepWithTimeComesToEachFolderWhereverItBegins() throws Exception {
+  void fullSweepCoversEveryDirectoryFromAnyStart() throws Exception {
     for (int seed = 0; seed < 20; seed++) {
-      leave("");
-      leave("a/b/c/d");
-      leave("a/b0");
-      leave("b");
-      leave("apart/x");
-      leave("apart0/x");
-      leave("zz/y");
+      createTempFile("");
+      createTempFile("a/b/c/d");
+      createTempFile("a/b0");
+      createTempFile("b");
+      createTempFile("apart/x");
+      createTempFile("apart0/x");
+      createTempFile("zz/y");
       try (var driver = new LocalDriver(root)) {
-        var swept = leftovers(driver).sweep(Duration.ofMinutes(1), new Random(seed));
-        assertThat(swept).as("seed %d", seed).isEqualTo(new TempFileCleanup.Swept(6, 0, true));
+        var result = cleanup(driver).sweep(Duration.ofMinutes(1), new Random(seed));
+        assertThat(result)
+            .as("seed %d", seed)
+            .isEqualTo(new TempFileCleanup.SweepResult(6, 0, true));
       }
     }
   }

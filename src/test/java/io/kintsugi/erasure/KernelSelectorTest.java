@@ -15,91 +15,95 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 
 class KernelSelectorTest {
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private static Process withoutVectors;
   private static Process withNarrowVectors;
 
   /// Selection takes seconds, so all JVMs run it concurrently.
   @BeforeAll
-  static void startOthers() throws IOException {
+  static void startChildJvms() throws IOException {
     withNarrowVectors =
-        freshJvm(
+        startJvm(
             "--add-modules=jdk.incubator.vector",
             "-XX:+IgnoreUnrecognizedVMOptions",
             "-XX:UseAVX=2");
-    withoutVectors = freshJvm();
+    withoutVectors = startJvm();
     KernelSelector.warmUp();
   }
 
   @AfterAll
-  static void stopOthers() {
+  static void stopChildJvms() {
     withoutVectors.destroyForcibly();
     withNarrowVectors.destroyForcibly();
   }
 
   @Test
-  void theKernelThatServesIsOneThatCanRunHere() {
-    KernelSelector.awaitWarm(LIMIT);
+  void selectsSupportedKernel() {
+    KernelSelector.awaitSelection(TIMEOUT);
 
     assertThat(KernelSelector.candidates())
         .extracting(CodingKernel::name)
-        .contains(KernelSelector.active())
+        .contains(KernelSelector.activeName())
         .doesNotHaveDuplicates()
         .last()
         .isEqualTo("scalar");
   }
 
   @Test
-  void aKernelWithWrongBitsNeverServes() {
-    assertThat(KernelSelfTest.fastest(List.of(new WrongKernel(), ScalarKernel.INSTANCE)))
+  void neverSelectsIncorrectKernel() {
+    assertThat(KernelSelfTest.selectFastest(List.of(new WrongKernel(), ScalarKernel.INSTANCE)))
         .isSameAs(ScalarKernel.INSTANCE);
   }
 
   @Test
-  void theScalarKernelServesWhereTheVectorModuleIsAbsent() throws Exception {
-    assertThat(said(withoutVectors)).isEqualTo("scalar, scalar, parity correct");
+  void usesScalarKernelWithoutVectorModule() throws Exception {
+    assertThat(readOutput(withoutVectors)).isEqualTo("scalar, scalar, parity correct");
   }
 
   @Test
-  void aProcessThatCannotUseTheWidestVectorsUsesAnother() throws Exception {
-    assertThat(said(withNarrowVectors))
+  void usesNarrowerKernelWithoutAvx512() throws Exception {
+    assertThat(readOutput(withNarrowVectors))
         .startsWith("scalar, ")
         .doesNotContain("512")
         .endsWith(", parity correct");
   }
 
-  private static Process freshJvm(String... flags) throws IOException {
+  private static Process startJvm(String... flags) throws IOException {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(Arrays.asList(flags));
     command.addAll(
-        List.of("-cp", System.getProperty("java.class.path"), FreshProcess.class.getName()));
+        List.of("-cp", System.getProperty("java.class.path"), SelectionReporter.class.getName()));
     return new ProcessBuilder(command).redirectError(ProcessBuilder.Redirect.INHERIT).start();
   }
 
-  private static String said(Process process) throws IOException, InterruptedException {
-    var said = new String(process.getInputStream().readAllBytes(), UTF_8);
+  private static String readOutput(Process process) throws IOException, InterruptedException {
+    var output = new String(process.getInputStream().readAllBytes(), UTF_8);
     assertThat(process.waitFor()).isZero();
-    return said.strip();
+    return output.strip();
   }
 
   /// Prints the active kernel before and after selection, and whether its output is correct.
-  static final class FreshProcess {
-    private FreshProcess() {}
+  static final class SelectionReporter {
+    private SelectionReporter() {}
 
     public static void main(String[] arguments) {
-      String atStart = KernelSelector.active();
-      KernelSelector.awaitWarm(LIMIT);
+      String atStart = KernelSelector.activeName();
+      KernelSelector.awaitSelection(TIMEOUT);
       var shards = new byte[8][5000];
       for (byte[] shard : shards) {
         new Random(5).nextBytes(shard);
       }
       ReedSolomonCodec.of(6, 2).encode(shards, 64, 4900);
       byte[] parity = Arrays.copyOfRange(shards[7], 64, 4964);
-      boolean right = Arrays.equals(parity, SlowCode.parity(6, 1, shards, 64, 4900));
+      boolean correct = Arrays.equals(parity, ReferenceReedSolomon.parity(6, 1, shards, 64, 4900));
       System.out.println(
-          atStart + ", " + KernelSelector.active() + ", parity " + (right ? "correct" : "wrong"));
+          atStart
+              + ", "
+              + KernelSelector.activeName()
+              + ", parity "
+              + (correct ? "correct" : "wrong"));
     }
   }
 

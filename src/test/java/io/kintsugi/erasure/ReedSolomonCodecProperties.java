@@ -19,10 +19,10 @@ class ReedSolomonCodecProperties {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-  void parityEqualsTheDefinitionAndNothingElseIsTouched(long seed) {
+  void encodeMatchesReferenceAndWritesOnlyParity(long seed) {
     var random = new Random(seed);
-    int k = 1 + random.nextInt(ReedSolomonCodec.K_MAX);
-    int m = random.nextInt(ReedSolomonCodec.M_MAX + 1);
+    int k = 1 + random.nextInt(ReedSolomonCodec.MAX_K);
+    int m = random.nextInt(ReedSolomonCodec.MAX_M + 1);
     int offset = random.nextInt(70);
     int cellBytes = 1 + random.nextInt(1500);
     byte[][] shards = randomShards(random, k + m, offset + cellBytes + random.nextInt(70));
@@ -32,7 +32,7 @@ class ReedSolomonCodecProperties {
 
     for (int i = 0; i < m; i++) {
       byte[] expected = before[k + i].clone();
-      byte[] parity = SlowCode.parity(k, i, before, offset, cellBytes);
+      byte[] parity = ReferenceReedSolomon.parity(k, i, before, offset, cellBytes);
       System.arraycopy(parity, 0, expected, offset, cellBytes);
       before[k + i] = expected;
     }
@@ -41,7 +41,7 @@ class ReedSolomonCodecProperties {
 
   @ParameterizedTest(name = "{0}+{1}")
   @MethodSource("smallShapes")
-  void everyLossUpToTheParityIsMendedFromEverySetOfSources(int k, int m) {
+  void reconstructsEveryErasurePatternOfSmallGeometries(int k, int m) {
     var random = new Random(31L * k + m);
     byte[][] shards = encoded(random, k, m, 37);
     int patterns = 0;
@@ -49,12 +49,12 @@ class ReedSolomonCodecProperties {
       int others = ~sources & ((1 << (k + m)) - 1);
       if (Integer.bitCount(sources) == k) {
         for (int missing = others; missing > 0; missing = (missing - 1) & others) {
-          requireMended(shards, k, m, indexes(sources), indexes(missing));
+          assertReconstructs(shards, k, m, indexes(sources), indexes(missing));
           patterns++;
         }
       }
     }
-    assertThat(patterns).isEqualTo(choose(k + m, k) * ((1 << m) - 1));
+    assertThat(patterns).isEqualTo(binomial(k + m, k) * ((1 << m) - 1));
   }
 
   static Stream<Arguments> smallShapes() {
@@ -65,16 +65,16 @@ class ReedSolomonCodecProperties {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void sampledLossesOfTheBigShapesAreMended(long seed) {
+  void reconstructsSampledPatternsOfLargeGeometries(long seed) {
     var random = new Random(seed);
-    for (int k = 7; k <= ReedSolomonCodec.K_MAX; k++) {
-      for (int m = 1; m <= ReedSolomonCodec.M_MAX; m++) {
+    for (int k = 7; k <= ReedSolomonCodec.MAX_K; k++) {
+      for (int m = 1; m <= ReedSolomonCodec.MAX_M; m++) {
         byte[][] shards = encoded(random, k, m, 130);
         for (int sample = 0; sample < SAMPLES_PER_SHAPE; sample++) {
           int[] order = shuffled(random, k + m);
           int[] sources = sorted(order, 0, k);
           int[] missing = sorted(order, k, k + 1 + random.nextInt(m));
-          requireMended(shards, k, m, sources, missing);
+          assertReconstructs(shards, k, m, sources, missing);
         }
       }
     }
@@ -82,7 +82,7 @@ class ReedSolomonCodecProperties {
 
   @ParameterizedTest(name = "{0}+{1}")
   @MethodSource("smallShapes")
-  void oneLossMoreIsRefused(int k, int m) {
+  void rejectsMoreErasuresThanParity(int k, int m) {
     var shards = new byte[k + m][8];
     int[] survivors = IntStream.range(m + 1, k + m).toArray();
     int[] lost = IntStream.rangeClosed(0, m).toArray();
@@ -98,71 +98,73 @@ class ReedSolomonCodecProperties {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6})
-  void everyKernelGivesTheBitsOfTheScalarOne(long seed) {
+  void allKernelsMatchScalarKernel(long seed) {
     var random = new Random(seed);
     for (var kernel : KernelSelector.candidates()) {
-      int k = 1 + random.nextInt(ReedSolomonCodec.K_MAX);
+      int k = 1 + random.nextInt(ReedSolomonCodec.MAX_K);
       int offset = random.nextInt(70);
       byte[][] rows = randomShards(random, 5, k);
       Arrays.fill(rows[random.nextInt(5)], (byte) 1);
       int to = offset + 1 + random.nextInt(2000);
-      requireSameBits(kernel, random, rows, offset, to);
+      assertMatchesScalar(kernel, random, rows, offset, to);
     }
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 64})
-  void everyLengthFromOneByteOnIsCodedByEveryKernel(int offset) {
+  void allKernelsHandleShortCells(int offset) {
     var random = new Random(offset);
     byte[][] rows = CodingMatrix.parity(6, 3);
     for (int cellBytes = 1; cellBytes <= 200; cellBytes++) {
       byte[][] shards = encoded(random, 6, 3, cellBytes);
-      requireMended(shards, 6, 3, new int[] {1, 3, 4, 5, 6, 8}, new int[] {0, 2, 7});
+      assertReconstructs(shards, 6, 3, new int[] {1, 3, 4, 5, 6, 8}, new int[] {0, 2, 7});
       for (var kernel : KernelSelector.candidates()) {
-        requireSameBits(kernel, random, rows, offset, offset + cellBytes);
+        assertMatchesScalar(kernel, random, rows, offset, offset + cellBytes);
       }
     }
   }
 
   @ParameterizedTest
   @ValueSource(ints = {2048, 2049, 10_000})
-  void everyKernelCodesLongCellsOfTheUsualCode(int cellBytes) {
+  void allKernelsHandleLongSixPlusTwoCells(int cellBytes) {
     for (var kernel : KernelSelector.candidates()) {
-      requireSameBits(kernel, new Random(cellBytes), CodingMatrix.parity(6, 2), 3, 3 + cellBytes);
+      assertMatchesScalar(
+          kernel, new Random(cellBytes), CodingMatrix.parity(6, 2), 3, 3 + cellBytes);
     }
   }
 
-  private static void requireSameBits(
+  private static void assertMatchesScalar(
       CodingKernel kernel, Random random, byte[][] rows, int from, int to) {
     byte[][] sources = randomShards(random, rows[0].length, to + random.nextInt(3));
     byte[][] expected = randomShards(random, rows.length, to + 5);
-    byte[][] responses = copy(expected);
-    var product = MatrixMultiplier.of(rows);
+    byte[][] actual = copy(expected);
+    var multiplier = MatrixMultiplier.of(rows);
 
-    product.apply(ScalarKernel.INSTANCE, sources, expected, from, to);
-    product.apply(kernel, sources, responses, from, to);
+    multiplier.apply(ScalarKernel.INSTANCE, sources, expected, from, to);
+    multiplier.apply(kernel, sources, actual, from, to);
 
-    assertThat(responses).as(kernel.name()).isDeepEqualTo(expected);
+    assertThat(actual).as(kernel.name()).isDeepEqualTo(expected);
   }
 
-  private static void requireMended(byte[][] whole, int k, int m, int[] sources, int[] missing) {
+  private static void assertReconstructs(
+      byte[][] original, int k, int m, int[] sources, int[] missing) {
     var damaged = new byte[k + m][];
     Arrays.fill(damaged, new byte[0]);
     for (int source : sources) {
-      damaged[source] = whole[source].clone();
+      damaged[source] = original[source].clone();
     }
     for (int lost : missing) {
-      damaged[lost] = new byte[whole[lost].length];
+      damaged[lost] = new byte[original[lost].length];
       Arrays.fill(damaged[lost], (byte) 0x5a);
     }
-    ReedSolomonCodec.of(k, m).rebuild(damaged, sources, missing, 3, whole[0].length - 3);
+    ReedSolomonCodec.of(k, m).rebuild(damaged, sources, missing, 3, original[0].length - 3);
     for (int lost : missing) {
-      assertThat(Arrays.copyOfRange(damaged[lost], 3, whole[lost].length))
+      assertThat(Arrays.copyOfRange(damaged[lost], 3, original[lost].length))
           .as("shard %d of %d+%d from %s", lost, k, m, Arrays.toString(sources))
-          .isEqualTo(Arrays.copyOfRange(whole[lost], 3, whole[lost].length));
+          .isEqualTo(Arrays.copyOfRange(original[lost], 3, original[lost].length));
     }
     for (int source : sources) {
-      assertThat(damaged[source]).isEqualTo(whole[source]);
+      assertThat(damaged[source]).isEqualTo(original[source]);
     }
   }
 
@@ -198,7 +200,7 @@ class ReedSolomonCodecProperties {
     return Arrays.stream(order, from, to).sorted().toArray();
   }
 
-  private static int choose(int n, int k) {
+  private static int binomial(int n, int k) {
     int ways = 1;
     for (int i = 0; i < k; i++) {
       ways = ways * (n - i) / (i + 1);

@@ -15,26 +15,26 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ReedSolomonCodecTest {
   @ParameterizedTest(name = "{0}+{1}")
   @CsvSource({"6, 2", "4, 2", "16, 8", "1, 2"})
-  void matrixAndParityAreThoseOfTheFirstRelease(int k, int m) throws IOException {
-    byte[][] data = vector(k, m, "data");
-    byte[][] parity = vector(k, m, "parity");
+  void matrixAndParityMatchGoldenVectors(int k, int m) throws IOException {
+    byte[][] data = readTestVector(k, m, "data");
+    byte[][] parity = readTestVector(k, m, "parity");
     int cellBytes = data[0].length;
     var shards = new byte[k + m][cellBytes];
     System.arraycopy(data, 0, shards, 0, k);
 
     ReedSolomonCodec.of(k, m).encode(shards, 0, cellBytes);
 
-    assertThat(CodingMatrix.parity(k, m)).isDeepEqualTo(vector(k, m, "matrix"));
+    assertThat(CodingMatrix.parity(k, m)).isDeepEqualTo(readTestVector(k, m, "matrix"));
     assertThat(Arrays.copyOfRange(shards, k, k + m)).isDeepEqualTo(parity);
     for (var kernel : KernelSelector.candidates()) {
-      var responses = new byte[m][cellBytes];
-      MatrixMultiplier.of(vector(k, m, "matrix")).apply(kernel, data, responses, 0, cellBytes);
-      assertThat(responses).as(kernel.name()).isDeepEqualTo(parity);
+      var actual = new byte[m][cellBytes];
+      MatrixMultiplier.of(readTestVector(k, m, "matrix")).apply(kernel, data, actual, 0, cellBytes);
+      assertThat(actual).as(kernel.name()).isDeepEqualTo(parity);
     }
   }
 
   @Test
-  void oneSourceMeansPlainCopies() {
+  void singleDataShardIsReplicated() {
     byte[][] shards = {{0, 1, 2, 3}, new byte[4], new byte[4]};
     var codec = ReedSolomonCodec.of(1, 2);
 
@@ -47,7 +47,7 @@ class ReedSolomonCodecTest {
   }
 
   @Test
-  void aCodeWithoutParityEncodesToNothingAndBearsNoLoss() {
+  void zeroParityToleratesNoErasure() {
     byte[][] shards = {{1}, {2}};
     var codec = ReedSolomonCodec.of(2, 0);
 
@@ -60,7 +60,7 @@ class ReedSolomonCodecTest {
   }
 
   @Test
-  void theFirstParityIsTheSumOfTheData() {
+  void firstParityIsXorOfData() {
     byte[][] shards = {{1}, {2}, {4}, {0}, {0}};
 
     ReedSolomonCodec.of(3, 2).encode(shards, 0, 1);
@@ -69,7 +69,7 @@ class ReedSolomonCodecTest {
   }
 
   @Test
-  void aGeometryHasOneCodec() {
+  void cachesCodecPerGeometry() {
     assertThat(ReedSolomonCodec.of(6, 2))
         .isSameAs(ReedSolomonCodec.of(6, 2))
         .isNotSameAs(ReedSolomonCodec.of(6, 1));
@@ -79,7 +79,7 @@ class ReedSolomonCodecTest {
 
   @ParameterizedTest
   @CsvSource({"0, 2", "17, 2", "-1, 0", "6, -1", "6, 9"})
-  void aGeometryOutOfBoundsIsRefused(int k, int m) {
+  void rejectsUnsupportedGeometry(int k, int m) {
     assertThatIllegalArgumentException().isThrownBy(() -> ReedSolomonCodec.of(k, m));
   }
 
@@ -96,7 +96,7 @@ class ReedSolomonCodecTest {
     "'0 1 2 3', '5 4'",
     "'0 1 2 3', '4 4'",
   })
-  void aRebuildThatMakesNoSenseIsRefusedAndWritesNothing(String sources, String missing) {
+  void rejectsInvalidIndexesWithoutWriting(String sources, String missing) {
     var shards = new byte[6][8];
     Arrays.fill(shards[0], (byte) 1);
 
@@ -107,7 +107,7 @@ class ReedSolomonCodecTest {
   }
 
   @Test
-  void oneLossMoreThanTheParityIsRefused() {
+  void rejectsMoreErasuresThanParity() {
     assertThatIllegalArgumentException()
         .isThrownBy(() ->
             ReedSolomonCodec.of(4, 2)
@@ -121,7 +121,7 @@ class ReedSolomonCodecTest {
   }
 
   @Test
-  void aCellOutsideAnArrayIsRefusedBeforeAnythingIsWritten() {
+  void rejectsOutOfBoundsCellWithoutWriting() {
     byte[][] shards = {{1, 1}, {2, 2}, {0}};
     var codec = ReedSolomonCodec.of(2, 1);
 
@@ -137,11 +137,11 @@ class ReedSolomonCodecTest {
   }
 
   @Test
-  void arraysThatAreNeitherSourceNorMissingMayBeEmpty() {
+  void unusedArraysMayBeEmpty() {
     byte[][] shards = {{5}, {}, {9}, {}};
-    byte[][] whole = {{5}, {7}, {0}, {0}};
-    ReedSolomonCodec.of(2, 2).encode(whole, 0, 1);
-    shards[2] = whole[2];
+    byte[][] complete = {{5}, {7}, {0}, {0}};
+    ReedSolomonCodec.of(2, 2).encode(complete, 0, 1);
+    shards[2] = complete[2];
     shards[1] = new byte[1];
 
     ReedSolomonCodec.of(2, 2).rebuild(shards, new int[] {0, 2}, new int[] {1}, 0, 1);
@@ -154,7 +154,7 @@ class ReedSolomonCodecTest {
     return Arrays.stream(text.split(" ")).mapToInt(Integer::parseInt).toArray();
   }
 
-  private static byte[][] vector(int k, int m, String kind) throws IOException {
+  private static byte[][] readTestVector(int k, int m, String kind) throws IOException {
     var name = "/erasure/%d+%d.txt".formatted(k, m);
     try (var stream = ReedSolomonCodecTest.class.getResourceAsStream(name)) {
       assertThat(stream).as(name).isNotNull();

@@ -18,14 +18,14 @@ import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.OpenedEntry;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.ReadEntry;
-import io.kintsugi.contract.TreeContract.Silent;
 import io.kintsugi.contract.TreeContract.Source;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.federation.lookup.TreeKeyOrder;
-import io.kintsugi.testing.Asker;
+import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -57,16 +57,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Tests listing and reading a tree against fake origins and a fake catalog (B2, F13).
 @Timeout(60)
 class FederationVerticleTest {
-  private static final Instant LATER = PlayedFiles.AT.plusSeconds(60);
+  private static final Instant LATER = FakeFileOrigins.AT.plusSeconds(60);
 
   private final Vertx vertx = Vertx.vertx();
-  private Asker caller;
-  private PlayedFiles played;
+  private TestBusClient caller;
+  private FakeFileOrigins files;
 
   @BeforeEach
-  void begin() {
-    caller = Asker.in(vertx);
-    played = caller.on(() -> Future.succeededFuture(new PlayedFiles(caller.env())));
+  void setUp() {
+    caller = TestBusClient.deploy(vertx);
+    files = caller.runOnContext(() -> Future.succeededFuture(new FakeFileOrigins(caller.env())));
   }
 
   @AfterEach
@@ -74,14 +74,14 @@ class FederationVerticleTest {
     vertx.close().await();
   }
 
-  private PlayedFiles.Place origin(String id) {
-    return caller.on(() -> {
-      var place = played.add(id);
-      return caller.env().bus().registered().map(place);
+  private FakeFileOrigins.InMemoryOrigin addOrigin(String id) {
+    return caller.runOnContext(() -> {
+      var origin = files.add(id);
+      return caller.env().bus().registered().map(origin);
     });
   }
 
-  private void mount(String conflicts, Source... sources) {
+  private void createTree(String conflicts, Source... sources) {
     vertx
         .deployVerticle(
             new FederationVerticle(),
@@ -89,40 +89,41 @@ class FederationVerticleTest {
                 .setConfig(
                     new JsonObject().put("hashBytesPerSecond", 0L).put("silenceMillis", 2_000L)))
         .await();
-    ask(TreeContract.PUT_TREE, new PutTree("b-1", List.of(sources), conflicts, null));
+    request(TreeContract.PUT_TREE, new PutTree("b-1", List.of(sources), conflicts, null));
   }
 
-  private <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request) {
-    return caller.ask(call, request);
+  private <Q extends Record, A extends Record> A request(RpcMethod<Q, A> call, Q request) {
+    return caller.request(call, request);
   }
 
   private EntryPage list(
       String prefix, @Nullable String delimiter, @Nullable String after, int max) {
-    return ask(TreeContract.LIST_ENTRIES, new ListEntries("b-1", prefix, delimiter, after, max));
+    return request(
+        TreeContract.LIST_ENTRIES, new ListEntries("b-1", prefix, delimiter, after, max));
   }
 
   private FoundEntry find(String key) {
-    return ask(TreeContract.FIND_ENTRY, new FindEntry("b-1", key));
+    return request(TreeContract.FIND_ENTRY, new FindEntry("b-1", key));
   }
 
-  private record Got(OpenedEntry opened, Buffer content) {
+  private record ReadResult(OpenedEntry opened, Buffer content) {
     byte[] bytes() {
       return content.getBytes();
     }
   }
 
-  private Got get(String key, @Nullable Long first, @Nullable Long last) {
-    return caller.on(() -> {
-      var source = caller.env().streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
+  private ReadResult get(String key, @Nullable Long first, @Nullable Long last) {
+    return caller.runOnContext(() -> {
+      var source = caller.env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
       source.pause();
       var all = Buffer.buffer();
-      Promise<Buffer> whole = Promise.promise();
-      source.exceptionHandler(whole::tryFail);
-      source.endHandler(_ -> whole.tryComplete(all));
-      played.taken.set(first == null ? 0 : first);
+      Promise<Buffer> completed = Promise.promise();
+      source.exceptionHandler(completed::tryFail);
+      source.endHandler(_ -> completed.tryComplete(all));
+      files.consumedOffset.set(first == null ? 0 : first);
       source.handler(bytes -> {
         all.appendBuffer(bytes);
-        played.taken.addAndGet(bytes.length());
+        files.consumedOffset.addAndGet(bytes.length());
       });
       return caller
           .env()
@@ -133,7 +134,7 @@ class FederationVerticleTest {
           .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
           .compose(opened -> {
             source.resume();
-            return whole.future().map(bytes -> new Got(opened, bytes));
+            return completed.future().map(bytes -> new ReadResult(opened, bytes));
           });
     });
   }
@@ -142,13 +143,14 @@ class FederationVerticleTest {
     return get(key, null, null).bytes();
   }
 
-  private static void assertFails(FailureCode code, ThrowingCallable asking, String... words) {
-    assertThatThrownBy(asking)
+  private static void assertFails(
+      FailureCode code, ThrowingCallable action, String... expectedTexts) {
+    assertThatThrownBy(action)
         .satisfies(thrown -> {
           var failure = KintsugiException.from(thrown);
           assertThat(failure.code()).as(failure.text()).isEqualTo(code);
-          for (var word : words) {
-            assertThat(failure.text()).contains(word);
+          for (var expectedText : expectedTexts) {
+            assertThat(failure.text()).contains(expectedText);
           }
         });
   }
@@ -166,15 +168,15 @@ class FederationVerticleTest {
   @Test
   @DisplayName("B2: duplicates are listed as one entry with all sources")
   void duplicatesAreOneEntryWithAllSources() {
-    var a = origin("a");
-    var b = origin("b");
+    var a = addOrigin("a");
+    var b = addOrigin("b");
     a.put("music/x.flac", "same");
     a.put("only-a", "1");
     b.put("x.flac", "same");
     b.put("only-b", "22");
-    mount("priority", new Source("a", "music", 10), new Source("b", "", 20));
-    played.know("a", "music/x.flac");
-    played.know("b", "x.flac");
+    createTree("priority", new Source("a", "music", 10), new Source("b", "", 20));
+    files.recordHash("a", "music/x.flac");
+    files.recordHash("b", "x.flac");
     var page = list("", null, null, 1000);
     assertThat(keys(page)).containsExactly("only-b", "x.flac");
     assertThat(page.complete()).isTrue();
@@ -187,12 +189,12 @@ class FederationVerticleTest {
 
   @Test
   @DisplayName("B2: a key exists until its last replica is removed")
-  void removingOneCopyShowsTheNext() {
-    var a = origin("a");
-    var b = origin("b");
+  void removingReplicaExposesTheNext() {
+    var a = addOrigin("a");
+    var b = addOrigin("b");
     a.put("k", "from a");
     b.put("k", "of b");
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).asString().isEqualTo("from a");
     a.files.clear();
     assertThat(get("k")).asString().isEqualTo("of b");
@@ -203,60 +205,60 @@ class FederationVerticleTest {
 
   @Test
   @DisplayName("B2: an incomplete listing names the unreachable origin")
-  void aSilentOriginIsNamed() {
-    origin("a").put("k", "1");
-    var b = origin("b");
+  void listingReportsUnreachableOrigin() {
+    addOrigin("a").put("k", "1");
+    var b = addOrigin("b");
     b.put("l", "1");
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
-    b.failing = KintsugiException.of(FailureCode.UNAVAILABLE, "the disk is gone");
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    b.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "the disk is gone");
     var page = list("", null, null, 10);
     assertThat(keys(page)).containsExactly("k");
     assertThat(page.complete()).isFalse();
-    assertThat(page.silent()).containsExactly(new Silent("b", "the disk is gone"));
-    b.failing = null;
+    assertThat(page.unreachable()).containsExactly(new UnreachableOrigin("b", "the disk is gone"));
+    b.failure = null;
     assertThat(list("", null, null, 10).complete()).isTrue();
   }
 
   @Test
   @DisplayName("B2: NOT_FOUND and UNAVAILABLE are distinguished")
-  void notFoundIsNotUnknown() {
-    var a = origin("a");
-    var b = origin("b");
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+  void distinguishesNotFoundFromUnavailable() {
+    var a = addOrigin("a");
+    var b = addOrigin("b");
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertFails(FailureCode.NOT_FOUND, () -> find("k"));
     assertFails(FailureCode.NOT_FOUND, () -> find("../k"));
-    b.failing = KintsugiException.of(FailureCode.TIMEOUT, "no answer");
+    b.failure = KintsugiException.of(FailureCode.TIMEOUT, "no answer");
     assertFails(FailureCode.UNAVAILABLE, () -> find("k"), "b: no answer");
     assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "b: no answer");
-    a.failing = KintsugiException.of(FailureCode.UNAVAILABLE, "hangs");
+    a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "hangs");
     assertFails(FailureCode.UNAVAILABLE, () -> list("", null, null, 10), "a: hangs", "b: no");
-    assertFails(FailureCode.NOT_FOUND, () -> ask(TreeContract.GET_TREE, new GetTree("b-2")));
+    assertFails(FailureCode.NOT_FOUND, () -> request(TreeContract.GET_TREE, new GetTree("b-2")));
   }
 
   @Test
-  void anOriginThatIsIllIsNotEvenAsked() {
-    origin("a").put("k", "1");
-    var b = origin("b");
+  void skipsFailingOrigin() {
+    addOrigin("a").put("k", "1");
+    var b = addOrigin("b");
     b.put("k", "1");
     b.health = "unhealthy";
     b.failures = 3;
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     var page = list("", null, null, 10);
-    assertThat(page.silent()).containsExactly(new Silent("b", "unplugged"));
-    assertThat(played.listings).hasSize(1);
+    assertThat(page.unreachable()).containsExactly(new UnreachableOrigin("b", "unplugged"));
+    assertThat(files.listings).hasSize(1);
   }
 
   @Test
   @DisplayName("B5: an unhealthy origin that responds is used as a last resort")
-  void anOriginThatAnswersThoughIllIsAsked() {
+  void usesUnhealthyOriginThatResponds() {
     for (var id : List.of("a", "b")) {
-      origin(id).put("k", "same");
-      played.know(id, "k");
+      addOrigin(id).put("k", "same");
+      files.recordHash(id, "k");
     }
-    var a = played.place("a");
+    var a = files.origin("a");
     a.put("only", "1");
     a.health = "unhealthy";
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertThat(list("", null, null, 10).complete()).isTrue();
     assertThat(get("k", null, null).opened().servedFrom()).isEqualTo("b");
     assertThat(get("only", null, null).opened().servedFrom()).isEqualTo("a");
@@ -265,21 +267,21 @@ class FederationVerticleTest {
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6})
   @DisplayName("B2: listings do not depend on the page size")
-  void pagesMakeTheListing(long seed) {
+  void listingIsIndependentOfPageSize(long seed) {
     var random = new Random(seed);
     var all = new TreeSet<>(TreeKeyOrder.INSTANCE);
     var sources = new ArrayList<Source>();
     for (var id : List.of("a", "b", "c")) {
-      var place = origin(id);
+      var origin = addOrigin(id);
       sources.add(new Source(id, "", 10));
       for (int i = 0; i < 40; i++) {
         var key =
             "dir" + random.nextInt(4) + (random.nextBoolean() ? "/" : "-") + random.nextInt(30);
-        place.put(key, "x");
+        origin.put(key, "x");
         all.add(key);
       }
     }
-    mount("priority", sources.toArray(Source[]::new));
+    createTree("priority", sources.toArray(Source[]::new));
     for (var prefix : List.of("", "dir1", "dir1/", "dir2/1", "nothing")) {
       for (var delimiter : Arrays.asList(null, "/", "-")) {
         var expected = new TreeSet<>(TreeKeyOrder.INSTANCE);
@@ -290,90 +292,90 @@ class FederationVerticleTest {
           }
         }
         int max = 1 + random.nextInt(7);
-        assertThat(walked(prefix, delimiter, max))
+        assertThat(listAllPages(prefix, delimiter, max))
             .as("prefix=%s delimiter=%s max=%d", prefix, delimiter, max)
             .containsExactlyElementsOf(expected);
       }
     }
   }
 
-  private List<String> walked(String prefix, @Nullable String delimiter, int max) {
-    var told = new ArrayList<String>();
+  private List<String> listAllPages(String prefix, @Nullable String delimiter, int max) {
+    var result = new ArrayList<String>();
     String after = null;
     do {
       var page = list(prefix, delimiter, after, max);
-      var units = new ArrayList<>(keys(page));
-      units.addAll(page.commonPrefixes());
-      units.sort(TreeKeyOrder.INSTANCE);
-      assertThat(units).hasSizeLessThanOrEqualTo(max);
-      told.addAll(units);
+      var rows = new ArrayList<>(keys(page));
+      rows.addAll(page.commonPrefixes());
+      rows.sort(TreeKeyOrder.INSTANCE);
+      assertThat(rows).hasSizeLessThanOrEqualTo(max);
+      result.addAll(rows);
       after = page.next();
     } while (after != null);
-    return told;
+    return result;
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 1000})
   @DisplayName("B2: keep_both lists conflicting replicas under aliases")
-  void bothAreKept(int max) {
-    var a = origin("a");
-    var b = origin("b");
+  void keepBothListsConflictAliases(int max) {
+    var a = addOrigin("a");
+    var b = addOrigin("b");
     a.put("k", "one");
     b.put("k", "other!");
     a.put("k !", "between");
     a.put("k (from b)", "a real file");
     a.put("z", "last");
-    mount("keep_both", new Source("a", "", 10), new Source("b", "", 20));
+    createTree("keep_both", new Source("a", "", 10), new Source("b", "", 20));
     if (max == 1000) {
-      assertThat(walked("", null, max))
+      assertThat(listAllPages("", null, max))
           .containsExactly("k", "k !", "k (from b)", "k (from b) (from b)", "z");
     }
     assertThat(get("k")).asString().isEqualTo("one");
     assertThat(get("k (from b)")).asString().isEqualTo("a real file");
     assertThat(get("k (from b) (from b)")).asString().isEqualTo("other!");
     a.files.remove("k (from b)");
-    assertThat(walked("", null, max)).containsExactly("k", "k !", "k (from b)", "z");
+    assertThat(listAllPages("", null, max)).containsExactly("k", "k !", "k (from b)", "z");
     assertThat(get("k (from b)")).asString().isEqualTo("other!");
     assertThat(find("k (from b)").entry().conflictOf()).isEqualTo("k");
     assertFails(FailureCode.NOT_FOUND, () -> get("k (from a)"));
   }
 
   @Test
-  void theNewestIsShownWhereThePolicySaysSo() {
-    origin("a").put("k", new byte[] {1}, PlayedFiles.AT);
-    origin("b").put("k", new byte[] {2, 2}, LATER);
-    mount("newest", new Source("a", "", 10), new Source("b", "", 20));
+  void newestPolicyServesLatestReplica() {
+    addOrigin("a").put("k", new byte[] {1}, FakeFileOrigins.AT);
+    addOrigin("b").put("k", new byte[] {2, 2}, LATER);
+    createTree("newest", new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).containsExactly(2, 2);
   }
 
   @Test
-  @DisplayName(
-      "B2, B3: replicas are chosen by health, priority and latency")
-  void theNearestIsRead() {
+  @DisplayName("B2, B3: replicas are chosen by health, priority and latency")
+  void readsFromPreferredReplica() {
     for (var id : List.of("a", "b", "c")) {
-      origin(id).put("k", "same");
-      played.know(id, "k");
+      addOrigin(id).put("k", "same");
+      files.recordHash(id, "k");
     }
-    played.place("b").latencyMillis = 50;
-    played.place("a").health = "degraded";
-    mount("priority", new Source("a", "", 5), new Source("b", "", 10), new Source("c", "", 10));
+    files.origin("b").latencyMillis = 50;
+    files.origin("a").health = "degraded";
+    createTree(
+        "priority", new Source("a", "", 5), new Source("b", "", 10), new Source("c", "", 10));
     assertThat(get("k", null, null).opened().servedFrom()).isEqualTo("c");
-    assertThat(played.reads).containsExactly("c 0");
+    assertThat(files.reads).containsExactly("c 0");
   }
 
   @Test
   @DisplayName("B6: a read fails over to an identical replica at the same offset")
-  void aReadGoesOnElsewhere() {
+  void readFailsOverAtSameOffset() {
     var bytes = random(1, 1_000_000);
-    origin("a").put("k", bytes, PlayedFiles.AT);
-    origin("b").put("k", bytes, LATER);
-    played.know("a", "k");
-    played.know("b", "k");
-    played.place("a").breaksAfter = 300_000;
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+    addOrigin("a").put("k", bytes, FakeFileOrigins.AT);
+    addOrigin("b").put("k", bytes, LATER);
+    files.recordHash("a", "k");
+    files.recordHash("b", "k");
+    files.origin("a").failAfterBytes = 300_000;
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).isEqualTo(bytes);
-    assertThat(played.reads).hasSize(2).first().isEqualTo("a 0");
-    assertThat(played.reads.getLast()).startsWith("b ").isNotEqualTo("b 0");
+    assertThat(files.reads).hasSize(2).first().isEqualTo("a 0");
+    assertThat(files.reads.getLast()).startsWith("b ").isNotEqualTo("b 0");
     assertThat(get("k", 100_000L, 799_999L).bytes())
         .isEqualTo(Arrays.copyOfRange(bytes, 100_000, 800_000));
   }
@@ -381,18 +383,19 @@ class FederationVerticleTest {
   @ParameterizedTest
   @CsvSource({"0, 999999, 300000", "100000, 799999, 300000", "0, 999999, 1000000", "7, 7, 1"})
   @DisplayName("B6: a read fails over to an unverified replica with a matching prefix")
-  void aReadGoesOnFromACopyThatProvesToBeTheSame(long first, long last, long breaksAfter) {
+  void readFailsOverToUnverifiedReplicaWithMatchingPrefix(
+      long first, long last, long failAfterBytes) {
     var bytes = random(6, 1_000_000);
     for (var id : List.of("a", "b", "c", "d")) {
-      var place = origin(id);
-      place.put("k", bytes, PlayedFiles.AT);
-      place.hashing = Promise.<Void>promise().future();
+      var origin = addOrigin(id);
+      origin.put("k", bytes, FakeFileOrigins.AT);
+      origin.hashGate = Promise.<Void>promise().future();
     }
     // Replica b has a different prefix, and c fails during the comparison.
-    played.place("b").put("k", random(7, 1_000_000), PlayedFiles.AT);
-    played.place("c").breaksAfter = Math.min(breaksAfter, 200_000);
-    played.place("a").breaksAfter = breaksAfter;
-    mount(
+    files.origin("b").put("k", random(7, 1_000_000), FakeFileOrigins.AT);
+    files.origin("c").failAfterBytes = Math.min(failAfterBytes, 200_000);
+    files.origin("a").failAfterBytes = failAfterBytes;
+    createTree(
         "priority",
         new Source("a", "", 10),
         new Source("b", "", 20),
@@ -400,136 +403,137 @@ class FederationVerticleTest {
         new Source("d", "", 40));
     assertThat(get("k", first, last).bytes())
         .isEqualTo(Arrays.copyOfRange(bytes, (int) first, (int) last + 1));
-    assertThat(played.reads).last().isEqualTo("d " + first);
+    assertThat(files.reads).last().isEqualTo("d " + first);
   }
 
   @Test
   @DisplayName("B6: failover rejects a replica with a different prefix")
-  void aCopyWithOtherBytesDoesNotGoOn() {
+  void failoverRejectsDifferentPrefix() {
     var bytes = random(8, 1_000_000);
     var other = bytes.clone();
     other[299_999]++;
     for (var id : List.of("a", "b")) {
-      origin(id).hashing = Promise.<Void>promise().future();
+      addOrigin(id).hashGate = Promise.<Void>promise().future();
     }
-    played.place("a").put("k", bytes, PlayedFiles.AT);
-    played.place("b").put("k", other, PlayedFiles.AT);
-    played.place("a").breaksAfter = 300_000;
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+    files.origin("a").put("k", bytes, FakeFileOrigins.AT);
+    files.origin("b").put("k", other, FakeFileOrigins.AT);
+    files.origin("a").failAfterBytes = 300_000;
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "connection reset");
-    assertThat(played.reads).containsExactly("a 0", "b 0");
+    assertThat(files.reads).containsExactly("a 0", "b 0");
   }
 
   @Test
   @DisplayName("B6: differing replicas are never spliced")
-  void whatIsNotKnownToBeTheSameIsNeverSpliced() {
+  void neverSplicesDifferingReplicas() {
     var bytes = random(2, 1_000_000);
-    var a = origin("a");
-    a.put("k", bytes, PlayedFiles.AT);
-    origin("b").put("k", random(3, 900_000), LATER);
-    a.breaksAfter = 300_000;
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+    var a = addOrigin("a");
+    a.put("k", bytes, FakeFileOrigins.AT);
+    addOrigin("b").put("k", random(3, 900_000), LATER);
+    a.failAfterBytes = 300_000;
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "connection reset");
-    assertThat(played.reads).containsExactly("a 0");
+    assertThat(files.reads).containsExactly("a 0");
   }
 
   @Test
-  void aFileThatIsWrittenToMeanwhileBreaksTheReadOffThoughAnotherIsTheSame() {
+  void concurrentModificationAbortsRead() {
     var bytes = random(4, 500_000);
     for (var id : List.of("a", "b")) {
-      origin(id).put("k", bytes, PlayedFiles.AT);
-      played.know(id, "k");
+      addOrigin(id).put("k", bytes, FakeFileOrigins.AT);
+      files.recordHash(id, "k");
     }
-    played.place("a").breaksAfter = 100_000;
-    played.place("a").breaksWith =
+    files.origin("a").failAfterBytes = 100_000;
+    files.origin("a").readFailure =
         KintsugiException.of(FailureCode.CONFLICT, "it was changed", "what", "file-changed");
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertFails(FailureCode.CONFLICT, () -> get("k"), "changed");
   }
 
   @Test
   @DisplayName("B6: a stalled read fails over")
-  void aCopyThatFallsSilentIsGivenUp() {
+  void stalledReadFailsOver() {
     for (var id : List.of("a", "b")) {
-      origin(id).put("k", "same");
-      played.know(id, "k");
+      addOrigin(id).put("k", "same");
+      files.recordHash(id, "k");
     }
-    played.place("a").silences.set(9);
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
-    var got = get("k", null, null);
-    assertThat(got.bytes()).asString().isEqualTo("same");
-    assertThat(got.opened().servedFrom()).isEqualTo("b");
-    assertThat(got.opened().silent()).extracting(Silent::originId).containsExactly("a");
+    files.origin("a").readsToStall.set(9);
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    var result = get("k", null, null);
+    assertThat(result.bytes()).asString().isEqualTo("same");
+    assertThat(result.opened().servedFrom()).isEqualTo("b");
+    assertThat(result.opened().unreachable())
+        .extracting(UnreachableOrigin::originId)
+        .containsExactly("a");
   }
 
   @Test
   @DisplayName("B6: the first replica is retried when all stall")
-  void slowCopiesAreBetterThanNone() {
+  void retriesFirstReplicaWhenAllStall() {
     for (var id : List.of("a", "b")) {
-      origin(id).put("k", "same");
-      played.know(id, "k");
-      played.place(id).silences.set(1);
+      addOrigin(id).put("k", "same");
+      files.recordHash(id, "k");
+      files.origin(id).readsToStall.set(1);
     }
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
-    var got = get("k", null, null);
-    assertThat(got.bytes()).asString().isEqualTo("same");
-    assertThat(got.opened().servedFrom()).isEqualTo("a");
-    assertThat(played.reads).containsExactly("a 0", "b 0", "a 0");
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    var result = get("k", null, null);
+    assertThat(result.bytes()).asString().isEqualTo("same");
+    assertThat(result.opened().servedFrom()).isEqualTo("a");
+    assertThat(files.reads).containsExactly("a 0", "b 0", "a 0");
   }
 
   @Test
   @DisplayName("B6: a stalled replica is retried after the others fail")
-  void whoWasOnlySilentGoesOn() {
+  void resumesStalledReplicaAfterOthersFail() {
     var bytes = random(5, 1_000_000);
     for (var id : List.of("a", "b")) {
-      origin(id).put("k", bytes, PlayedFiles.AT);
-      played.know(id, "k");
+      addOrigin(id).put("k", bytes, FakeFileOrigins.AT);
+      files.recordHash(id, "k");
     }
-    played.place("a").bytesBeforeSilence = 100_000;
-    played.place("a").silences.set(1);
-    played.place("b").breaksAfter = 200_000;
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+    files.origin("a").bytesBeforeStall = 100_000;
+    files.origin("a").readsToStall.set(1);
+    files.origin("b").failAfterBytes = 200_000;
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).isEqualTo(bytes);
-    assertThat(played.reads).containsExactly("a 0", "b 100000", "a 300000");
+    assertThat(files.reads).containsExactly("a 0", "b 100000", "a 300000");
   }
 
   @Test
-  @DisplayName(
-      "B2: duplicates are hashed in the background")
-  void whatLiesTwiceIsHashed() {
-    origin("a").put("k", new byte[] {1, 2}, PlayedFiles.AT);
-    origin("b").put("k", new byte[] {1, 2}, LATER);
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+  @DisplayName("B2: duplicates are hashed in the background")
+  void hashesDuplicatesInBackground() {
+    addOrigin("a").put("k", new byte[] {1, 2}, FakeFileOrigins.AT);
+    addOrigin("b").put("k", new byte[] {1, 2}, LATER);
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertThat(find("k").entry().copies().getLast().relation()).isEqualTo("unverified");
-    until(() -> played.records.size() == 2);
+    awaitCondition(() -> files.records.size() == 2);
     assertThat(find("k").entry().copies().getLast().relation()).isEqualTo("same");
   }
 
   @Test
-  void bytesThatRottedAreNeverRead() {
-    var a = origin("a");
+  void neverServesCorruptReplica() {
+    var a = addOrigin("a");
     a.put("k", "rot");
-    origin("b").put("k", "rat");
-    played.know("b", "k");
+    addOrigin("b").put("k", "rat");
+    files.recordHash("b", "k");
     var stamp = Objects.requireNonNull(a.files.get("k")).stamp();
-    var right = PlayedFiles.sha256("rat".getBytes(java.nio.charset.StandardCharsets.UTF_8));
+    var right = FakeFileOrigins.sha256("rat".getBytes(java.nio.charset.StandardCharsets.UTF_8));
     var name = new io.kintsugi.contract.catalog.CatalogTreeContract.FileName("a", "k");
-    played.records.put(
+    files.records.put(
         name,
         new io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord(
-            "a", "k", stamp, right, PlayedFiles.AT, "f".repeat(64)));
-    mount("priority", new Source("a", "", 10), new Source("b", "", 20));
+            "a", "k", stamp, right, FakeFileOrigins.AT, "f".repeat(64)));
+    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).asString().isEqualTo("rat");
-    played.place("b").files.clear();
+    files.origin("b").files.clear();
     assertFails(FailureCode.CORRUPT, () -> get("k"));
   }
 
   @Test
-  void rangesAndFilesWithoutBytes() {
-    var a = origin("a");
+  void readsRangesAndEmptyFiles() {
+    var a = addOrigin("a");
     a.put("empty", "");
     a.put("k", "0123456789");
-    mount("priority", new Source("a", "", 10));
+    createTree("priority", new Source("a", "", 10));
     assertThat(get("empty")).isEmpty();
     assertThat(get("k", 3L, 5L).bytes()).asString().isEqualTo("345");
     assertThat(get("k", 8L, null).bytes()).asString().isEqualTo("89");
@@ -537,63 +541,62 @@ class FederationVerticleTest {
   }
 
   @Test
-  void aTreeThatCannotBeIsRefusedAndOneThatIsForgottenIsGone() {
-    origin("a").put("k", "1");
-    mount("priority", new Source("a", "", 10));
+  void rejectsInvalidTreeAndDeletesTree() {
+    addOrigin("a").put("k", "1");
+    createTree("priority", new Source("a", "", 10));
     assertFails(
         FailureCode.VALIDATION_ERROR,
         () ->
-            ask(
+            request(
                 TreeContract.PUT_TREE,
                 new PutTree("b-2", List.of(new Source("x", "", 1)), "priority", null)),
         "role files, not x");
-    ask(TreeContract.DELETE_TREE, new DeleteTree("b-1"));
+    request(TreeContract.DELETE_TREE, new DeleteTree("b-1"));
     assertFails(FailureCode.NOT_FOUND, () -> list("", null, null, 1), "b-1");
   }
 
-  private void until(BooleanSupplier thing) {
-    while (!thing.getAsBoolean()) {
+  private void awaitCondition(BooleanSupplier condition) {
+    while (!condition.getAsBoolean()) {
       vertx.timer(10, TimeUnit.MILLISECONDS).await();
     }
   }
 
   @Test
-  @DisplayName(
-      "B7: cached metadata and content are served during an outage")
-  void whileNobodyCanTellItIsAsItWasLastSeen(@TempDir Path directory) {
+  @DisplayName("B7: cached metadata and content are served during an outage")
+  void servesFromCacheDuringOutage(@TempDir Path directory) {
     var cache = new JsonObject().put("folder", directory.toString()).put("mode", "all");
     vertx.deployVerticle(new CacheVerticle(), new DeploymentOptions().setConfig(cache)).await();
     var bytes = random(5, 300_000);
-    var a = origin("a");
-    a.put("dir/k", bytes, PlayedFiles.AT);
+    var a = addOrigin("a");
+    a.put("dir/k", bytes, FakeFileOrigins.AT);
     a.put("l", "never read");
-    mount("priority", new Source("a", "", 10));
+    createTree("priority", new Source("a", "", 10));
     assertThat(get("dir/k")).isEqualTo(bytes);
     assertThat(list("", "/", null, 10).asOf()).isNull();
-    until(() -> ask(CacheContract.GET_CACHE, new GetCache()).copies() == 1);
+    awaitCondition(() -> request(CacheContract.GET_CACHE, new GetCache()).copies() == 1);
 
-    a.failing = KintsugiException.of(FailureCode.UNAVAILABLE, "it sleeps");
+    a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "it sleeps");
     var page = list("", "/", null, 10);
     assertThat(keys(page)).containsExactly("l");
     assertThat(page.commonPrefixes()).containsExactly("dir/");
     assertThat(page.complete()).isFalse();
-    assertThat(page.silent()).containsExactly(new Silent("a", "it sleeps"));
+    assertThat(page.unreachable()).containsExactly(new UnreachableOrigin("a", "it sleeps"));
     assertThat(page.asOf()).isNotNull();
     assertThat(find("l").asOf()).isNotNull();
-    var got = get("dir/k", null, null);
-    assertThat(got.bytes()).isEqualTo(bytes);
-    assertThat(got.opened().servedFrom()).isEqualTo(OpenedEntry.CACHE);
-    assertThat(got.opened().asOf()).isNotNull();
+    var result = get("dir/k", null, null);
+    assertThat(result.bytes()).isEqualTo(bytes);
+    assertThat(result.opened().servedFrom()).isEqualTo(OpenedEntry.CACHE);
+    assertThat(result.opened().asOf()).isNotNull();
     assertThat(get("dir/k", 100L, 199L).bytes()).isEqualTo(Arrays.copyOfRange(bytes, 100, 200));
     assertFails(FailureCode.UNAVAILABLE, () -> get("l"), "it sleeps");
     assertFails(FailureCode.UNAVAILABLE, () -> find("never seen"), "it sleeps");
 
-    a.failing = null;
+    a.failure = null;
     assertThat(list("", "/", null, 10).asOf()).isNull();
     assertThat(get("dir/k", null, null).opened().servedFrom()).isEqualTo("a");
     a.files.clear();
     assertFails(FailureCode.NOT_FOUND, () -> find("dir/k"));
-    a.failing = KintsugiException.of(FailureCode.UNAVAILABLE, "it sleeps");
+    a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "it sleeps");
     assertFails(FailureCode.UNAVAILABLE, () -> get("dir/k"), "it sleeps");
   }
 }

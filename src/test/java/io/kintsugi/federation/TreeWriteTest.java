@@ -17,14 +17,14 @@ import io.kintsugi.contract.TreeWriteContract.DeletedEntry;
 import io.kintsugi.contract.TreeWriteContract.EntryChanged;
 import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.testing.Asker;
+import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
@@ -46,25 +46,26 @@ import org.junit.jupiter.api.Timeout;
 /// Tests writes and deletes in a tree against fake origins and a fake catalog (B2, F2, F13).
 @Timeout(60)
 class TreeWriteTest {
-  private final KintsugiException away = KintsugiException.of(FailureCode.UNAVAILABLE, "unplugged");
-  private final KintsugiException lost = KintsugiException.of(FailureCode.TIMEOUT, "no answer");
+  private final KintsugiException outage =
+      KintsugiException.of(FailureCode.UNAVAILABLE, "unplugged");
+  private final KintsugiException timeout = KintsugiException.of(FailureCode.TIMEOUT, "no answer");
   private final KintsugiException full =
       KintsugiException.of(FailureCode.STORAGE_ERROR, "no space left");
 
   private final Vertx vertx = Vertx.vertx();
   private final BlockingQueue<EntryChanged> changes = new LinkedBlockingQueue<>();
-  private Asker caller;
+  private TestBusClient caller;
   private RuntimeEnvironment env;
-  private PlayedFiles files;
-  private PlayedWrites writes;
+  private FakeFileOrigins files;
+  private FakeTreeWrites writes;
 
   @BeforeEach
-  void begin() {
-    caller = Asker.in(vertx);
+  void setUp() {
+    caller = TestBusClient.deploy(vertx);
     env = caller.env();
-    files = caller.on(() -> Future.succeededFuture(new PlayedFiles(env)));
-    writes = caller.on(() -> Future.succeededFuture(new PlayedWrites(env, files)));
-    caller.on(() -> {
+    files = caller.runOnContext(() -> Future.succeededFuture(new FakeFileOrigins(env)));
+    writes = caller.runOnContext(() -> Future.succeededFuture(new FakeTreeWrites(env, files)));
+    caller.runOnContext(() -> {
       env.bus().subscribe(TreeWriteContract.ENTRY_CHANGED, changes::add);
       for (var id : List.of("a", "b", "c")) {
         files.add(id);
@@ -73,7 +74,7 @@ class TreeWriteTest {
       return env.bus().registered();
     });
     vertx.deployVerticle(new FederationVerticle()).await();
-    ask(TreeContract.PUT_TREE, tree("t", true));
+    request(TreeContract.PUT_TREE, tree("t", true));
   }
 
   private static PutTree tree(String name, boolean writes) {
@@ -91,12 +92,12 @@ class TreeWriteTest {
     vertx.close().await();
   }
 
-  private <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request) {
-    return caller.ask(call, request);
+  private <Q extends Record, A extends Record> A request(RpcMethod<Q, A> call, Q request) {
+    return caller.request(call, request);
   }
 
   private StoredEntry put(String key, byte[] bytes, WritePrecondition condition) {
-    return caller.on(() -> {
+    return caller.runOnContext(() -> {
       var sink = env.streams().offer();
       var stored =
           env.bus()
@@ -119,368 +120,373 @@ class TreeWriteTest {
 
   @Test
   @DisplayName("F6: an abandoned upload does not replace a newer file")
-  void whatNobodyWaitsForIsNotPublished() {
+  void abandonedUploadIsNotPublished() {
     put("k", "new");
     assertThatThrownBy(() ->
-            caller.on(() -> {
+            caller.runOnContext(() -> {
               var sink = env.streams().offer();
               var request = new PutEntry("t", "k", 3, WritePrecondition.NONE, sink.offer());
               var stored = env.bus().requestWithBody(sink, TreeWriteContract.PUT_ENTRY, request);
               sink.write(Buffer.buffer("old"));
               sink.end();
-              var forsaken = new ObjectContract.PutForsaken(sink.offer());
-              env.bus().publish(ObjectContract.PUT_FORSAKEN, forsaken);
+              var abandoned = new ObjectContract.PutAbandoned(sink.offer());
+              env.bus().publish(ObjectContract.PUT_ABANDONED, abandoned);
               return stored;
             }))
         .hasMessageContaining("abandoned");
-    assertThat(at("a", "k")).isEqualTo("new");
+    assertThat(contentAt("a", "k")).isEqualTo("new");
   }
 
   private DeletedEntry delete(String key) {
-    return ask(
+    return request(
             TreeWriteContract.DELETE_ENTRIES,
             new DeleteEntries("t", List.of(new DeleteEntry(key, WritePrecondition.NONE))))
         .entries()
         .getFirst();
   }
 
-  private @Nullable String at(String origin, String path) {
-    var file = files.place(origin).files.get(path);
+  private @Nullable String contentAt(String origin, String path) {
+    var file = files.origin(origin).files.get(path);
     return file == null ? null : file.content().toString(UTF_8);
   }
 
-  private PlayedWrites.Faults faults(String origin) {
+  private FakeTreeWrites.Faults faults(String origin) {
     return Objects.requireNonNull(writes.faults.get(origin));
   }
 
-  private List<String> listed() {
-    return ask(TreeContract.LIST_ENTRIES, new ListEntries("t", "", null, null, 100))
+  private List<String> listKeys() {
+    return request(TreeContract.LIST_ENTRIES, new ListEntries("t", "", null, null, 100))
         .entries()
         .stream()
         .map(TreeContract.Entry::key)
         .toList();
   }
 
-  private List<String> shown(String key) {
-    return ask(TreeContract.FIND_ENTRY, new FindEntry("t", key)).entry().copies().stream()
+  private List<String> visibleReplicas(String key) {
+    return request(TreeContract.FIND_ENTRY, new FindEntry("t", key)).entry().copies().stream()
         .map(copy -> copy.originId() + " " + copy.relation())
         .toList();
   }
 
-  private void assertLastSeen(String key, String... copies) {
-    assertThat(shown(key)).containsExactly(copies);
-    var found = ask(TreeContract.FIND_ENTRY, new FindEntry("t", key));
+  private void assertServedFromCache(String key, String... copies) {
+    assertThat(visibleReplicas(key)).containsExactly(copies);
+    var found = request(TreeContract.FIND_ENTRY, new FindEntry("t", key));
     assertThat(found.asOf()).isNotNull();
     assertThat(found.complete()).isFalse();
   }
 
-  private static void assertFails(FailureCode code, ThrowingCallable asking, String... words) {
-    assertThatThrownBy(asking)
+  private static void assertFails(
+      FailureCode code, ThrowingCallable action, String... expectedTexts) {
+    assertThatThrownBy(action)
         .satisfies(thrown -> {
           var failure = KintsugiException.from(thrown);
           assertThat(failure.code()).as(failure.text()).isEqualTo(code);
-          for (var word : words) {
-            assertThat(failure.text() + failure.details()).contains(word);
+          for (var expectedText : expectedTexts) {
+            assertThat(failure.text() + failure.details()).contains(expectedText);
           }
         });
   }
 
   private void unplug(String origin) {
-    var place = files.place(origin);
-    place.failing = away;
-    place.health = "unhealthy";
-    place.failures = 3;
-    tell(origin);
+    var fake = files.origin(origin);
+    fake.failure = outage;
+    fake.health = "unhealthy";
+    fake.failures = 3;
+    publishState(origin);
   }
 
   private void plugIn(String origin) {
-    var place = files.place(origin);
-    place.failing = null;
-    place.health = "healthy";
-    place.failures = 0;
-    tell(origin);
+    var fake = files.origin(origin);
+    fake.failure = null;
+    fake.health = "healthy";
+    fake.failures = 0;
+    publishState(origin);
   }
 
-  private void tell(String origin) {
-    caller.on(() -> {
+  private void publishState(String origin) {
+    caller.runOnContext(() -> {
       env.bus()
           .publish(
               OriginFileReadContract.FILE_ORIGIN_CHANGED,
-              PlayedFiles.state(origin, files.place(origin)));
+              FakeFileOrigins.state(origin, files.origin(origin)));
       return Future.succeededFuture(true);
     });
   }
 
   private void awaitChange(String change) throws InterruptedException {
-    EntryChanged heard;
+    EntryChanged event;
     do {
-      heard = changes.poll(30, TimeUnit.SECONDS);
-      assertThat(heard).as("change event " + change).isNotNull();
-    } while (!heard.change().equals(change));
+      event = changes.poll(30, TimeUnit.SECONDS);
+      assertThat(event).as("change event " + change).isNotNull();
+    } while (!event.change().equals(change));
   }
 
   @Test
   @DisplayName("C3: a file is replicated to the preferred origins")
-  void aFileGoesToAsManyOriginsAsWanted() throws Exception {
+  void writeMeetsReplicationFactor() throws Exception {
     var bytes = new byte[3_000_000];
     new Random(1).nextBytes(bytes);
     var stored = put("x/film", bytes, WritePrecondition.NONE);
     assertThat(stored.copies()).isEqualTo(2);
     assertThat(stored.created()).isTrue();
     assertThat(stored.pending()).isEmpty();
-    assertThat(Objects.requireNonNull(files.place("a").files.get("x/film")).bytes())
+    assertThat(Objects.requireNonNull(files.origin("a").files.get("x/film")).bytes())
         .isEqualTo(bytes);
-    assertThat(Objects.requireNonNull(files.place("b").files.get("in/x/film")).bytes())
+    assertThat(Objects.requireNonNull(files.origin("b").files.get("in/x/film")).bytes())
         .isEqualTo(bytes);
-    assertThat(files.place("c").files).isEmpty();
-    assertThat(stored.entry().etag()).isEqualTo(PlayedFiles.sha256(bytes).substring(0, 40));
-    assertThat(shown("x/film")).containsExactly("a chosen", "b same");
-    assertThat(writes.deeds).isEmpty();
+    assertThat(files.origin("c").files).isEmpty();
+    assertThat(stored.entry().etag()).isEqualTo(FakeFileOrigins.sha256(bytes).substring(0, 40));
+    assertThat(visibleReplicas("x/film")).containsExactly("a chosen", "b same");
+    assertThat(writes.intents).isEmpty();
     awaitChange("written");
   }
 
   @Test
-  @DisplayName(
-      "an overwrite replaces all replicas, even beyond the replication factor")
-  void everyOldCopyIsWrittenOver() {
-    files.place("a").put("k", "old");
-    files.place("b").put("in/k", "old");
-    files.place("c").put("k", "older");
+  @DisplayName("an overwrite replaces all replicas, even beyond the replication factor")
+  void overwriteReplacesAllReplicas() {
+    files.origin("a").put("k", "old");
+    files.origin("b").put("in/k", "old");
+    files.origin("c").put("k", "older");
     assertThat(put("k", "new").created()).isFalse();
     assertThat(List.of("a k", "b in/k", "c k"))
-        .allMatch(where -> "new".equals(at(where.substring(0, 1), where.substring(2))));
+        .allMatch(where -> "new".equals(contentAt(where.substring(0, 1), where.substring(2))));
   }
 
   @Test
-  void anEmptyFileIsAFile() {
+  void writesEmptyFile() {
     assertThat(put("empty", "").copies()).isEqualTo(2);
-    assertThat(at("a", "empty")).isEmpty();
+    assertThat(contentAt("a", "empty")).isEmpty();
   }
 
   @Test
-  @DisplayName(
-      "a write fails if the replication factor cannot be met")
-  void withTooFewOriginsNothingIsWritten() {
+  @DisplayName("a write fails if the replication factor cannot be met")
+  void writeFailsWithTooFewOrigins() {
     unplug("a");
     faults("b").begin = full;
     assertFails(
         FailureCode.UNAVAILABLE, () -> put("k", "new"), "nothing was written", "no space left");
-    assertThat(files.place("c").files).isEmpty();
-    assertThat(writes.drafts()).isZero();
-    assertThat(writes.deeds).isEmpty();
+    assertThat(files.origin("c").files).isEmpty();
+    assertThat(writes.stagedCount()).isZero();
+    assertThat(writes.intents).isEmpty();
   }
 
   @Test
-  @DisplayName(
-      "a failing origin is dropped if enough others remain")
-  void whatFailsOnTheWayIsLeftOut() {
-    files.place("a").put("k", "old");
-    files.place("b").put("in/k", "old");
-    files.place("c").put("k", "old");
-    faults("c").seal = lost;
+  @DisplayName("a failing origin is dropped if enough others remain")
+  void dropsOriginThatFailsDuringWrite() {
+    files.origin("a").put("k", "old");
+    files.origin("b").put("in/k", "old");
+    files.origin("c").put("k", "old");
+    faults("c").seal = timeout;
     var stored = put("k", "new");
     assertThat(stored.copies()).isEqualTo(2);
-    assertThat(stored.pending()).extracting(TreeContract.Silent::originId).containsExactly("c");
-    assertThat(shown("k"))
+    assertThat(stored.pending())
+        .extracting(TreeContract.UnreachableOrigin::originId)
+        .containsExactly("c");
+    assertThat(visibleReplicas("k"))
         .as("the stale replica is hidden")
         .containsExactly("a chosen", "b same");
-    assertThat(at("c", "k")).isEqualTo("old");
-    assertThat(writes.deeds.get("k"))
-        .satisfies(deed -> assertThat(deed.kind()).isEqualTo(Deed.WRITTEN));
+    assertThat(contentAt("c", "k")).isEqualTo("old");
+    assertThat(writes.intents.get("k"))
+        .satisfies(intent -> assertThat(intent.kind()).isEqualTo(WriteIntent.WRITTEN));
   }
 
   @Test
   @DisplayName("an origin that becomes unreachable before publishing is skipped")
-  void whoFallsSilentBeforePublishingGetsNothing() {
+  void skipsOriginUnreachableBeforePublish() {
     for (var where : List.of("a k", "b in/k", "c k")) {
-      files.place(where.substring(0, 1)).put(where.substring(2), "old");
+      files.origin(where.substring(0, 1)).put(where.substring(2), "old");
     }
-    faults("b").silentOnceSealed = lost;
+    faults("b").statFailureAfterSeal = timeout;
     var stored = put("k", "new");
     assertThat(stored.copies()).isEqualTo(2);
-    assertThat(stored.pending()).extracting(TreeContract.Silent::originId).containsExactly("b");
-    assertThat(at("b", "in/k")).as("updated later by replay").isEqualTo("old");
-    faults("a").silentOnceSealed = lost;
+    assertThat(stored.pending())
+        .extracting(TreeContract.UnreachableOrigin::originId)
+        .containsExactly("b");
+    assertThat(contentAt("b", "in/k")).as("updated later by replay").isEqualTo("old");
+    faults("a").statFailureAfterSeal = timeout;
     assertFails(FailureCode.UNAVAILABLE, () -> put("k", "newer"), "nothing was written");
-    assertThat(at("c", "k")).isEqualTo("new");
-    assertThat(writes.drafts()).isZero();
+    assertThat(contentAt("c", "k")).isEqualTo("new");
+    assertThat(writes.stagedCount()).isZero();
   }
 
   @Test
   @DisplayName("a partly published new key is rolled back")
-  void aNewKeyIsTakenBack() {
+  void partialCreateRollsBack() {
     faults("b").publish = full;
     assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "rolled back", "no space left");
-    assertThat(at("a", "k")).isNull();
-    assertThat(writes.deeds).isEmpty();
-    assertThat(listed()).isEmpty();
+    assertThat(contentAt("a", "k")).isNull();
+    assertThat(writes.intents).isEmpty();
+    assertThat(listKeys()).isEmpty();
   }
 
   @Test
   @DisplayName("a partly published overwrite is rolled forward")
-  void anOldKeyGoesOn() {
-    files.place("a").put("k", "old");
-    files.place("b").put("in/k", "old");
-    faults("b").publish = lost;
-    assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "the new content was published on 1");
-    assertThat(shown("k")).containsExactly("a chosen");
+  void partialOverwriteRollsForward() {
+    files.origin("a").put("k", "old");
+    files.origin("b").put("in/k", "old");
+    faults("b").publish = timeout;
+    assertFails(
+        FailureCode.UNAVAILABLE, () -> put("k", "new"), "the new content was published on 1");
+    assertThat(visibleReplicas("k")).containsExactly("a chosen");
     unplug("a");
-    assertLastSeen("k", "a chosen");
+    assertServedFromCache("k", "a chosen");
   }
 
   @Test
   @DisplayName("an unknown publish outcome is not guessed")
-  void anUnknownOutcomeIsNotGuessed() {
-    files.place("a").put("k", "old");
-    files.place("b").put("in/k", "old");
-    faults("a").publish = lost;
-    faults("b").publish = lost;
+  void unknownOutcomeStaysInDoubt() {
+    files.origin("a").put("k", "old");
+    files.origin("b").put("in/k", "old");
+    faults("a").publish = timeout;
+    faults("b").publish = timeout;
     assertFails(FailureCode.UNAVAILABLE, () -> put("k", "new"), "not known yet");
-    assertThat(shown("k")).as("all origins still report the old file").hasSize(2);
+    assertThat(visibleReplicas("k")).as("all origins still report the old file").hasSize(2);
     unplug("b");
-    assertLastSeen("k", "a chosen", "b unverified");
+    assertServedFromCache("k", "a chosen", "b unverified");
   }
 
   @Test
-  @DisplayName(
-      "a recovered origin receives the writes it missed")
-  void anOriginThatWasAwayCatchesUp() throws Exception {
-    files.place("c").put("k", "old");
+  @DisplayName("a recovered origin receives the writes it missed")
+  void recoveredOriginCatchesUp() throws Exception {
+    files.origin("c").put("k", "old");
     unplug("c");
     var stored = put("k", "new");
-    assertThat(stored.pending()).extracting(TreeContract.Silent::originId).containsExactly("c");
-    assertThat(writes.deeds).containsKey("k");
+    assertThat(stored.pending())
+        .extracting(TreeContract.UnreachableOrigin::originId)
+        .containsExactly("c");
+    assertThat(writes.intents).containsKey("k");
     plugIn("c");
-    awaitChange(EntryChanged.SETTLED);
-    assertThat(at("c", "k")).isEqualTo("new");
-    assertThat(writes.deeds).isEmpty();
-    assertThat(shown("k")).containsExactly("a chosen", "b same", "c same");
+    awaitChange(EntryChanged.REPLICATED);
+    assertThat(contentAt("c", "k")).isEqualTo("new");
+    assertThat(writes.intents).isEmpty();
+    assertThat(visibleReplicas("k")).containsExactly("a chosen", "b same", "c same");
   }
 
   @Test
   @DisplayName("replay tries every donor and preserves its modification time")
-  void everyLaterCopyIsTried() throws Exception {
-    files.place("c").put("k", "old");
+  void replayTriesEveryDonor() throws Exception {
+    files.origin("c").put("k", "old");
     unplug("c");
     put("k", "new");
-    var written = Objects.requireNonNull(files.place("b").files.get("in/k")).modified();
-    files.place("a").put("k", "odd".getBytes(UTF_8), PlayedFiles.AT.plusSeconds(100_000));
+    var written = Objects.requireNonNull(files.origin("b").files.get("in/k")).modified();
+    files.origin("a").put("k", "odd".getBytes(UTF_8), FakeFileOrigins.AT.plusSeconds(100_000));
     files.records.clear();
     plugIn("c");
-    awaitChange(EntryChanged.SETTLED);
-    var brought = Objects.requireNonNull(files.place("c").files.get("k"));
-    assertThat(brought.content().toString(UTF_8)).isEqualTo("new");
-    assertThat(brought.modified()).isEqualTo(written);
+    awaitChange(EntryChanged.REPLICATED);
+    var replayed = Objects.requireNonNull(files.origin("c").files.get("k"));
+    assertThat(replayed.content().toString(UTF_8)).isEqualTo("new");
+    assertThat(replayed.modified()).isEqualTo(written);
   }
 
   @Test
   @DisplayName("pending deletes survive making the tree read-only")
-  void deedsOutliveThatTheTreeTakesWrites() throws Exception {
+  void intentsSurviveDisablingWrites() throws Exception {
     for (var where : List.of("a", "c")) {
-      files.place(where).put("k", "old");
+      files.origin(where).put("k", "old");
     }
     unplug("c");
     delete("k");
-    ask(TreeContract.PUT_TREE, tree("t", false));
-    writes.catalogAway = lost;
-    files.place("c").failing = null;
-    files.place("c").health = "degraded";
-    tell("c");
+    request(TreeContract.PUT_TREE, tree("t", false));
+    writes.catalogFailure = timeout;
+    files.origin("c").failure = null;
+    files.origin("c").health = "degraded";
+    publishState("c");
     assertFails(
-        FailureCode.TIMEOUT, () -> ask(TreeContract.FIND_ENTRY, new FindEntry("t", "k")), "");
-    assertFails(FailureCode.TIMEOUT, this::listed, "");
-    writes.catalogAway = null;
-    assertThat(listed()).isEmpty();
+        FailureCode.TIMEOUT, () -> request(TreeContract.FIND_ENTRY, new FindEntry("t", "k")), "");
+    assertFails(FailureCode.TIMEOUT, this::listKeys, "");
+    writes.catalogFailure = null;
+    assertThat(listKeys()).isEmpty();
     unplug("c");
     plugIn("c");
-    awaitChange(EntryChanged.SETTLED);
-    assertThat(at("c", "k")).isNull();
+    awaitChange(EntryChanged.REPLICATED);
+    assertThat(contentAt("c", "k")).isNull();
     // With no intents left, the tree is readable without the catalog.
-    ask(TreeContract.PUT_TREE, tree("t", false));
-    writes.catalogAway = lost;
-    assertThat(listed()).isEmpty();
+    request(TreeContract.PUT_TREE, tree("t", false));
+    writes.catalogFailure = timeout;
+    assertThat(listKeys()).isEmpty();
   }
 
   @Test
   @DisplayName("only one of several overlapping trees may modify files")
-  void noTwoTreesChangeTheSameFiles() {
+  void rejectsOverlappingWritableTrees() {
     var inner = List.of(new Source("b", "in/deeper", 1));
     assertFails(
         FailureCode.CONFLICT,
-        () -> ask(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null, true, 1)),
+        () -> request(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null, true, 1)),
         "Tree t already modifies the files in b:in/deeper",
         "tree-overlap",
         "hint");
-    ask(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null));
-    ask(TreeContract.PUT_TREE, tree("t", true));
-    ask(TreeContract.PUT_TREE, tree("t", false));
-    ask(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null, true, 1));
-    assertFails(FailureCode.CONFLICT, () -> ask(TreeContract.PUT_TREE, tree("t", true)), "Tree u");
+    request(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null));
+    request(TreeContract.PUT_TREE, tree("t", true));
+    request(TreeContract.PUT_TREE, tree("t", false));
+    request(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null, true, 1));
+    assertFails(
+        FailureCode.CONFLICT, () -> request(TreeContract.PUT_TREE, tree("t", true)), "Tree u");
   }
 
   @Test
-  @DisplayName(
-      "a writable tree rejects sources nested across origins")
-  void noFolderOfATreeLiesWithinAnother() {
+  @DisplayName("a writable tree rejects sources nested across origins")
+  void rejectsNestedSources() {
     files.add("b/in/deep");
     var nested = List.of(new Source("b", "in", 1), new Source("b/in/deep", "", 2));
     assertFails(
         FailureCode.VALIDATION_ERROR,
-        () -> ask(TreeContract.PUT_TREE, new PutTree("u", nested, "priority", null, true, 2)),
+        () -> request(TreeContract.PUT_TREE, new PutTree("u", nested, "priority", null, true, 2)),
         "sources[1]",
         "is nested in another source");
-    ask(TreeContract.PUT_TREE, new PutTree("u", nested, "priority", null));
+    request(TreeContract.PUT_TREE, new PutTree("u", nested, "priority", null));
   }
 
   @Test
-  @DisplayName(
-      "a deleted key does not reappear when an origin recovers")
-  void aDeletedKeyStaysDeleted() throws Exception {
+  @DisplayName("a deleted key does not reappear when an origin recovers")
+  void deletedKeyStaysDeleted() throws Exception {
     for (var where : List.of("a", "c")) {
-      files.place(where).put("k", "old");
+      files.origin(where).put("k", "old");
     }
     unplug("c");
     assertThat(delete("k").existed()).isTrue();
-    assertThat(at("a", "k")).isNull();
+    assertThat(contentAt("a", "k")).isNull();
     assertFails(
-        FailureCode.NOT_FOUND, () -> ask(TreeContract.FIND_ENTRY, new FindEntry("t", "k")), "Key k not found");
-    files.place("c").failing = null;
-    files.place("c").health = "degraded";
-    assertThat(listed()).as("before the recovery event").isEmpty();
+        FailureCode.NOT_FOUND,
+        () -> request(TreeContract.FIND_ENTRY, new FindEntry("t", "k")),
+        "Key k not found");
+    files.origin("c").failure = null;
+    files.origin("c").health = "degraded";
+    assertThat(listKeys()).as("before the recovery event").isEmpty();
     plugIn("c");
-    awaitChange(EntryChanged.SETTLED);
-    assertThat(at("c", "k")).isNull();
-    assertThat(writes.deeds).isEmpty();
+    awaitChange(EntryChanged.REPLICATED);
+    assertThat(contentAt("c", "k")).isNull();
+    assertThat(writes.intents).isEmpty();
   }
 
   @Test
   @DisplayName("a file written externally during an outage is kept")
-  void aNewFileOfOthersIsKept() throws Exception {
-    files.place("a").put("k", "old");
-    files.place("c").put("k", "old");
+  void keepsNewerExternalFile() throws Exception {
+    files.origin("a").put("k", "old");
+    files.origin("c").put("k", "old");
     unplug("c");
     delete("k");
-    files.place("c").put("k", "theirs".getBytes(UTF_8), PlayedFiles.AT.plusSeconds(100_000));
+    files.origin("c").put("k", "theirs".getBytes(UTF_8), FakeFileOrigins.AT.plusSeconds(100_000));
     plugIn("c");
-    awaitChange(EntryChanged.SETTLED);
-    assertThat(at("c", "k")).isEqualTo("theirs");
-    assertThat(shown("k")).containsExactly("c chosen");
+    awaitChange(EntryChanged.REPLICATED);
+    assertThat(contentAt("c", "k")).isEqualTo("theirs");
+    assertThat(visibleReplicas("k")).containsExactly("c chosen");
   }
 
   @Test
   @DisplayName("a write replaces a tombstone")
-  void aDeletedKeyCanBeWrittenAnew() {
-    files.place("c").put("k", "old");
+  void deletedKeyCanBeRewritten() {
+    files.origin("c").put("k", "old");
     unplug("c");
     delete("k");
     put("k", "new");
-    files.place("c").failing = null;
-    files.place("c").health = "healthy";
-    assertThat(shown("k")).doesNotContain("c chosen").contains("a chosen");
+    files.origin("c").failure = null;
+    files.origin("c").health = "healthy";
+    assertThat(visibleReplicas("k")).doesNotContain("c chosen").contains("a chosen");
   }
 
   @Test
-  void conditionsHoldOrNothingIsWritten() {
+  void enforcesWritePreconditions() {
     put("k", "one");
     assertFails(
         FailureCode.PRECONDITION_FAILED,
@@ -488,14 +494,14 @@ class TreeWriteTest {
     assertFails(
         FailureCode.PRECONDITION_FAILED,
         () -> put("l", "two".getBytes(UTF_8), new WritePrecondition("*", null)));
-    assertThat(at("a", "k")).isEqualTo("one");
-    var etag = ask(TreeContract.FIND_ENTRY, new FindEntry("t", "k")).entry().etag();
+    assertThat(contentAt("a", "k")).isEqualTo("one");
+    var etag = request(TreeContract.FIND_ENTRY, new FindEntry("t", "k")).entry().etag();
     put("k", "two".getBytes(UTF_8), new WritePrecondition(etag, null));
-    assertThat(at("a", "k")).isEqualTo("two");
+    assertThat(contentAt("a", "k")).isEqualTo("two");
   }
 
   @Test
-  void keysThatNoFileCanBearAreRefused() {
+  void rejectsInvalidKeys() {
     for (var key : List.of("../x", "a//b", "a/", "/a", "a/./b", "x".repeat(300))) {
       assertFails(FailureCode.INVALID_REQUEST, () -> put(key, "new"), "not a valid file path");
       assertThat(delete(key).existed()).isFalse();
@@ -503,24 +509,23 @@ class TreeWriteTest {
   }
 
   @Test
-  @DisplayName(
-      "a read-only tree rejects writes and deletes")
-  void aTreeIsReadOnlyUnlessItSaysSo() {
-    files.place("a").put("k", "old");
-    ask(
+  @DisplayName("a read-only tree rejects writes and deletes")
+  void readOnlyTreeRejectsChanges() {
+    files.origin("a").put("k", "old");
+    request(
         TreeContract.PUT_TREE,
         new PutTree("t", List.of(new Source("a", "", 10)), "priority", null, false, 1));
     assertFails(FailureCode.FORBIDDEN, () -> put("k", "new"), "read-only");
     assertFails(FailureCode.FORBIDDEN, () -> delete("k"), "read-only");
-    assertThat(at("a", "k")).isEqualTo("old");
+    assertThat(contentAt("a", "k")).isEqualTo("old");
   }
 
   @Test
-  void asManyCopiesAsOriginsAndNoMore() {
+  void replicationFactorCannotExceedOriginCount() {
     assertFails(
         FailureCode.VALIDATION_ERROR,
         () ->
-            ask(
+            request(
                 TreeContract.PUT_TREE,
                 new PutTree("t", List.of(new Source("a", "", 1)), "priority", null, true, 2)),
         "replication_factor");

@@ -19,7 +19,7 @@ final class ClusterKeyTest {
   /// Implements RFC 5869 independently of the JDK's HKDF.
   private static byte[] hkdf(byte[] secret, String info) throws GeneralSecurityException {
     var extracted = hmac(new byte[32], secret);
-    var block = Samples.concat(info.getBytes(StandardCharsets.US_ASCII), new byte[] {1});
+    var block = ShardSamples.concat(info.getBytes(StandardCharsets.US_ASCII), new byte[] {1});
     return hmac(extracted, block);
   }
 
@@ -30,31 +30,31 @@ final class ClusterKeyTest {
   }
 
   @Test
-  void everyPurposeHasItsOwnKeyByRfc5869() throws GeneralSecurityException {
-    var secret = HexFormat.of().parseHex(Samples.KEY.revealHex());
-    assertThat(Samples.KEY.mac(Purpose.FOOTER, TEXT))
+  void derivesKeyPerPurposeByRfc5869() throws GeneralSecurityException {
+    var secret = HexFormat.of().parseHex(ShardSamples.KEY.revealHex());
+    assertThat(ShardSamples.KEY.mac(Purpose.FOOTER, TEXT))
         .isEqualTo(hmac(hkdf(secret, "kintsugi/footer/1"), TEXT));
-    assertThat(Samples.KEY.mac(Purpose.MARKER, TEXT))
+    assertThat(ShardSamples.KEY.mac(Purpose.MARKER, TEXT))
         .isEqualTo(hmac(hkdf(secret, "kintsugi/marker/1"), TEXT));
-    assertThat(Samples.KEY.mac(Purpose.JOURNAL, TEXT))
+    assertThat(ShardSamples.KEY.mac(Purpose.JOURNAL, TEXT))
         .isEqualTo(hmac(hkdf(secret, "kintsugi/journal/1"), TEXT));
-    assertThat(Samples.KEY.mac(Purpose.WRAP, TEXT))
+    assertThat(ShardSamples.KEY.mac(Purpose.WRAP, TEXT))
         .isEqualTo(hmac(hkdf(secret, "kintsugi/wrap/1"), TEXT));
-    assertThat(Samples.KEY.keyId())
+    assertThat(ShardSamples.KEY.keyId())
         .isEqualTo(ByteBuffer.wrap(hkdf(secret, "kintsugi/id/1")).getInt());
   }
 
   @Test
-  void verifiesItsOwnMacAlone() {
-    var mac = Samples.KEY.mac(Purpose.FOOTER, TEXT);
-    assertThat(Samples.KEY.verifies(Purpose.FOOTER, TEXT, mac)).isTrue();
-    assertThat(Samples.KEY.verifies(Purpose.MARKER, TEXT, mac)).isFalse();
-    assertThat(Samples.OTHER_KEY.verifies(Purpose.FOOTER, TEXT, mac)).isFalse();
-    assertThat(Samples.KEY.verifies(Purpose.FOOTER, TEXT, new byte[0])).isFalse();
+  void verifiesMacOnlyForSameKeyAndPurpose() {
+    var mac = ShardSamples.KEY.mac(Purpose.FOOTER, TEXT);
+    assertThat(ShardSamples.KEY.verifyMac(Purpose.FOOTER, TEXT, mac)).isTrue();
+    assertThat(ShardSamples.KEY.verifyMac(Purpose.MARKER, TEXT, mac)).isFalse();
+    assertThat(ShardSamples.OTHER_KEY.verifyMac(Purpose.FOOTER, TEXT, mac)).isFalse();
+    assertThat(ShardSamples.KEY.verifyMac(Purpose.FOOTER, TEXT, new byte[0])).isFalse();
   }
 
   @Test
-  void neverShowsItselfUnasked() {
+  void doesNotLeakSecret() {
     var key = ClusterKey.generate(new SecureRandom());
     assertThat(key.toString()).doesNotContain(key.revealHex().substring(0, 8));
     assertThat(ClusterKey.parse(key.revealHex())).isEqualTo(key).hasSameHashCodeAs(key);
@@ -66,10 +66,10 @@ final class ClusterKeyTest {
   }
 
   @Test
-  void aRingFindsOldKeysAndWritesWithTheFirst() {
-    var ring = KeyRing.of(Samples.KEY, Samples.OTHER_KEY);
-    assertThat(ring.current()).isEqualTo(Samples.KEY);
-    assertThat(ring.find(Samples.OTHER_KEY.keyId())).isEqualTo(Samples.OTHER_KEY);
-    assertThat(Samples.KEYS.find(Samples.OTHER_KEY.keyId())).isNull();
+  void keyRingUsesFirstKeyAndFindsOlderOnes() {
+    var ring = KeyRing.of(ShardSamples.KEY, ShardSamples.OTHER_KEY);
+    assertThat(ring.current()).isEqualTo(ShardSamples.KEY);
+    assertThat(ring.find(ShardSamples.OTHER_KEY.keyId())).isEqualTo(ShardSamples.OTHER_KEY);
+    assertThat(ShardSamples.KEYS.find(ShardSamples.OTHER_KEY.keyId())).isNull();
   }
 }

@@ -8,17 +8,17 @@ import org.junit.jupiter.api.Test;
 
 class FormatStringsTest {
   @Test
-  void ofAllCharactersSixteenAreDigits() {
+  void acceptsOnlyLowerCaseHexDigits() {
     var digits =
         IntStream.rangeClosed(0, Character.MAX_VALUE)
             .mapToObj(Character::toString)
-            .filter(one -> FormatStrings.isLowerHex("0" + one + "f", 3))
+            .filter(character -> FormatStrings.isLowerHex("0" + character + "f", 3))
             .collect(Collectors.joining());
     assertThat(digits).isEqualTo("0123456789abcdef");
   }
 
   @Test
-  void halfOfAPairIsNoText() {
+  void rejectsUnpairedSurrogates() {
     var pair = Character.toString(0x1f3fa);
     assertThat(FormatStrings.isUnicode("a" + pair)).isTrue();
     assertThat(FormatStrings.isUnicode("a" + pair.charAt(0))).isFalse();

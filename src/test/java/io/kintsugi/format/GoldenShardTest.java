@@ -3,7 +3,7 @@ package io.kintsugi.format;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.format.ShardChecker.Depth;
-import io.kintsugi.format.ShardChecker.Expected;
+import io.kintsugi.format.ShardChecker.ExpectedShard;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.charset.StandardCharsets;
@@ -25,41 +25,47 @@ final class GoldenShardTest {
     "6, 2, 131073, 5",
     "6, 2, 131073, 7"
   })
-  void isReadAndWrittenToTheSameBytes(int k, int m, int size, int index) {
-    var golden = golden("%d-%d-%d.%02d".formatted(k, m, size, index));
+  void shardsMatchGoldenFiles(int k, int m, int size, int index) {
+    var golden = readGolden("%d-%d-%d.%02d".formatted(k, m, size, index));
     var geometry = new ErasureGeometry(k, m);
-    var report =
+    var result =
         ShardChecker.check(
-            Depth.FORENSIC, new Expected(Samples.WRITE, index, null), Samples.KEYS, golden);
-    assertThat(report.faults()).isEmpty();
-    assertThat(report.verdict()).isEqualTo(ShardCheckStatus.HEALTHY);
-    assertThat(Objects.requireNonNull(report.manifest()).draft())
-        .isEqualTo(Samples.draft(Samples.WRITE, geometry, size));
-    assertThat(Samples.files(Samples.WRITE, geometry, Samples.data(size)).get(index))
+            Depth.FORENSIC,
+            new ExpectedShard(ShardSamples.WRITE, index, null),
+            ShardSamples.KEYS,
+            golden);
+    assertThat(result.defects()).isEmpty();
+    assertThat(result.status()).isEqualTo(ShardCheckStatus.HEALTHY);
+    assertThat(Objects.requireNonNull(result.manifest()).draft())
+        .isEqualTo(ShardSamples.draft(ShardSamples.WRITE, geometry, size));
+    assertThat(
+            ShardSamples.shardFiles(ShardSamples.WRITE, geometry, ShardSamples.data(size))
+                .get(index))
         .isEqualTo(golden);
   }
 
   @Test
-  void theMarkerIsReadAndWrittenToTheSameBytes() {
-    var marker = new OriginMarker("cluster-1", "disk-1", "0123456789abcdef", 1, Samples.CREATED);
-    var golden = golden("marker");
-    assertThat(OriginMarker.decode(golden, "cluster-1", Samples.KEYS))
-        .isEqualTo(new OriginMarker.Decoded.Ours(marker));
-    assertThat(marker.encode(Samples.KEY)).isEqualTo(golden);
+  void markerMatchesGoldenFile() {
+    var marker =
+        new OriginMarker("cluster-1", "disk-1", "0123456789abcdef", 1, ShardSamples.CREATED);
+    var golden = readGolden("marker");
+    assertThat(OriginMarker.decode(golden, "cluster-1", ShardSamples.KEYS))
+        .isEqualTo(new OriginMarker.Decoded.Authentic(marker));
+    assertThat(marker.encode(ShardSamples.KEY)).isEqualTo(golden);
   }
 
   /// The reference parity is computed from the matrix definition, which this test checks.
   @Test
-  void theMatrixHasOnesInItsFirstRowAndColumn() {
+  void matrixHasOnesInFirstRowAndColumn() {
     for (int k : List.of(2, 6, 16)) {
       for (int j = 0; j < k; j++) {
-        assertThat(Samples.coefficient(k, 0, j)).isEqualTo(1);
+        assertThat(ShardSamples.coefficient(k, 0, j)).isEqualTo(1);
       }
-      assertThat(Samples.coefficient(k, 1, 0)).isEqualTo(1);
+      assertThat(ShardSamples.coefficient(k, 1, 0)).isEqualTo(1);
     }
   }
 
-  private static byte[] golden(String name) {
+  private static byte[] readGolden(String name) {
     var path = "/format/" + name + ".hex";
     try (var in = Objects.requireNonNull(GoldenShardTest.class.getResourceAsStream(path), path)) {
       var text = new String(in.readAllBytes(), StandardCharsets.US_ASCII);

@@ -17,7 +17,7 @@ class JournalRecordTest {
       new JournalRecord(Kind.CHANGES, 7, 41, 43, 3, "{\"cluster\":\"ü\"}\n{}\n{}\n{}\n");
 
   @Test
-  void whatWasWrittenIsRead() {
+  void roundTrips() {
     var bytes = RECORD.encode(KEY);
     assertThat(JournalRecord.decode(bytes, 0, bytes.length, KEYS))
         .isEqualTo(new Decoded.Ok(RECORD, bytes.length));
@@ -28,7 +28,7 @@ class JournalRecordTest {
   }
 
   @Test
-  void aRecordThatWasCutShortAnywhereIsTorn() {
+  void truncatedRecordIsTorn() {
     var bytes = RECORD.encode(KEY);
     for (int end = 0; end < bytes.length; end++) {
       assertThat(JournalRecord.decode(bytes, 0, end, KEYS)).isInstanceOf(Decoded.Torn.class);
@@ -36,20 +36,20 @@ class JournalRecordTest {
   }
 
   @Test
-  void aRecordWhoseEndIsStillBlankIsUnfinished() {
+  void recordWithZeroTrailerIsUnfinished() {
     var bytes = RECORD.encode(KEY);
     for (int end : new int[] {20, 66, bytes.length - JournalRecord.TRAILER_BYTES}) {
-      var cut = Arrays.copyOf(Arrays.copyOf(bytes, end), bytes.length + 1000);
-      assertThat(JournalRecord.decode(cut, 0, cut.length, KEYS))
+      var truncated = Arrays.copyOf(Arrays.copyOf(bytes, end), bytes.length + 1000);
+      assertThat(JournalRecord.decode(truncated, 0, truncated.length, KEYS))
           .isEqualTo(new Decoded.Unfinished());
-      assertThat(JournalRecord.isBlank(cut, end, cut.length)).isTrue();
-      assertThat(JournalRecord.isBlank(cut, 0, cut.length)).isFalse();
+      assertThat(JournalRecord.isBlank(truncated, end, truncated.length)).isTrue();
+      assertThat(JournalRecord.isBlank(truncated, 0, truncated.length)).isFalse();
     }
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
-  void noFlippedBitIsBelieved(long seed) {
+  void detectsBitFlips(long seed) {
     var random = new Random(seed);
     for (int i = 0; i < 500; i++) {
       var bytes = RECORD.encode(KEY);
@@ -60,24 +60,24 @@ class JournalRecordTest {
   }
 
   @Test
-  void whatAnotherKeySealedIsUnknown() {
+  void recordSignedWithOtherKeyIsUnknown() {
     var bytes = RECORD.encode(ClusterKey.parse("6b".repeat(32)));
     assertThat(JournalRecord.decode(bytes, 0, bytes.length, KEYS))
         .isInstanceOf(Decoded.Unknown.class);
   }
 
   @Test
-  void theNextRecordIsFoundAlsoWhereOnlyItsBeginningIsThere() {
+  void findsCompleteOrTruncatedMagic() {
     var bytes = RECORD.encode(KEY);
     var noise = Arrays.copyOf(new byte[] {1, 2, 3}, 3 + bytes.length);
     System.arraycopy(bytes, 0, noise, 3, bytes.length);
-    assertThat(JournalRecord.find(noise, 0)).isEqualTo(3);
-    assertThat(JournalRecord.find(noise, 4)).isEqualTo(noise.length);
-    assertThat(JournalRecord.find(Arrays.copyOf(noise, 6), 0)).isEqualTo(3);
+    assertThat(JournalRecord.findNextMagic(noise, 0)).isEqualTo(3);
+    assertThat(JournalRecord.findNextMagic(noise, 4)).isEqualTo(noise.length);
+    assertThat(JournalRecord.findNextMagic(Arrays.copyOf(noise, 6), 0)).isEqualTo(3);
   }
 
   @Test
-  void namesAreReadBackAndNothingElseIs() {
+  void parsesOnlyJournalFileNames() {
     for (var name :
         new JournalFileName[] {
           new JournalFileName(-1, 1, false), new JournalFileName(5, 9, true)

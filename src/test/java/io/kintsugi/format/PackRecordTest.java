@@ -15,12 +15,12 @@ class PackRecordTest {
       new StoragePaths.ShardName(ID, 1, new WriteId(9, 9));
 
   @Test
-  void aPackIsNamedByItsSessionAndANumber() {
+  void packNameConsistsOfSessionAndNumber() {
     var name = new PackName(0xabcdL, 12);
     assertThat(name.path()).isEqualTo("packs/000000000000abcd-12");
     assertThat(PackName.parse(name.path())).contains(name);
     assertThat(PackName.parseFileName("ffffffffffffffff-0")).contains(new PackName(-1, 0));
-    for (var strange :
+    for (var invalid :
         List.of(
             "packs/000000000000abcd",
             "packs/000000000000abcd-",
@@ -33,54 +33,56 @@ class PackRecordTest {
             "000000000000abcd-1",
             "objects/000000000000abcd-1",
             "")) {
-      assertThat(PackName.parse(strange)).as(strange).isEmpty();
+      assertThat(PackName.parse(invalid)).as(invalid).isEmpty();
     }
     assertThatThrownBy(() -> new PackName(1, -1)).isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void aRecordIsItsFileWithoutTheGap() {
-    assertThat(PackRecord.bytes(HEADER)).isEqualTo(128 + 64 + 500 + 700);
-    assertThat(PackRecord.fileBytes(PackRecord.bytes(HEADER))).isEqualTo(HEADER.fileBytes());
+  void recordOmitsHeaderPadding() {
+    assertThat(PackRecord.recordBytes(HEADER)).isEqualTo(128 + 64 + 500 + 700);
+    assertThat(PackRecord.fileBytes(PackRecord.recordBytes(HEADER))).isEqualTo(HEADER.fileBytes());
     assertThat(PackRecord.fileBytes(127)).isEqualTo(127);
     assertThat(PackRecord.fileBytes(128)).isEqualTo(4096);
-    assertThat(PackRecord.offset(127)).isEqualTo(127);
-    assertThat(PackRecord.offset(4096)).isEqualTo(128);
-    assertThat(PackRecord.offset(5000)).isEqualTo(1032);
-    assertThatThrownBy(() -> PackRecord.offset(128)).isInstanceOf(IllegalArgumentException.class);
-    assertThatThrownBy(() -> PackRecord.offset(4095)).isInstanceOf(IllegalArgumentException.class);
+    assertThat(PackRecord.toRecordOffset(127)).isEqualTo(127);
+    assertThat(PackRecord.toRecordOffset(4096)).isEqualTo(128);
+    assertThat(PackRecord.toRecordOffset(5000)).isEqualTo(1032);
+    assertThatThrownBy(() -> PackRecord.toRecordOffset(128))
+        .isInstanceOf(IllegalArgumentException.class);
+    assertThatThrownBy(() -> PackRecord.toRecordOffset(4095))
+        .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void recordsBeginAtMultiplesOf64() {
-    assertThat(PackRecord.aligned(0)).isZero();
-    assertThat(PackRecord.aligned(1)).isEqualTo(64);
-    assertThat(PackRecord.aligned(64)).isEqualTo(64);
-    assertThat(PackRecord.aligned(65)).isEqualTo(128);
-    assertThat(PackRecord.isPlace(0, 1)).isTrue();
-    assertThat(PackRecord.isPlace(64, 1000)).isTrue();
-    assertThat(PackRecord.isPlace(63, 1000)).isFalse();
-    assertThat(PackRecord.isPlace(-64, 1000)).isFalse();
-    assertThat(PackRecord.isPlace(64, 0)).isFalse();
-    assertThat(PackRecord.isPlace(Long.MAX_VALUE & -64, 1)).isFalse();
-    assertThat(PackRecord.isPlace(0, Long.MAX_VALUE)).isFalse();
+  void recordsAreAlignedTo64Bytes() {
+    assertThat(PackRecord.alignUp(0)).isZero();
+    assertThat(PackRecord.alignUp(1)).isEqualTo(64);
+    assertThat(PackRecord.alignUp(64)).isEqualTo(64);
+    assertThat(PackRecord.alignUp(65)).isEqualTo(128);
+    assertThat(PackRecord.isValidRange(0, 1)).isTrue();
+    assertThat(PackRecord.isValidRange(64, 1000)).isTrue();
+    assertThat(PackRecord.isValidRange(63, 1000)).isFalse();
+    assertThat(PackRecord.isValidRange(-64, 1000)).isFalse();
+    assertThat(PackRecord.isValidRange(64, 0)).isFalse();
+    assertThat(PackRecord.isValidRange(Long.MAX_VALUE & -64, 1)).isFalse();
+    assertThat(PackRecord.isValidRange(0, Long.MAX_VALUE)).isFalse();
   }
 
   @Test
-  void whatIsNotTheShardOfItsNameIsObjectedTo() {
+  void validateRejectsMismatchedRecord() {
     var head = HEADER.encode();
-    long size = PackRecord.bytes(HEADER);
-    assertThat(PackRecord.objection(NAME, head, size)).isNull();
-    assertThat(PackRecord.objection(NAME, head, size + 1)).contains("instead of " + size);
-    assertThat(PackRecord.objection(NAME, HEADER.withIndex(2).encode(), size))
+    long size = PackRecord.recordBytes(HEADER);
+    assertThat(PackRecord.validate(NAME, head, size)).isNull();
+    assertThat(PackRecord.validate(NAME, head, size + 1)).contains("instead of " + size);
+    assertThat(PackRecord.validate(NAME, HEADER.withIndex(2).encode(), size))
         .contains("another index, 2");
-    assertThat(PackRecord.objection(NAME, Arrays.copyOf(head, 100), 100)).contains("truncated");
+    assertThat(PackRecord.validate(NAME, Arrays.copyOf(head, 100), 100)).contains("truncated");
     var other = new StoragePaths.ShardName(new WriteId(1, 1), 1, NAME.attemptId());
-    assertThat(PackRecord.objection(other, head, size)).contains("another write, " + ID);
-    for (int at = 0; at < head.length; at++) {
+    assertThat(PackRecord.validate(other, head, size)).contains("another write, " + ID);
+    for (int pos = 0; pos < head.length; pos++) {
       var flipped = head.clone();
-      flipped[at] ^= 1;
-      assertThat(PackRecord.objection(NAME, flipped, size)).as("byte %s", at).isNotNull();
+      flipped[pos] ^= 1;
+      assertThat(PackRecord.validate(NAME, flipped, size)).as("byte %s", pos).isNotNull();
     }
   }
 }

@@ -20,38 +20,39 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 final class SegmentManifestTest {
   private static final ErasureGeometry COPY = new ErasureGeometry(1, 1);
-  private static final String SUM = "ab".repeat(32);
+  private static final String SHA256 = "ab".repeat(32);
   private static final String MD5 = "cd".repeat(16);
   private static final String VERSION = "v-1";
 
   private static PartialManifest draft(String key, Attributes attributes) {
     return new PartialManifest(
-        Samples.WRITE,
+        ShardSamples.WRITE,
         "photos",
         key,
         VERSION,
         null,
-        Segment.only(1000),
-        Samples.CREATED,
+        Segment.single(1000),
+        ShardSamples.CREATED,
         attributes,
         COPY);
   }
 
   private static SegmentManifest sealed(PartialManifest draft) {
-    return draft.seal(MD5, null, Collections.nCopies(draft.geometry().n(), SUM));
+    return draft.seal(MD5, null, Collections.nCopies(draft.geometry().n(), SHA256));
   }
 
   private static String json(SegmentManifest manifest) {
     return new String(manifest.toCanonicalJson(), StandardCharsets.UTF_8);
   }
 
-  private static SegmentManifest read(String json) throws CanonicalJsonReader.Malformed {
+  private static SegmentManifest read(String json)
+      throws CanonicalJsonReader.MalformedJsonException {
     var bytes = json.getBytes(StandardCharsets.UTF_8);
     return SegmentManifest.read(bytes, 0, bytes.length);
   }
 
   @Test
-  void isWrittenInOneWayOnly() {
+  void encodesCanonicalJson() {
     var attributes =
         Attributes.of("text/plain", Map.of("expires", "0"), Map.of("b", "2", "a", "1", "B", "3"));
     assertThat(json(sealed(draft("a/b", attributes))).stripTrailing())
@@ -65,38 +66,38 @@ final class SegmentManifestTest {
                 + "\"content_type\":\"text/plain\",\"headers\":{\"expires\":\"0\"},"
                 + "\"metadata\":{\"B\":\"3\",\"a\":\"1\",\"b\":\"2\"},\"k\":1,\"m\":1,\"matrix\":1,"
                 + "\"shards\":[\""
-                + SUM
+                + SHA256
                 + "\",\""
-                + SUM
+                + SHA256
                 + "\"]}");
   }
 
   /// Digests and per-segment values must not affect the length.
   @Test
-  void itsLengthIsKnownBeforeTheData() throws CanonicalJsonReader.Malformed {
+  void footerLengthIsKnownBeforeData() throws CanonicalJsonReader.MalformedJsonException {
     var upload = new Upload("u".repeat(36), 10_000);
     int footer = 0;
     for (var segment :
         List.of(
-            Segment.only(0),
-            Segment.only(1L << 40),
+            Segment.single(0),
+            Segment.single(1L << 40),
             new Segment(0, 0, 5, false),
             new Segment(Integer.MAX_VALUE, Long.MAX_VALUE - 7, 7, true))) {
       for (var part : segment.last() ? List.of("") : List.of("", "part")) {
         var draft =
             new PartialManifest(
-                Samples.WRITE,
+                ShardSamples.WRITE,
                 "photos",
                 "k",
                 part.isEmpty() ? VERSION : null,
                 part.isEmpty() ? null : upload,
                 segment,
-                Samples.CREATED,
+                ShardSamples.CREATED,
                 Attributes.NONE,
                 COPY);
         String etag = segment.last() ? MD5 + (segment.offset() > 0 ? "-10000" : "") : null;
-        var manifest = draft.seal(etag, part.isEmpty() ? null : MD5, List.of(SUM, SUM));
-        assertThat(ShardFooter.encode(manifest, Samples.KEY)).hasSize(draft.footerBytes());
+        var manifest = draft.seal(etag, part.isEmpty() ? null : MD5, List.of(SHA256, SHA256));
+        assertThat(ShardFooter.encode(manifest, ShardSamples.KEY)).hasSize(draft.footerBytes());
         assertThat(footer == 0 || footer == draft.footerBytes()).isTrue();
         footer = draft.footerBytes();
         assertThat(read(json(manifest))).isEqualTo(manifest);
@@ -107,19 +108,20 @@ final class SegmentManifestTest {
   @ParameterizedTest
   @ValueSource(
       strings = {"a", "ü", "漢", "😀", "\u0000", "\u001f", "\"", "\\", "\u007f", "\u2028", "\t"})
-  void carriesAnyKeyOf1024Bytes(String unit) throws CanonicalJsonReader.Malformed {
+  void supportsAnyKeyUpTo1024Bytes(String unit) throws CanonicalJsonReader.MalformedJsonException {
     int times = 1024 / unit.getBytes(StandardCharsets.UTF_8).length;
     var draft = draft(unit.repeat(times), Attributes.of(unit, Map.of(unit, unit), Map.of()));
     var manifest = sealed(draft);
     assertThat(read(json(manifest))).isEqualTo(manifest);
-    assertThat(ShardFooter.decode(ShardFooter.encode(manifest, Samples.KEY), Samples.KEYS))
+    assertThat(
+            ShardFooter.decode(ShardFooter.encode(manifest, ShardSamples.KEY), ShardSamples.KEYS))
         .isEqualTo(new ShardFooter.Decoded.Ok(manifest));
     assertThatThrownBy(() -> draft(unit.repeat(1025), Attributes.NONE))
         .isInstanceOf(IllegalArgumentException.class);
   }
 
   @Test
-  void escapesAsLittleAsJsonAllows() {
+  void usesMinimalEscapes() {
     var manifest = sealed(draft("\b\t\n\f\r\"\\/\u0001\u001f\u007fé", Attributes.NONE));
     assertThat(json(manifest))
         .contains("\"key\":\"\\b\\t\\n\\f\\r\\\"\\\\/\\u0001\\u001f\u007fé\"");
@@ -127,7 +129,7 @@ final class SegmentManifestTest {
 
   /// U+FF5E sorts before U+1F600 in UTF-8, but after it in UTF-16.
   @Test
-  void sortsMetadataByByte() {
+  void sortsMetadataByUtf8Bytes() {
     var manifest = sealed(draft("k", Attributes.of(null, Map.of(), Map.of("😀", "2", "～", "1"))));
     assertThat(json(manifest)).contains("\"metadata\":{\"～\":\"1\",\"😀\":\"2\"}");
   }
@@ -168,83 +170,87 @@ final class SegmentManifestTest {
         "abab\"]}|abab\"] }",
         "abab\"]}|abab\"]"
       })
-  void anyOtherSpellingIsMalformed(String part, String other) {
-    String sound = json(sealed(draft("a/b", Attributes.NONE)));
-    String changed = sound.replace(part, other == null ? "" : other);
-    assertThat(changed).isNotEqualTo(sound);
-    assertThatThrownBy(() -> read(changed)).isInstanceOf(CanonicalJsonReader.Malformed.class);
+  void rejectsNonCanonicalJson(String part, String other) {
+    String intact = json(sealed(draft("a/b", Attributes.NONE)));
+    String changed = intact.replace(part, other == null ? "" : other);
+    assertThat(changed).isNotEqualTo(intact);
+    assertThatThrownBy(() -> read(changed))
+        .isInstanceOf(CanonicalJsonReader.MalformedJsonException.class);
     // Repeat with the padding adjusted to preserve the original length.
-    String kept = changed.stripTrailing();
-    String padded = kept + " ".repeat(Math.max(0, sound.length() - kept.length()));
-    assertThatThrownBy(() -> read(padded)).isInstanceOf(CanonicalJsonReader.Malformed.class);
+    String stripped = changed.stripTrailing();
+    String padded = stripped + " ".repeat(Math.max(0, intact.length() - stripped.length()));
+    assertThatThrownBy(() -> read(padded))
+        .isInstanceOf(CanonicalJsonReader.MalformedJsonException.class);
   }
 
   @Test
-  void bytesThatAreNoUtf8AreMalformed() {
+  void rejectsInvalidUtf8() {
     var bytes = sealed(draft("a/b", Attributes.NONE)).toCanonicalJson();
     bytes[80] = (byte) 0xff;
     assertThatThrownBy(() -> SegmentManifest.read(bytes, 0, bytes.length))
-        .isInstanceOf(CanonicalJsonReader.Malformed.class);
+        .isInstanceOf(CanonicalJsonReader.MalformedJsonException.class);
     assertThatThrownBy(() -> SegmentManifest.read(bytes, 0, 0))
-        .isInstanceOf(CanonicalJsonReader.Malformed.class);
+        .isInstanceOf(CanonicalJsonReader.MalformedJsonException.class);
   }
 
   @Test
-  void aLaterFormatIsNotCalledMalformed() {
-    String later =
+  void reportsNewerFormatAsUnknown() {
+    String newer =
         json(sealed(draft("a/b", Attributes.NONE))).replace("{\"format\":1", "{\"format\":2");
-    assertThatThrownBy(() -> read(later)).isInstanceOf(CanonicalJsonReader.UnknownFormat.class);
+    assertThatThrownBy(() -> read(newer))
+        .isInstanceOf(CanonicalJsonReader.UnknownFormatException.class);
   }
 
   @Test
-  void knowsOnlyWhatItCanKnow() {
-    var whole = draft("k", Attributes.NONE);
-    var sums = List.of(SUM, SUM);
-    refused(() -> whole.seal(null, null, sums));
-    refused(() -> whole.seal(MD5 + "-0", null, sums));
-    refused(() -> whole.seal(MD5, MD5, sums));
-    refused(() -> whole.seal(MD5, null, List.of(SUM)));
-    refused(() -> whole.seal(MD5, null, List.of(SUM, SUM.substring(1))));
-    refused(() -> draft("\ud83d", Attributes.NONE));
-    refused(() -> draft("", Attributes.NONE));
-    refused(() -> Attributes.of("\udc00", Map.of(), Map.of()));
-    refused(() -> new Segment(1, 0, 1, true));
-    refused(() -> new Segment(0, 1, 1, true));
-    refused(() -> new Upload("u", 10_001));
-    refused(() -> new Upload("ü", 1));
-    refused(() -> draft("k", Attributes.of("x".repeat(262_144), Map.of(), Map.of())).footerBytes());
+  void rejectsInconsistentFields() {
+    var complete = draft("k", Attributes.NONE);
+    var digests = List.of(SHA256, SHA256);
+    assertRejected(() -> complete.seal(null, null, digests));
+    assertRejected(() -> complete.seal(MD5 + "-0", null, digests));
+    assertRejected(() -> complete.seal(MD5, MD5, digests));
+    assertRejected(() -> complete.seal(MD5, null, List.of(SHA256)));
+    assertRejected(() -> complete.seal(MD5, null, List.of(SHA256, SHA256.substring(1))));
+    assertRejected(() -> draft("\ud83d", Attributes.NONE));
+    assertRejected(() -> draft("", Attributes.NONE));
+    assertRejected(() -> Attributes.of("\udc00", Map.of(), Map.of()));
+    assertRejected(() -> new Segment(1, 0, 1, true));
+    assertRejected(() -> new Segment(0, 1, 1, true));
+    assertRejected(() -> new Upload("u", 10_001));
+    assertRejected(() -> new Upload("ü", 1));
+    assertRejected(
+        () -> draft("k", Attributes.of("x".repeat(262_144), Map.of(), Map.of())).footerBytes());
   }
 
   @Test
-  void whatCanBeWrittenCanBeRead() throws CanonicalJsonReader.Malformed {
-    var most = new HashMap<String, String>();
+  void roundTripsMaximumEntryCount() throws CanonicalJsonReader.MalformedJsonException {
+    var entries = new HashMap<String, String>();
     for (int i = 0; i < PartialManifest.MAX_ENTRIES; i++) {
-      most.put("name-" + i, "value");
+      entries.put("name-" + i, "value");
     }
-    var manifest = sealed(draft("k", Attributes.of(null, most, most)));
+    var manifest = sealed(draft("k", Attributes.of(null, entries, entries)));
     assertThat(read(json(manifest))).isEqualTo(manifest);
-    most.put("one more", "value");
-    refused(() -> Attributes.of(null, Map.of(), most));
+    entries.put("one more", "value");
+    assertRejected(() -> Attributes.of(null, Map.of(), entries));
   }
 
   @Test
-  void keepsMillisecondsOfItsBirth() {
+  void truncatesCreationTimeToMillis() {
     var draft =
         new PartialManifest(
-            Samples.WRITE,
+            ShardSamples.WRITE,
             "photos",
             "k",
             VERSION,
             null,
-            Segment.only(1),
-            Samples.CREATED.plusNanos(999_999),
+            Segment.single(1),
+            ShardSamples.CREATED.plusNanos(999_999),
             Attributes.NONE,
             COPY);
-    assertThat(draft.created()).isEqualTo(Samples.CREATED);
-    assertThat(SegmentManifest.writeInstant(Instant.EPOCH)).isEqualTo("1970-01-01T00:00:00.000Z");
+    assertThat(draft.created()).isEqualTo(ShardSamples.CREATED);
+    assertThat(SegmentManifest.formatInstant(Instant.EPOCH)).isEqualTo("1970-01-01T00:00:00.000Z");
   }
 
-  private static void refused(ThrowingCallable attempt) {
+  private static void assertRejected(ThrowingCallable attempt) {
     assertThatThrownBy(attempt).isInstanceOf(IllegalArgumentException.class);
   }
 }

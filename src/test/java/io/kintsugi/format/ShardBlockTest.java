@@ -1,10 +1,10 @@
 package io.kintsugi.format;
 
-import static io.kintsugi.format.Samples.OTHER_WRITE;
-import static io.kintsugi.format.Samples.WRITE;
+import static io.kintsugi.format.ShardSamples.OTHER_WRITE;
+import static io.kintsugi.format.ShardSamples.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.format.ShardBlock.Verdict;
+import io.kintsugi.format.ShardBlock.BlockStatus;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.zip.CRC32C;
@@ -12,19 +12,19 @@ import org.junit.jupiter.api.Test;
 
 final class ShardBlockTest {
   private static final int PAYLOAD = 100;
-  private static final int AT = 10;
+  private static final int OFFSET = 10;
   private static final int LENGTH = 64 + PAYLOAD;
 
   private static byte[] block() {
-    var bytes = new byte[AT + LENGTH + 5];
-    System.arraycopy(Samples.data(PAYLOAD), 0, bytes, AT + 64, PAYLOAD);
-    ShardBlock.encodeHead(bytes, AT, WRITE, 3, 4, 2, 9, PAYLOAD);
+    var bytes = new byte[OFFSET + LENGTH + 5];
+    System.arraycopy(ShardSamples.data(PAYLOAD), 0, bytes, OFFSET + 64, PAYLOAD);
+    ShardBlock.encodeHeader(bytes, OFFSET, WRITE, 3, 4, 2, 9, PAYLOAD);
     return bytes;
   }
 
   @Test
-  void standsByteForByteWhereTheFormatSays() {
-    assertThat(HexFormat.of().formatHex(block(), AT + 4, AT + 64))
+  void layoutMatchesSpecification() {
+    assertThat(HexFormat.of().formatHex(block(), OFFSET + 4, OFFSET + 64))
         .isEqualTo(
             "4b54424b" // KTBK
                 + "0000000000000009" // number
@@ -35,54 +35,59 @@ final class ShardBlockTest {
   }
 
   @Test
-  void isGoodOnlyInItsOwnPlace() {
+  void detectsMisplacedBlock() {
     var bytes = block();
-    assertThat(verify(bytes, WRITE, 3, 4, 2, 9)).isEqualTo(Verdict.GOOD);
-    assertThat(verify(bytes, OTHER_WRITE, 3, 4, 2, 9)).isEqualTo(Verdict.WRONG_WRITE);
-    assertThat(verify(bytes, WRITE, 2, 4, 2, 9)).isEqualTo(Verdict.WRONG_INDEX);
-    assertThat(verify(bytes, WRITE, 3, 5, 2, 9)).isEqualTo(Verdict.WRONG_GEOMETRY);
-    assertThat(verify(bytes, WRITE, 3, 4, 1, 9)).isEqualTo(Verdict.WRONG_GEOMETRY);
-    assertThat(verify(bytes, WRITE, 3, 4, 2, 8)).isEqualTo(Verdict.WRONG_NUMBER);
-    assertThat(ShardBlock.verify(bytes, AT, LENGTH - 1, WRITE, 3, 4, 2, 9, PAYLOAD))
-        .isEqualTo(Verdict.WRONG_LENGTH);
-    assertThat(ShardBlock.verify(bytes, AT, LENGTH - 1, WRITE, 3, 4, 2, 9, PAYLOAD - 1))
-        .isEqualTo(Verdict.BAD_CHECKSUM);
+    assertThat(verify(bytes, WRITE, 3, 4, 2, 9)).isEqualTo(BlockStatus.GOOD);
+    assertThat(verify(bytes, OTHER_WRITE, 3, 4, 2, 9)).isEqualTo(BlockStatus.WRONG_WRITE);
+    assertThat(verify(bytes, WRITE, 2, 4, 2, 9)).isEqualTo(BlockStatus.WRONG_INDEX);
+    assertThat(verify(bytes, WRITE, 3, 5, 2, 9)).isEqualTo(BlockStatus.WRONG_GEOMETRY);
+    assertThat(verify(bytes, WRITE, 3, 4, 1, 9)).isEqualTo(BlockStatus.WRONG_GEOMETRY);
+    assertThat(verify(bytes, WRITE, 3, 4, 2, 8)).isEqualTo(BlockStatus.WRONG_NUMBER);
+    assertThat(ShardBlock.verify(bytes, OFFSET, LENGTH - 1, WRITE, 3, 4, 2, 9, PAYLOAD))
+        .isEqualTo(BlockStatus.WRONG_LENGTH);
+    assertThat(ShardBlock.verify(bytes, OFFSET, LENGTH - 1, WRITE, 3, 4, 2, 9, PAYLOAD - 1))
+        .isEqualTo(BlockStatus.BAD_CHECKSUM);
   }
 
   @Test
-  void aHeadThatLiesUnderARightChecksumIsFound() {
+  void detectsInvalidHeaderDespiteValidChecksum() {
     var length = block();
-    length[AT + 39]++;
-    assertThat(verify(resummed(length), WRITE, 3, 4, 2, 9)).isEqualTo(Verdict.WRONG_LENGTH);
-    for (int unnamed : new int[] {35, 40, 47, 48, 55, 56, 63}) {
+    length[OFFSET + 39]++;
+    assertThat(verify(withUpdatedChecksum(length), WRITE, 3, 4, 2, 9))
+        .isEqualTo(BlockStatus.WRONG_LENGTH);
+    for (int reserved : new int[] {35, 40, 47, 48, 55, 56, 63}) {
       var bytes = block();
-      bytes[AT + unnamed] = 1;
-      assertThat(verify(resummed(bytes), WRITE, 3, 4, 2, 9)).isEqualTo(Verdict.BAD_UNNAMED);
+      bytes[OFFSET + reserved] = 1;
+      assertThat(verify(withUpdatedChecksum(bytes), WRITE, 3, 4, 2, 9))
+          .isEqualTo(BlockStatus.BAD_RESERVED);
     }
   }
 
   @Test
-  void noFlippedBitPasses() {
+  void detectsBitFlips() {
     for (int bit = 0; bit < LENGTH * 8; bit++) {
       var bytes = block();
-      bytes[AT + bit / 8] ^= (byte) (1 << bit % 8);
-      assertThat(verify(bytes, WRITE, 3, 4, 2, 9)).isIn(Verdict.BAD_CHECKSUM, Verdict.BAD_MAGIC);
+      bytes[OFFSET + bit / 8] ^= (byte) (1 << bit % 8);
+      assertThat(verify(bytes, WRITE, 3, 4, 2, 9))
+          .isIn(BlockStatus.BAD_CHECKSUM, BlockStatus.BAD_MAGIC);
     }
   }
 
   @Test
-  void zerosAreNoBlock() {
-    assertThat(verify(new byte[AT + LENGTH], WRITE, 3, 4, 2, 9)).isEqualTo(Verdict.BAD_MAGIC);
+  void rejectsZeroedBlock() {
+    assertThat(verify(new byte[OFFSET + LENGTH], WRITE, 3, 4, 2, 9))
+        .isEqualTo(BlockStatus.BAD_MAGIC);
   }
 
-  private static Verdict verify(byte[] bytes, WriteId id, int index, int k, int m, long number) {
-    return ShardBlock.verify(bytes, AT, LENGTH, id, index, k, m, number, PAYLOAD);
+  private static BlockStatus verify(
+      byte[] bytes, WriteId id, int index, int k, int m, long number) {
+    return ShardBlock.verify(bytes, OFFSET, LENGTH, id, index, k, m, number, PAYLOAD);
   }
 
-  private static byte[] resummed(byte[] bytes) {
-    var sum = new CRC32C();
-    sum.update(bytes, AT + 4, LENGTH - 4);
-    ByteBuffer.wrap(bytes).putInt(AT, (int) sum.getValue());
+  private static byte[] withUpdatedChecksum(byte[] bytes) {
+    var checksum = new CRC32C();
+    checksum.update(bytes, OFFSET + 4, LENGTH - 4);
+    ByteBuffer.wrap(bytes).putInt(OFFSET, (int) checksum.getValue());
     return bytes;
   }
 }

@@ -1,12 +1,12 @@
 package io.kintsugi.format;
 
-import static io.kintsugi.format.Samples.KEYS;
-import static io.kintsugi.format.Samples.OTHER_WRITE;
-import static io.kintsugi.format.Samples.WRITE;
+import static io.kintsugi.format.ShardSamples.KEYS;
+import static io.kintsugi.format.ShardSamples.OTHER_WRITE;
+import static io.kintsugi.format.ShardSamples.WRITE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.format.ShardChecker.Depth;
-import io.kintsugi.format.ShardChecker.Expected;
+import io.kintsugi.format.ShardChecker.ExpectedShard;
 import io.kintsugi.format.ShardDefect.Reason;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -22,334 +22,344 @@ import org.junit.jupiter.params.provider.ValueSource;
 final class ShardCheckerTest {
   private static final ErasureGeometry COPIES = new ErasureGeometry(1, 2);
   private static final ErasureGeometry WIDE = new ErasureGeometry(2, 1);
-  private static final byte[] SMALL = Samples.files(WRITE, COPIES, Samples.data(300)).get(1);
-  private static final Expected SMALL_EXPECTED =
-      Expected.of(Samples.draft(WRITE, COPIES, 300).header(1));
+  private static final byte[] SMALL =
+      ShardSamples.shardFiles(WRITE, COPIES, ShardSamples.data(300)).get(1);
+  private static final ExpectedShard SMALL_EXPECTED =
+      ExpectedShard.of(ShardSamples.draft(WRITE, COPIES, 300).header(1));
 
   /// Three blocks for each shard, the last one short.
   private static final int LARGE_BYTES = 2 * 524_160 + 1001;
 
-  private static final List<byte[]> LARGE = Samples.files(WRITE, WIDE, Samples.data(LARGE_BYTES));
+  private static final List<byte[]> LARGE =
+      ShardSamples.shardFiles(WRITE, WIDE, ShardSamples.data(LARGE_BYTES));
 
-  private static ShardCheckResult check(Depth depth, Expected expected, byte[] file) {
+  private static ShardCheckResult check(Depth depth, ExpectedShard expected, byte[] file) {
     return ShardChecker.check(depth, expected, KEYS, file);
   }
 
-  private static Expected named(WriteId id, int index) {
-    return new Expected(id, index, null);
+  private static ExpectedShard expectedByName(WriteId id, int index) {
+    return new ExpectedShard(id, index, null);
   }
 
-  private static List<Reason> reasons(ShardCheckResult report) {
-    return report.faults().stream().map(ShardDefect::reason).toList();
+  private static List<Reason> reasons(ShardCheckResult result) {
+    return result.defects().stream().map(ShardDefect::reason).toList();
   }
 
   @ParameterizedTest
   @EnumSource(Depth.class)
-  void aSoundShardIsHealthyAndTellsItsManifest(Depth depth) {
+  void intactShardIsHealthyAndYieldsManifest(Depth depth) {
     for (int size : new int[] {0, 1, 300}) {
-      var draft = Samples.draft(WRITE, COPIES, size);
+      var draft = ShardSamples.draft(WRITE, COPIES, size);
       for (int index = 0; index < 3; index++) {
-        var file = Samples.files(WRITE, COPIES, Samples.data(size)).get(index);
-        for (var expected : List.of(named(WRITE, index), Expected.of(draft.header(index)))) {
-          var report = check(depth, expected, file);
-          assertThat(report.faults()).isEmpty();
-          assertThat(report.verdict()).isEqualTo(ShardCheckStatus.HEALTHY);
-          assertThat(report.header()).isEqualTo(draft.header(index));
-          assertThat(report.manifest()).extracting(SegmentManifest::draft).isEqualTo(draft);
+        var file = ShardSamples.shardFiles(WRITE, COPIES, ShardSamples.data(size)).get(index);
+        for (var expected :
+            List.of(expectedByName(WRITE, index), ExpectedShard.of(draft.header(index)))) {
+          var result = check(depth, expected, file);
+          assertThat(result.defects()).isEmpty();
+          assertThat(result.status()).isEqualTo(ShardCheckStatus.HEALTHY);
+          assertThat(result.header()).isEqualTo(draft.header(index));
+          assertThat(result.manifest()).extracting(SegmentManifest::draft).isEqualTo(draft);
         }
       }
     }
   }
 
   @Test
-  void normalReadsHeaderAndFooterAndDeepEveryByteInOrder() {
+  void requestedRangesDependOnDepth() {
     var file = LARGE.get(2);
-    var header = Samples.draft(WRITE, WIDE, LARGE_BYTES).header(2);
-    assertThat(wants(Depth.NORMAL, file))
+    var header = ShardSamples.draft(WRITE, WIDE, LARGE_BYTES).header(2);
+    assertThat(requestedRanges(Depth.NORMAL, file))
         .containsExactly(
-            new ShardChecker.Want(0, 4096),
-            new ShardChecker.Want(header.striping().footerOffset(), header.footerBytes()));
-    assertThat(wants(Depth.DEEP, file))
+            new ShardChecker.ReadRange(0, 4096),
+            new ShardChecker.ReadRange(header.layout().footerOffset(), header.footerBytes()));
+    assertThat(requestedRanges(Depth.DEEP, file))
         .containsExactly(
-            new ShardChecker.Want(0, 4096),
-            new ShardChecker.Want(4096, 262_144),
-            new ShardChecker.Want(4096 + 262_144, 262_144),
-            new ShardChecker.Want(4096 + 2 * 262_144, 64 + 501),
-            new ShardChecker.Want(header.striping().footerOffset(), header.footerBytes()));
+            new ShardChecker.ReadRange(0, 4096),
+            new ShardChecker.ReadRange(4096, 262_144),
+            new ShardChecker.ReadRange(4096 + 262_144, 262_144),
+            new ShardChecker.ReadRange(4096 + 2 * 262_144, 64 + 501),
+            new ShardChecker.ReadRange(header.layout().footerOffset(), header.footerBytes()));
   }
 
-  private static List<ShardChecker.Want> wants(Depth depth, byte[] file) {
-    var checker = new ShardChecker(depth, named(WRITE, 2), KEYS, file.length);
-    var wants = new ArrayList<ShardChecker.Want>();
-    for (var want = checker.next(); want != null; want = checker.next()) {
-      wants.add(want);
-      checker.accept(file, (int) want.offset(), want.length());
+  private static List<ShardChecker.ReadRange> requestedRanges(Depth depth, byte[] file) {
+    var checker = new ShardChecker(depth, expectedByName(WRITE, 2), KEYS, file.length);
+    var ranges = new ArrayList<ShardChecker.ReadRange>();
+    for (var range = checker.nextRange(); range != null; range = checker.nextRange()) {
+      ranges.add(range);
+      checker.accept(file, (int) range.offset(), range.length());
     }
-    assertThat(checker.report().verdict()).isEqualTo(ShardCheckStatus.HEALTHY);
-    return wants;
+    assertThat(checker.result().status()).isEqualTo(ShardCheckStatus.HEALTHY);
+    return ranges;
   }
 
   /// Flips one bit per byte. The header, block and footer tests cover every bit.
   @Test
-  void deepFindsAFlippedBitInEveryByte() {
-    for (int at = 0; at < SMALL.length; at++) {
+  void deepDetectsBitFlipInEveryByte() {
+    for (int pos = 0; pos < SMALL.length; pos++) {
       var file = SMALL.clone();
-      file[at] ^= (byte) (1 << at % 8);
-      var report = check(Depth.DEEP, SMALL_EXPECTED, file);
-      assertThat(report.verdict()).as("byte %d", at).isEqualTo(ShardCheckStatus.CORRUPT);
-      assertThat(report.faults().getFirst().offset()).isLessThanOrEqualTo(at);
+      file[pos] ^= (byte) (1 << pos % 8);
+      var result = check(Depth.DEEP, SMALL_EXPECTED, file);
+      assertThat(result.status()).as("byte %d", pos).isEqualTo(ShardCheckStatus.CORRUPT);
+      assertThat(result.defects().getFirst().offset()).isLessThanOrEqualTo(pos);
     }
   }
 
   @Test
-  void deepFindsEveryChangedByteWithoutTheCatalog() {
-    for (int at = 0; at < SMALL.length; at++) {
+  void deepDetectsCorruptionWithoutCatalogHeader() {
+    for (int pos = 0; pos < SMALL.length; pos++) {
       var file = SMALL.clone();
-      file[at] ^= (byte) 0xff;
-      assertThat(check(Depth.DEEP, named(WRITE, 1), file).verdict())
+      file[pos] ^= (byte) 0xff;
+      assertThat(check(Depth.DEEP, expectedByName(WRITE, 1), file).status())
           .isEqualTo(ShardCheckStatus.CORRUPT);
     }
   }
 
   @ParameterizedTest
   @EnumSource(Depth.class)
-  void everyTruncationAndEveryExtensionIsFound(Depth depth) {
+  void detectsTruncationAndExtension(Depth depth) {
     for (int length = 0; length < SMALL.length; length++) {
-      var report = check(depth, SMALL_EXPECTED, Arrays.copyOf(SMALL, length));
-      assertThat(report.verdict()).as("length %d", length).isEqualTo(ShardCheckStatus.CORRUPT);
+      var result = check(depth, SMALL_EXPECTED, Arrays.copyOf(SMALL, length));
+      assertThat(result.status()).as("length %d", length).isEqualTo(ShardCheckStatus.CORRUPT);
     }
     var longer = Arrays.copyOf(SMALL, SMALL.length + 1);
     assertThat(reasons(check(depth, SMALL_EXPECTED, longer))).containsExactly(Reason.WRONG_SIZE);
-    assertThat(check(depth, SMALL_EXPECTED, longer).verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
+    assertThat(check(depth, SMALL_EXPECTED, longer).status()).isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
   @Test
-  void namesTheBlocksThatAreBad() {
+  void reportsCorruptBlockNumber() {
     var file = LARGE.getFirst().clone();
     file[4096 + 262_144 + 5000] ^= 1;
-    assertThat(check(Depth.DEEP, named(WRITE, 0), file).faults())
+    assertThat(check(Depth.DEEP, expectedByName(WRITE, 0), file).defects())
         .containsExactly(new ShardDefect(Reason.BLOCK_CHECKSUM, 4096 + 262_144, 1));
-    assertThat(check(Depth.NORMAL, named(WRITE, 0), file).verdict())
+    assertThat(check(Depth.NORMAL, expectedByName(WRITE, 0), file).status())
         .isEqualTo(ShardCheckStatus.HEALTHY);
   }
 
   @Test
-  void soundBlocksInEachOthersPlaceAreFound() {
+  void detectsSwappedBlocks() {
     var file = LARGE.getFirst().clone();
     System.arraycopy(LARGE.getFirst(), 4096, file, 4096 + 262_144, 262_144);
     System.arraycopy(LARGE.getFirst(), 4096 + 262_144, file, 4096, 262_144);
-    var report = check(Depth.DEEP, named(WRITE, 0), file);
-    assertThat(reasons(report)).containsExactly(Reason.BLOCK_MISPLACED, Reason.BLOCK_MISPLACED);
-    assertThat(report.verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
+    var result = check(Depth.DEEP, expectedByName(WRITE, 0), file);
+    assertThat(reasons(result)).containsExactly(Reason.BLOCK_MISPLACED, Reason.BLOCK_MISPLACED);
+    assertThat(result.status()).isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
   @Test
-  void blocksAreJudgedUnderABrokenHeader() {
+  void checksBlocksWithCatalogHeaderWhenHeaderIsCorrupt() {
     var file = LARGE.getFirst().clone();
     file[20] ^= 1;
-    var expected = Expected.of(Samples.draft(WRITE, WIDE, LARGE_BYTES).header(0));
-    var report = check(Depth.DEEP, expected, file);
-    assertThat(reasons(report)).containsExactly(Reason.HEADER_CHECKSUM);
-    assertThat(report.manifest()).isNotNull();
-    assertThat(report.manifestOnly()).isTrue();
-    assertThat(check(Depth.FORENSIC, expected, file).manifestOnly()).isTrue();
-    assertThat(check(Depth.NORMAL, expected, file).manifestOnly()).isFalse();
+    var expected = ExpectedShard.of(ShardSamples.draft(WRITE, WIDE, LARGE_BYTES).header(0));
+    var result = check(Depth.DEEP, expected, file);
+    assertThat(reasons(result)).containsExactly(Reason.HEADER_CHECKSUM);
+    assertThat(result.manifest()).isNotNull();
+    assertThat(result.isMetadataOnlyDamage()).isTrue();
+    assertThat(check(Depth.FORENSIC, expected, file).isMetadataOnlyDamage()).isTrue();
+    assertThat(check(Depth.NORMAL, expected, file).isMetadataOnlyDamage()).isFalse();
     file[4096 + 70] ^= 1;
-    assertThat(check(Depth.DEEP, expected, file).manifestOnly()).isFalse();
+    assertThat(check(Depth.DEEP, expected, file).isMetadataOnlyDamage()).isFalse();
   }
 
   @Test
-  void aFooterTellsTheLayoutUnderABrokenHeader() {
+  void recoversLayoutFromFooterWhenHeaderIsCorrupt() {
     var file = LARGE.get(2).clone();
     file[20] ^= 1;
-    var byName = named(WRITE, 2);
-    var blind = check(Depth.DEEP, byName, file);
-    assertThat(reasons(blind)).containsExactly(Reason.HEADER_CHECKSUM);
-    assertThat(blind.blocksSound()).isFalse();
+    var byName = expectedByName(WRITE, 2);
+    var withoutHeader = check(Depth.DEEP, byName, file);
+    assertThat(reasons(withoutHeader)).containsExactly(Reason.HEADER_CHECKSUM);
+    assertThat(withoutHeader.blocksIntact()).isFalse();
     int length =
-        ShardFooter.lengthByTrailer(Arrays.copyOfRange(file, file.length - 48, file.length));
+        ShardFooter.lengthFromTrailer(Arrays.copyOfRange(file, file.length - 48, file.length));
     var footer = Arrays.copyOfRange(file, file.length - length, file.length);
-    var learnt = byName.learn(footer, KEYS);
-    assertThat(learnt.header()).isEqualTo(Samples.draft(WRITE, WIDE, LARGE_BYTES).header(2));
-    assertThat(check(Depth.DEEP, learnt, file).manifestOnly()).isTrue();
-    assertThat(named(OTHER_WRITE, 2).learn(footer, KEYS).header()).isNull();
-    assertThat(named(WRITE, 3).learn(footer, KEYS).header()).isNull();
-    assertThat(byName.learn(footer, KeyRing.of(Samples.OTHER_KEY)).header()).isNull();
-    assertThat(ShardFooter.lengthByTrailer(new byte[48])).isEqualTo(-1);
-    assertThat(ShardFooter.lengthByTrailer(new byte[47])).isEqualTo(-1);
+    var recovered = byName.withHeaderFromFooter(footer, KEYS);
+    assertThat(recovered.header())
+        .isEqualTo(ShardSamples.draft(WRITE, WIDE, LARGE_BYTES).header(2));
+    assertThat(check(Depth.DEEP, recovered, file).isMetadataOnlyDamage()).isTrue();
+    assertThat(expectedByName(OTHER_WRITE, 2).withHeaderFromFooter(footer, KEYS).header()).isNull();
+    assertThat(expectedByName(WRITE, 3).withHeaderFromFooter(footer, KEYS).header()).isNull();
+    assertThat(byName.withHeaderFromFooter(footer, KeyRing.of(ShardSamples.OTHER_KEY)).header())
+        .isNull();
+    assertThat(ShardFooter.lengthFromTrailer(new byte[48])).isEqualTo(-1);
+    assertThat(ShardFooter.lengthFromTrailer(new byte[47])).isEqualTo(-1);
   }
 
   @Test
-  void aDamagedOrMissingFooterOverSoundBlocksIsOfTheManifestAlone() {
+  void damagedFooterIsMetadataOnlyDamage() {
     var damaged = SMALL.clone();
     damaged[SMALL.length - 5] ^= 1;
-    var report = check(Depth.DEEP, SMALL_EXPECTED, damaged);
-    assertThat(report.manifestOnly()).isTrue();
-    assertThat(report.footerMissing()).isFalse();
-    assertThat(report.detail()).isEqualTo("footer mac at 4460");
-    var cut = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 364));
-    assertThat(cut.manifestOnly()).isTrue();
-    assertThat(cut.footerMissing()).isTrue();
-    assertThat(cut.detail()).isEqualTo("wrong size at 4460, 1 more");
-    var deeper = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 363));
-    assertThat(deeper.manifestOnly()).isFalse();
-    assertThat(deeper.footerMissing()).isTrue();
+    var result = check(Depth.DEEP, SMALL_EXPECTED, damaged);
+    assertThat(result.isMetadataOnlyDamage()).isTrue();
+    assertThat(result.footerMissing()).isFalse();
+    assertThat(result.detail()).isEqualTo("footer mac at 4460");
+    var truncated = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 364));
+    assertThat(truncated.isMetadataOnlyDamage()).isTrue();
+    assertThat(truncated.footerMissing()).isTrue();
+    assertThat(truncated.detail()).isEqualTo("wrong size at 4460, 1 more");
+    var truncatedInBlock = check(Depth.DEEP, SMALL_EXPECTED, Arrays.copyOf(SMALL, 4096 + 363));
+    assertThat(truncatedInBlock.isMetadataOnlyDamage()).isFalse();
+    assertThat(truncatedInBlock.footerMissing()).isTrue();
     assertThat(check(Depth.DEEP, SMALL_EXPECTED, SMALL).detail()).isNull();
   }
 
   @Test
-  void aSoundShardOfAnotherWriteIsStaleOnlyAfterEveryBlock() {
-    var expected = named(OTHER_WRITE, 1);
-    assertThat(check(Depth.DEEP, expected, SMALL).verdict()).isEqualTo(ShardCheckStatus.STALE);
-    assertThat(check(Depth.FORENSIC, expected, SMALL).verdict()).isEqualTo(ShardCheckStatus.STALE);
+  void otherWriteIsStaleOnlyIfAllBlocksVerify() {
+    var expected = expectedByName(OTHER_WRITE, 1);
+    assertThat(check(Depth.DEEP, expected, SMALL).status()).isEqualTo(ShardCheckStatus.STALE);
+    assertThat(check(Depth.FORENSIC, expected, SMALL).status()).isEqualTo(ShardCheckStatus.STALE);
     var normal = check(Depth.NORMAL, expected, SMALL);
-    assertThat(normal.verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
+    assertThat(normal.status()).isEqualTo(ShardCheckStatus.CORRUPT);
     assertThat(normal.mayBeStale()).isTrue();
-    for (int at = 0; at < SMALL.length; at += 3) {
+    for (int pos = 0; pos < SMALL.length; pos += 3) {
       var file = SMALL.clone();
-      file[at] ^= 0x10;
-      assertThat(check(Depth.DEEP, expected, file).verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
+      file[pos] ^= 0x10;
+      assertThat(check(Depth.DEEP, expected, file).status()).isEqualTo(ShardCheckStatus.CORRUPT);
     }
   }
 
   @ParameterizedTest
   @EnumSource(Depth.class)
-  void theRightWriteUnderTheWrongIndexIsCorrupt(Depth depth) {
-    var report = check(depth, named(WRITE, 2), SMALL);
-    assertThat(report.verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
-    assertThat(reasons(report)).containsExactly(Reason.OTHER_INDEX);
-    assertThat(report.mayBeStale()).isFalse();
+  void wrongIndexIsCorrupt(Depth depth) {
+    var result = check(depth, expectedByName(WRITE, 2), SMALL);
+    assertThat(result.status()).isEqualTo(ShardCheckStatus.CORRUPT);
+    assertThat(reasons(result)).containsExactly(Reason.OTHER_INDEX);
+    assertThat(result.mayBeStale()).isFalse();
   }
 
   @ParameterizedTest
   @EnumSource(Depth.class)
-  void anUnknownKeyIsUnknownAndNeitherHealthyNorDamage(Depth depth) {
-    for (var expected : List.of(SMALL_EXPECTED, named(OTHER_WRITE, 1))) {
-      var report = ShardChecker.check(depth, expected, KeyRing.of(Samples.OTHER_KEY), SMALL);
-      assertThat(report.verdict()).isEqualTo(ShardCheckStatus.UNKNOWN);
-      assertThat(report.manifest()).isNull();
+  void unknownKeyYieldsUnknownStatus(Depth depth) {
+    for (var expected : List.of(SMALL_EXPECTED, expectedByName(OTHER_WRITE, 1))) {
+      var result = ShardChecker.check(depth, expected, KeyRing.of(ShardSamples.OTHER_KEY), SMALL);
+      assertThat(result.status()).isEqualTo(ShardCheckStatus.UNKNOWN);
+      assertThat(result.manifest()).isNull();
     }
   }
 
   @Test
-  void aBadBlockIsCorruptUnderAnyKey() {
+  void badBlockIsCorruptEvenWithUnknownKey() {
     var file = SMALL.clone();
     file[4096 + 100] ^= 1;
     assertThat(
-            ShardChecker.check(Depth.DEEP, SMALL_EXPECTED, KeyRing.of(Samples.OTHER_KEY), file)
-                .verdict())
+            ShardChecker.check(Depth.DEEP, SMALL_EXPECTED, KeyRing.of(ShardSamples.OTHER_KEY), file)
+                .status())
         .isEqualTo(ShardCheckStatus.CORRUPT);
   }
 
   @Test
-  void aHeaderOfALaterFormatIsUnknown() {
+  void newerHeaderFormatYieldsUnknownStatus() {
     var file = SMALL.clone();
     file[9] = 2;
     file[1000] = 1;
-    var sum = new CRC32C();
-    sum.update(file, 0, 124);
-    ByteBuffer.wrap(file).putInt(124, (int) sum.getValue());
-    assertThat(check(Depth.DEEP, SMALL_EXPECTED, file).verdict())
+    var checksum = new CRC32C();
+    checksum.update(file, 0, 124);
+    ByteBuffer.wrap(file).putInt(124, (int) checksum.getValue());
+    assertThat(check(Depth.DEEP, SMALL_EXPECTED, file).status())
         .isEqualTo(ShardCheckStatus.UNKNOWN);
   }
 
   @Test
-  void anotherLengthThanTheRowTellsIsCorrupt() {
-    var expected = Expected.of(Samples.draft(WRITE, COPIES, 301).header(1));
+  void lengthDifferingFromCatalogIsCorrupt() {
+    var expected = ExpectedShard.of(ShardSamples.draft(WRITE, COPIES, 301).header(1));
     assertThat(reasons(check(Depth.NORMAL, expected, SMALL)))
         .containsExactly(Reason.HEADER_MISMATCH);
   }
 
   @Test
-  void aSoundFooterOfAnotherWriteIsCorrupt() {
-    var other = Samples.files(OTHER_WRITE, COPIES, Samples.data(300)).get(1);
-    int footerAt = 4096 + 364;
+  void footerOfOtherWriteIsCorrupt() {
+    var other = ShardSamples.shardFiles(OTHER_WRITE, COPIES, ShardSamples.data(300)).get(1);
+    int footerOffset = 4096 + 364;
     var mixed =
-        Samples.concat(
-            Arrays.copyOf(SMALL, footerAt), Arrays.copyOfRange(other, footerAt, other.length));
+        ShardSamples.concat(
+            Arrays.copyOf(SMALL, footerOffset),
+            Arrays.copyOfRange(other, footerOffset, other.length));
     assertThat(reasons(check(Depth.NORMAL, SMALL_EXPECTED, mixed)))
         .containsExactly(Reason.FOOTER_MISMATCH);
   }
 
   /// Blocks with valid checksums and identity but different data are detectable only by digest.
   @Test
-  void forensicComparesTheWholeShardWithTheManifest() {
-    var data = Samples.data(300);
+  void forensicComparesShardDigestWithManifest() {
+    var data = ShardSamples.data(300);
     data[7]++;
-    var other = Samples.files(WRITE, COPIES, data).get(1);
-    int footerAt = 4096 + 364;
+    var other = ShardSamples.shardFiles(WRITE, COPIES, data).get(1);
+    int footerOffset = 4096 + 364;
     var mixed =
-        Samples.concat(
-            Arrays.copyOf(other, footerAt), Arrays.copyOfRange(SMALL, footerAt, SMALL.length));
-    assertThat(check(Depth.DEEP, SMALL_EXPECTED, mixed).verdict())
+        ShardSamples.concat(
+            Arrays.copyOf(other, footerOffset),
+            Arrays.copyOfRange(SMALL, footerOffset, SMALL.length));
+    assertThat(check(Depth.DEEP, SMALL_EXPECTED, mixed).status())
         .isEqualTo(ShardCheckStatus.HEALTHY);
-    var report = check(Depth.FORENSIC, SMALL_EXPECTED, mixed);
-    assertThat(report.verdict()).isEqualTo(ShardCheckStatus.CORRUPT);
-    assertThat(reasons(report)).containsExactly(Reason.DIGEST_MISMATCH);
+    var result = check(Depth.FORENSIC, SMALL_EXPECTED, mixed);
+    assertThat(result.status()).isEqualTo(ShardCheckStatus.CORRUPT);
+    assertThat(reasons(result)).containsExactly(Reason.DIGEST_MISMATCH);
   }
 
   @Test
-  void aNameThatIsNotThereIsMissingOnlyUnderAVerifiedMarker() {
-    assertThat(ShardCheckStatus.ofAbsentName(true)).isEqualTo(ShardCheckStatus.MISSING);
-    assertThat(ShardCheckStatus.ofAbsentName(false)).isEqualTo(ShardCheckStatus.UNREACHABLE);
+  void notFoundIsMissingOnlyAfterMarkerVerification() {
+    assertThat(ShardCheckStatus.classifyNotFound(true)).isEqualTo(ShardCheckStatus.MISSING);
+    assertThat(ShardCheckStatus.classifyNotFound(false)).isEqualTo(ShardCheckStatus.UNREACHABLE);
   }
 
   @Test
-  void aReportOfManyFaultsIsBoundedButCountsThemAll() {
+  void capsDefectListButCountsAll() {
     var geometry = new ErasureGeometry(1, 0);
     int blocks = 300;
     var header = ShardHeader.of(WRITE, 0, new StripeLayout(geometry, blocks * 262_080L), 500);
-    var checker = new ShardChecker(Depth.DEEP, Expected.of(header), KEYS, header.fileBytes());
-    var zeros = new byte[ShardChecker.MAX_WANT_BYTES];
-    checker.accept(header.encodeFileHead(), 0, 4096);
-    for (var want = checker.next(); want != null; want = checker.next()) {
-      checker.accept(zeros, 0, want.length());
+    var checker = new ShardChecker(Depth.DEEP, ExpectedShard.of(header), KEYS, header.fileBytes());
+    var zeros = new byte[ShardChecker.MAX_READ_BYTES];
+    checker.accept(header.encodePadded(), 0, 4096);
+    for (var range = checker.nextRange(); range != null; range = checker.nextRange()) {
+      checker.accept(zeros, 0, range.length());
     }
-    assertThat(checker.report().faultCount()).isEqualTo(blocks + 1);
-    assertThat(checker.report().faults()).hasSize(ShardChecker.MAX_FAULTS);
+    assertThat(checker.result().defectCount()).isEqualTo(blocks + 1);
+    assertThat(checker.result().defects()).hasSize(ShardChecker.MAX_DEFECTS);
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
-  void anyBytesAreJudged(long seed) {
+  void arbitraryInputNeverThrows(long seed) {
     var random = new Random(seed);
     for (int round = 0; round < 500; round++) {
       var file = new byte[random.nextInt(2 * SMALL.length)];
       random.nextBytes(file);
-      int sound = random.nextInt(Math.min(file.length, SMALL.length) + 1);
-      System.arraycopy(SMALL, 0, file, 0, sound);
-      if (sound >= 128 && random.nextBoolean()) {
+      int intact = random.nextInt(Math.min(file.length, SMALL.length) + 1);
+      System.arraycopy(SMALL, 0, file, 0, intact);
+      if (intact >= 128 && random.nextBoolean()) {
         file[8 + random.nextInt(116)] = (byte) random.nextInt();
-        var sum = new CRC32C();
-        sum.update(file, 0, 124);
-        ByteBuffer.wrap(file).putInt(124, (int) sum.getValue());
+        var checksum = new CRC32C();
+        checksum.update(file, 0, 124);
+        ByteBuffer.wrap(file).putInt(124, (int) checksum.getValue());
       }
       assertThat(
-              check(random.nextBoolean() ? Depth.NORMAL : Depth.FORENSIC, named(WRITE, 1), file)
-                  .verdict())
+              check(
+                      random.nextBoolean() ? Depth.NORMAL : Depth.FORENSIC,
+                      expectedByName(WRITE, 1),
+                      file)
+                  .status())
           .isIn(ShardCheckStatus.CORRUPT, ShardCheckStatus.UNKNOWN);
     }
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6})
-  void aStreamIsJudgedLikeTheFile(long seed) {
+  void streamingCheckMatchesInMemoryCheck(long seed) {
     var random = new Random(seed);
     var file = LARGE.get(random.nextInt(3));
     for (var depth : Depth.values()) {
       int length = random.nextBoolean() ? file.length : random.nextInt(file.length);
-      var cut = Arrays.copyOf(file, length);
+      var truncated = Arrays.copyOf(file, length);
       if (length > 0 && random.nextBoolean()) {
-        cut[random.nextInt(length)] ^= 1;
+        truncated[random.nextInt(length)] ^= 1;
       }
-      var expected = Expected.of(Samples.draft(WRITE, WIDE, LARGE_BYTES).header(1));
+      var expected = ExpectedShard.of(ShardSamples.draft(WRITE, WIDE, LARGE_BYTES).header(1));
       var stream = new StreamingShardChecker(new ShardChecker(depth, expected, KEYS, length));
-      for (int at = 0; at < length; ) {
-        int piece = Math.min(length - at, 1 + random.nextInt(300_000));
-        stream.feed(cut, at, piece);
-        at += piece;
+      for (int pos = 0; pos < length; ) {
+        int piece = Math.min(length - pos, 1 + random.nextInt(300_000));
+        stream.feed(truncated, pos, piece);
+        pos += piece;
       }
-      assertThat(stream.finish()).isEqualTo(check(depth, expected, cut));
+      assertThat(stream.finish()).isEqualTo(check(depth, expected, truncated));
     }
   }
 }

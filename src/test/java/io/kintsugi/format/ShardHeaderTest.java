@@ -12,10 +12,11 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 final class ShardHeaderTest {
   private static final ShardHeader HEADER =
-      ShardHeader.of(Samples.WRITE, 7, new StripeLayout(new ErasureGeometry(6, 2), 131_073), 1234);
+      ShardHeader.of(
+          ShardSamples.WRITE, 7, new StripeLayout(new ErasureGeometry(6, 2), 131_073), 1234);
 
   @Test
-  void standsByteForByteWhereTheFormatSays() {
+  void layoutMatchesSpecification() {
     assertThat(HexFormat.of().formatHex(HEADER.encode(), 0, 56))
         .isEqualTo(
             "4b54534753485244" // KTSGSHRD
@@ -28,11 +29,11 @@ final class ShardHeaderTest {
                 + "00000001" // blocks
                 + "00005556" // last cell
                 + "000004d2"); // footer bytes
-    assertThat(HEADER.encodeFileHead()).hasSize(4096).startsWith(HEADER.encode());
+    assertThat(HEADER.encodePadded()).hasSize(4096).startsWith(HEADER.encode());
   }
 
   @Test
-  void isReadAsItWasWritten() {
+  void roundTrips() {
     var bytes = new byte[200];
     System.arraycopy(HEADER.encode(), 0, bytes, 50, 128);
     assertThat(ShardHeader.decode(bytes, 50)).isEqualTo(new ShardHeader.Decoded.Ok(HEADER));
@@ -40,7 +41,7 @@ final class ShardHeaderTest {
   }
 
   @Test
-  void noFlippedBitPasses() {
+  void detectsBitFlips() {
     for (int bit = 0; bit < 128 * 8; bit++) {
       var bytes = HEADER.encode();
       bytes[bit / 8] ^= (byte) (1 << bit % 8);
@@ -71,24 +72,23 @@ final class ShardHeaderTest {
     "56, 1, BAD_FIELDS",
     "123, 1, BAD_FIELDS"
   })
-  void fieldsThatContradictEachOtherOrAreUnnamedAreRefused(
-      int at, int value, ShardHeader.Problem problem) {
+  void decodeRejectsInconsistentOrReservedFields(int pos, int value, ShardHeader.Problem problem) {
     var bytes = HEADER.encode();
-    bytes[at] = (byte) value;
-    var sum = new CRC32C();
-    sum.update(bytes, 0, 124);
-    ByteBuffer.wrap(bytes).putInt(124, (int) sum.getValue());
+    bytes[pos] = (byte) value;
+    var checksum = new CRC32C();
+    checksum.update(bytes, 0, 124);
+    ByteBuffer.wrap(bytes).putInt(124, (int) checksum.getValue());
     assertThat(ShardHeader.decode(bytes, 0)).isEqualTo(bad(problem));
   }
 
   @Test
-  void cannotBeMadeOfFieldsThatContradictEachOther() {
-    assertThatThrownBy(() -> new ShardHeader(Samples.WRITE, 0, 1, 0, 10, 1, 9, 500))
+  void constructorRejectsInconsistentFields() {
+    assertThatThrownBy(() -> new ShardHeader(ShardSamples.WRITE, 0, 1, 0, 10, 1, 9, 500))
         .isInstanceOf(IllegalArgumentException.class);
     assertThatThrownBy(() -> HEADER.withIndex(8)).isInstanceOf(IllegalArgumentException.class);
   }
 
   private static ShardHeader.Decoded bad(ShardHeader.Problem problem) {
-    return new ShardHeader.Decoded.Bad(problem);
+    return new ShardHeader.Decoded.Invalid(problem);
   }
 }

@@ -16,23 +16,23 @@ final class StoragePathsTest {
       "objects/211/fedcba987654321000000000000001ff.07.00000000000000010000000000000002";
 
   @Test
-  void aShardLiesInTheLeafOfItsWrite() {
-    assertThat(StoragePaths.shard(WRITE, 7, ATTEMPT)).isEqualTo(PATH);
+  void shardPathUsesPartitionOfWrite() {
+    assertThat(StoragePaths.shardPath(WRITE, 7, ATTEMPT)).isEqualTo(PATH);
     assertThat(StoragePaths.parse(PATH)).contains(new ShardName(WRITE, 7, ATTEMPT));
     assertThat(StoragePaths.parseFileName(PATH.substring(12)))
         .contains(new ShardName(WRITE, 7, ATTEMPT));
   }
 
   @Test
-  void neighboursShareALeafAndTheLeafWrapsAround() {
-    assertThat(StoragePaths.leaf(new WriteId(5, 0))).isEqualTo("005");
-    assertThat(StoragePaths.leaf(new WriteId(5, 255))).isEqualTo("005");
-    assertThat(StoragePaths.leaf(new WriteId(5, 256))).isEqualTo("006");
-    assertThat(StoragePaths.leaf(new WriteId(-1, 256))).isEqualTo("000");
-    assertThat(StoragePaths.leaf(new WriteId(0, -1))).isEqualTo("fff");
-    assertThat(StoragePaths.leaf(4095)).isEqualTo("fff");
-    assertThat(StoragePaths.isLeaf("0af")).isTrue();
-    assertThat(List.of("0AF", "0af0", "..", "")).noneMatch(StoragePaths::isLeaf);
+  void consecutiveWritesSharePartitionAndWrapAround() {
+    assertThat(StoragePaths.partition(new WriteId(5, 0))).isEqualTo("005");
+    assertThat(StoragePaths.partition(new WriteId(5, 255))).isEqualTo("005");
+    assertThat(StoragePaths.partition(new WriteId(5, 256))).isEqualTo("006");
+    assertThat(StoragePaths.partition(new WriteId(-1, 256))).isEqualTo("000");
+    assertThat(StoragePaths.partition(new WriteId(0, -1))).isEqualTo("fff");
+    assertThat(StoragePaths.partition(4095)).isEqualTo("fff");
+    assertThat(StoragePaths.isPartition("0af")).isTrue();
+    assertThat(List.of("0AF", "0af0", "..", "")).noneMatch(StoragePaths::isPartition);
   }
 
   @ParameterizedTest
@@ -50,12 +50,12 @@ final class StoragePathsTest {
         "/objects/211/fedcba987654321000000000000001ff.07.00000000000000010000000000000002",
         "objects/./211/fedcba987654321000000000000001ff.07.00000000000000010000000000000002"
       })
-  void whatIsNoShardsNameIsNotTakenForOne(String path) {
+  void rejectsInvalidShardPaths(String path) {
     assertThat(StoragePaths.parse(path)).isEmpty();
   }
 
   @Test
-  void aWriteIdIsItsTextAndItsBytesAndSortsByThem() {
+  void writeIdRoundTripsAndSortsUnsigned() {
     assertThat(WRITE).hasToString("fedcba987654321000000000000001ff");
     assertThat(WriteId.parse(WRITE.toString())).isEqualTo(WRITE);
     assertThat(WriteId.read(WRITE.bytes(), 0)).isEqualTo(WRITE);

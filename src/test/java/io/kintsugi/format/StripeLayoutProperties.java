@@ -36,21 +36,21 @@ final class StripeLayoutProperties {
 
   @ParameterizedTest
   @MethodSource("geometries")
-  void everyByteOfASegmentLiesInExactlyOneCell(ErasureGeometry geometry) {
+  void everyByteMapsToExactlyOneCell(ErasureGeometry geometry) {
     for (long size : sizes(geometry.k())) {
       if (size > 1L << 24) {
         continue;
       }
-      var striping = new StripeLayout(geometry, size);
+      var layout = new StripeLayout(geometry, size);
       long total = 0;
-      for (int s = 0; s < striping.stripes(); s++) {
-        assertThat(striping.stripeOffset(s)).isEqualTo(total);
+      for (int s = 0; s < layout.stripes(); s++) {
+        assertThat(layout.stripeOffset(s)).isEqualTo(total);
         int inCells = 0;
         for (int i = 0; i < geometry.k(); i++) {
-          inCells += striping.dataBytes(s, i);
+          inCells += layout.dataBytes(s, i);
         }
-        assertThat(inCells).isEqualTo(striping.stripeBytes(s)).isPositive();
-        assertThat(striping.cellBytes(s)).isBetween(1, StripeLayout.PAYLOAD_BYTES);
+        assertThat(inCells).isEqualTo(layout.stripeBytes(s)).isPositive();
+        assertThat(layout.cellBytes(s)).isBetween(1, StripeLayout.PAYLOAD_BYTES);
         total += inCells;
       }
       assertThat(total).isEqualTo(size);
@@ -59,46 +59,46 @@ final class StripeLayoutProperties {
 
   @ParameterizedTest
   @MethodSource("geometries")
-  void onlyTheLastBlockIsShortAndTheFooterFollowsItAtOnce(ErasureGeometry geometry) {
+  void onlyLastBlockIsShortAndFooterFollowsIt(ErasureGeometry geometry) {
     for (long size : sizes(geometry.k())) {
-      var striping = new StripeLayout(geometry, size);
-      int stripes = striping.stripes();
+      var layout = new StripeLayout(geometry, size);
+      int stripes = layout.stripes();
       long fromSize = Math.ceilDiv(size, geometry.k() * 262_080L);
       assertThat((long) stripes).isEqualTo(fromSize);
       if (stripes == 0) {
-        assertThat(striping.footerOffset()).isEqualTo(4096);
-        assertThat(striping.lastCell()).isZero();
+        assertThat(layout.footerOffset()).isEqualTo(4096);
+        assertThat(layout.lastCellBytes()).isZero();
         continue;
       }
-      assertThat(striping.blockOffset(stripes - 1)).isEqualTo(4096 + (stripes - 1) * 262_144L);
-      assertThat(striping.footerOffset())
-          .isEqualTo(striping.blockOffset(stripes - 1) + striping.blockBytes(stripes - 1));
-      assertThat(striping.shardFileBytes(77)).isEqualTo(striping.footerOffset() + 77);
+      assertThat(layout.blockOffset(stripes - 1)).isEqualTo(4096 + (stripes - 1) * 262_144L);
+      assertThat(layout.footerOffset())
+          .isEqualTo(layout.blockOffset(stripes - 1) + layout.blockBytes(stripes - 1));
+      assertThat(layout.shardFileBytes(77)).isEqualTo(layout.footerOffset() + 77);
       if (stripes > 1) {
-        assertThat(striping.blockBytes(0)).isEqualTo(262_144);
-        assertThat(striping.blockBytes(stripes - 2)).isEqualTo(262_144);
+        assertThat(layout.blockBytes(0)).isEqualTo(262_144);
+        assertThat(layout.blockBytes(stripes - 2)).isEqualTo(262_144);
       }
     }
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
-  void aRangeNamesExactlyTheStripesAndShardsThatHoldIt(long seed) {
+  void rangeResolvesToOverlappingStripesAndShards(long seed) {
     var random = new Random(seed);
     for (var geometry : geometries().toList()) {
       long size = 1 + random.nextLong(3L * geometry.k() * 262_080);
-      var striping = new StripeLayout(geometry, size);
+      var layout = new StripeLayout(geometry, size);
       long offset = random.nextLong(size);
       long length = 1 + random.nextLong(size - offset);
-      var range = striping.range(offset, length);
+      var range = layout.range(offset, length);
       long covered = 0;
       for (int s = range.firstStripe(); s <= range.lastStripe(); s++) {
         int from = range.from(s);
         int to = range.to(s);
         assertThat(to).isGreaterThan(from);
-        assertThat(striping.stripeOffset(s) + from).isEqualTo(offset + covered);
+        assertThat(layout.stripeOffset(s) + from).isEqualTo(offset + covered);
         covered += to - from;
-        int cell = striping.cellBytes(s);
+        int cell = layout.cellBytes(s);
         assertThat(from).isBetween(range.firstShard(s) * cell, (range.firstShard(s) + 1) * cell);
         assertThat(to - 1).isBetween(range.lastShard(s) * cell, (range.lastShard(s) + 1) * cell);
         assertThat(range.lastShard(s)).isLessThan(geometry.k());
@@ -108,17 +108,17 @@ final class StripeLayoutProperties {
   }
 
   @Test
-  void aRangeThatIsEmptyOrLeavesTheSegmentIsRefused() {
-    var striping = new StripeLayout(new ErasureGeometry(2, 1), 100);
+  void rejectsEmptyOrOutOfBoundsRange() {
+    var layout = new StripeLayout(new ErasureGeometry(2, 1), 100);
     for (long[] wrong : new long[][] {{0, 0}, {-1, 2}, {100, 1}, {99, 2}, {0, Long.MAX_VALUE}}) {
-      assertThatThrownBy(() -> striping.range(wrong[0], wrong[1]))
+      assertThatThrownBy(() -> layout.range(wrong[0], wrong[1]))
           .isInstanceOf(IllegalArgumentException.class);
     }
-    assertThatThrownBy(() -> striping.stripeBytes(1)).isInstanceOf(IndexOutOfBoundsException.class);
+    assertThatThrownBy(() -> layout.stripeBytes(1)).isInstanceOf(IndexOutOfBoundsException.class);
   }
 
   @Test
-  void aSmallSegmentIsPlainCopies() {
+  void smallSegmentsAreReplicated() {
     var wide = new ErasureGeometry(6, 2);
     assertThat(wide.forSize(0)).isEqualTo(new ErasureGeometry(1, 2));
     assertThat(wide.forSize(131_072)).isEqualTo(new ErasureGeometry(1, 2));
@@ -127,12 +127,12 @@ final class StripeLayoutProperties {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2, 1000, 131_072, 131_073, 262_079, 262_080, 262_081, 524_160})
-  void theSizeFunctionEqualsTheBytesWritten(int size) {
+  void predictedFileSizeMatchesBytesWritten(int size) {
     for (var geometry : List.of(new ErasureGeometry(1, 2), new ErasureGeometry(2, 1))) {
-      var draft = Samples.draft(Samples.WRITE, geometry, size);
-      for (var file : Samples.files(draft, Samples.data(size), Samples.KEY)) {
+      var draft = ShardSamples.draft(ShardSamples.WRITE, geometry, size);
+      for (var file : ShardSamples.shardFiles(draft, ShardSamples.data(size), ShardSamples.KEY)) {
         assertThat((long) file.length)
-            .isEqualTo(draft.striping().shardFileBytes(draft.footerBytes()))
+            .isEqualTo(draft.layout().shardFileBytes(draft.footerBytes()))
             .isEqualTo(draft.header(0).fileBytes());
       }
     }

@@ -4,18 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.GcContract;
-import io.kintsugi.contract.GcContract.BrakeMoved;
-import io.kintsugi.contract.GcContract.Collection;
-import io.kintsugi.contract.GcContract.Compaction;
-import io.kintsugi.contract.GcContract.GetCollection;
-import io.kintsugi.contract.GcContract.OrphansDoubted;
-import io.kintsugi.contract.GcContract.ReviewBrake;
-import io.kintsugi.contract.GcContract.RunCollection;
+import io.kintsugi.contract.GcContract.CompactionStats;
+import io.kintsugi.contract.GcContract.GcReport;
+import io.kintsugi.contract.GcContract.GetGcReport;
+import io.kintsugi.contract.GcContract.LeaveSafeMode;
+import io.kintsugi.contract.GcContract.OrphanLimitExceeded;
+import io.kintsugi.contract.GcContract.RunGc;
+import io.kintsugi.contract.GcContract.SafeModeState;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
-import io.kintsugi.contract.catalog.CatalogGcContract.NamesJudged;
-import io.kintsugi.contract.catalog.CatalogGcContract.Remnant;
-import io.kintsugi.contract.catalog.CatalogGcContract.Verdict;
+import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
+import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
+import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
 import io.kintsugi.contract.model.PackLocation;
@@ -43,14 +43,14 @@ import org.junit.jupiter.api.Timeout;
 /// Tests garbage collection against a fake catalog and two fake origins (T12, T18, F13).
 @Timeout(60)
 class GcVerticleTest {
-  private static final int TRIES = 5_000;
+  private static final int MAX_POLLS = 5_000;
   private static final long SESSION = 0x0123456789abcdefL;
 
   private final Vertx vertx = Vertx.vertx();
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
-  private final PlayedStore store = new PlayedStore(bus);
-  private final List<BrakeMoved> brakes = new CopyOnWriteArrayList<>();
-  private final List<OrphansDoubted> doubts = new CopyOnWriteArrayList<>();
+  private final GcFakeStore store = new GcFakeStore(bus);
+  private final List<SafeModeState> safeModeEvents = new CopyOnWriteArrayList<>();
+  private final List<OrphanLimitExceeded> orphanLimitEvents = new CopyOnWriteArrayList<>();
 
   @AfterEach
   void close() {
@@ -62,42 +62,42 @@ class GcVerticleTest {
     deploy(100_000);
   }
 
-  private void deploy(int namesPerSecond) {
-    bus.subscribe(GcContract.BRAKE_MOVED, brakes::add);
-    bus.subscribe(GcContract.ORPHANS_DOUBTED, doubts::add);
+  private void deploy(int filesPerSecond) {
+    bus.subscribe(GcContract.SAFE_MODE_CHANGED, safeModeEvents::add);
+    bus.subscribe(GcContract.ORPHAN_LIMIT_EXCEEDED, orphanLimitEvents::add);
     bus.registered().await();
     var config =
-        new JsonObject().put("periodMillis", 3_600_000).put("namesPerSecond", namesPerSecond);
+        new JsonObject().put("periodMillis", 3_600_000).put("namesPerSecond", filesPerSecond);
     vertx.deployVerticle(new GcVerticle(), new DeploymentOptions().setConfig(config)).await();
   }
 
-  private Collection run() {
-    return run(new RunCollection(null));
+  private GcReport run() {
+    return run(new RunGc(null));
   }
 
-  private Collection run(RunCollection request) {
-    bus.request(GcContract.RUN_COLLECTION, request).await();
-    until(() -> !collection().running());
-    return collection();
+  private GcReport run(RunGc request) {
+    bus.request(GcContract.RUN_GC, request).await();
+    awaitCondition(() -> !report().running());
+    return report();
   }
 
-  private Collection collection() {
-    return bus.request(GcContract.GET_COLLECTION, new GetCollection()).await();
+  private GcReport report() {
+    return bus.request(GcContract.GET_GC_REPORT, new GetGcReport()).await();
   }
 
   private SubsystemStatus status() {
-    return bus.request(GcContract.STATUS, new SubsystemStatus.Ask()).await();
+    return bus.request(GcContract.STATUS, new SubsystemStatus.GetStatus()).await();
   }
 
-  private void until(BooleanSupplier wanted) {
-    for (int i = 0; i < TRIES && !wanted.getAsBoolean(); i++) {
+  private void awaitCondition(BooleanSupplier condition) {
+    for (int i = 0; i < MAX_POLLS && !condition.getAsBoolean(); i++) {
       vertx.timer(10, TimeUnit.MILLISECONDS).await();
     }
-    assertThat(wanted.getAsBoolean()).isTrue();
+    assertThat(condition.getAsBoolean()).isTrue();
   }
 
-  private static Remnant remnant(int number, boolean packed) {
-    return new Remnant(id(number), 0, id(1000 + number), packed, 70);
+  private static GarbageShard garbageShard(int number, boolean packed) {
+    return new GarbageShard(id(number), 0, id(1000 + number), packed, 70);
   }
 
   private static String id(int counter) {
@@ -105,25 +105,26 @@ class GcVerticleTest {
   }
 
   private static String name(int number) {
-    return StoragePaths.shard(new WriteId(SESSION, number), 0, new WriteId(SESSION, 1000 + number));
+    return StoragePaths.shardPath(
+        new WriteId(SESSION, number), 0, new WriteId(SESSION, 1000 + number));
   }
 
-  private void remnants(String origin, int count) {
-    store.remnants.put(
+  private void addGarbage(String origin, int count) {
+    store.garbage.put(
         origin,
         new CopyOnWriteArrayList<>(
-            IntStream.range(0, count).mapToObj(i -> remnant(i, false)).toList()));
+            IntStream.range(0, count).mapToObj(i -> garbageShard(i, false)).toList()));
   }
 
-  private static String state(Collection collection, int origin) {
-    return collection.origins().get(origin).state();
+  private static String state(GcReport report, int origin) {
+    return report.origins().get(origin).state();
   }
 
   @Test
-  void whatTheCatalogHandsOutIsRemovedPageByPageAndConfirmed() {
-    remnants("a", 150);
+  void deletesAndConfirmsGarbageInPages() {
+    addGarbage("a", 150);
     deploy();
-    var told = run();
+    var report = run();
     assertThat(store.log).startsWith("retire").contains("a remove " + name(149));
     assertThat(store.log)
         .filteredOn(line -> line.startsWith("a confirmed"))
@@ -131,13 +132,13 @@ class GcVerticleTest {
             "a confirmed 64, 6400 bytes",
             "a confirmed 64, 6400 bytes",
             "a confirmed 22, 2200 bytes");
-    assertThat(store.remnants.get("a")).isEmpty();
-    assertThat(state(told, 0)).isEqualTo("done");
+    assertThat(store.garbage.get("a")).isEmpty();
+    assertThat(state(report, 0)).isEqualTo("done");
   }
 
   @Test
-  void whatLiesInAPackIsConfirmedWithoutTouchingIt() {
-    store.remnants.put("a", new CopyOnWriteArrayList<>(List.of(remnant(1, true))));
+  void confirmsPackedGarbageWithoutOriginIo() {
+    store.garbage.put("a", new CopyOnWriteArrayList<>(List.of(garbageShard(1, true))));
     deploy();
     run();
     assertThat(store.log).contains("a confirmed 1, 0 bytes").noneMatch(l -> l.contains("remove"));
@@ -145,62 +146,63 @@ class GcVerticleTest {
 
   @Test
   @DisplayName("packed garbage is released without throttling")
-  void whatLiesInPacksIsLetGoWithoutTheRestsThatFilesTake() {
-    store.remnants.put(
+  void doesNotThrottlePackedGarbage() {
+    store.garbage.put(
         "a",
         new CopyOnWriteArrayList<>(
-            IntStream.range(0, 6_400).mapToObj(i -> remnant(i, true)).toList()));
+            IntStream.range(0, 6_400).mapToObj(i -> garbageShard(i, true)).toList()));
     deploy(10);
     run();
-    assertThat(store.remnants.get("a")).isEmpty();
+    assertThat(store.garbage.get("a")).isEmpty();
   }
 
   @Test
-  void anOriginThatDoesNotAnswerKeepsItsRowsAndKeepsNobodyElseWaiting() {
-    remnants("a", 3);
-    remnants("b", 3);
-    store.away.add("a");
+  void downOriginKeepsGarbageAndDoesNotBlockOthers() {
+    addGarbage("a", 3);
+    addGarbage("b", 3);
+    store.down.add("a");
     deploy();
-    var told = run();
-    assertThat(store.remnants.get("a")).hasSize(3);
-    assertThat(store.remnants.get("b")).isEmpty();
-    assertThat(state(told, 0)).startsWith("failed: ");
-    assertThat(state(told, 1)).isEqualTo("done");
-    store.away.clear();
+    var report = run();
+    assertThat(store.garbage.get("a")).hasSize(3);
+    assertThat(store.garbage.get("b")).isEmpty();
+    assertThat(state(report, 0)).startsWith("failed: ");
+    assertThat(state(report, 1)).isEqualTo("done");
+    store.down.clear();
     run();
-    assertThat(store.remnants.get("a")).isEmpty();
+    assertThat(store.garbage.get("a")).isEmpty();
   }
 
   @Test
   @DisplayName("A2: repeated GC failures on an origin are reported")
-  void whatGivesNothingBackIsToldOf() {
-    remnants("a", 3);
-    store.away.add("a");
+  void reportsRepeatedFailures() {
+    addGarbage("a", 3);
+    store.down.add("a");
     deploy();
     run();
     assertThat(status().errorMessage()).isNull();
     run();
     run();
     assertThat(status().errorMessage()).startsWith("GC keeps failing on a: ");
-    store.away.clear();
+    store.down.clear();
     run();
     assertThat(status().errorMessage()).isNull();
   }
 
   @Test
-  void aNameThatCannotBeRemovedIsNotConfirmedAndDoesNotStandInTheWay() {
-    remnants("a", 130);
-    store.stubborn.add(name(0));
-    store.stubborn.add(name(70));
+  void skipsUndeletableFileWithoutConfirming() {
+    addGarbage("a", 130);
+    store.undeletable.add(name(0));
+    store.undeletable.add(name(70));
     deploy();
     run();
-    assertThat(store.remnants.get("a")).containsExactly(remnant(0, false), remnant(70, false));
+    assertThat(store.garbage.get("a"))
+        .containsExactly(garbageShard(0, false), garbageShard(70, false));
   }
 
   @Test
-  void whatIsJudgedIsCarriedOutAndTold() {
-    store.judged.put(
-        "a", new NamesJudged(List.of(name(1)), List.of(name(2)), List.of(name(3)), null));
+  void appliesAndRecordsOrphanDecisions() {
+    store.orphanDecisions.put(
+        "a", new OrphanClassification(List.of(name(1)), List.of(name(2)), List.of(name(3)), null));
     deploy();
     run();
     assertThat(store.log)
@@ -213,7 +215,7 @@ class GcVerticleTest {
   }
 
   @Test
-  void packsThatAreBeingWrittenAreNotSpokenOf() {
+  void ignoresOpenPacks() {
     deploy();
     run();
     assertThat(store.log)
@@ -222,95 +224,98 @@ class GcVerticleTest {
   }
 
   @Test
-  void tooMuchDamageBrakesAnOriginUntilItIsWellAndWhatWasReadSinceIsSound() {
+  void safeModeLastsUntilOriginIsHealthyAndVerified() {
     deploy();
-    remnants("a", 3);
-    remnants("b", 3);
-    store.verdicts.put("a", List.of(new Verdict("a", 1000, 101)));
+    addGarbage("a", 3);
+    addGarbage("b", 3);
+    store.verifyStats.put("a", List.of(new VerifySample("a", 1000, 101)));
     bus.publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 101));
-    until(() -> !brakes.isEmpty());
+    awaitCondition(() -> !safeModeEvents.isEmpty());
     var reason = "101 of the last 1000 verified shards were corrupt or stale";
-    assertThat(brakes).containsExactly(new BrakeMoved("a", reason));
-    until(() -> store.told.containsKey("a"));
-    assertThat(store.brakes).containsEntry("a", reason);
+    assertThat(safeModeEvents).containsExactly(new SafeModeState("a", reason));
+    awaitCondition(() -> store.originSafeModes.containsKey("a"));
+    assertThat(store.storedSafeModes).containsEntry("a", reason);
     assertThat(status().errorMessage()).isEqualTo("a is in safe mode: " + reason);
     run();
-    assertThat(store.remnants.get("a")).hasSize(3);
-    assertThat(store.remnants.get("b")).isEmpty();
+    assertThat(store.garbage.get("a")).hasSize(3);
+    assertThat(store.garbage.get("b")).isEmpty();
 
-    assertThat(review(false).reason()).startsWith(reason + "; cannot leave safe mode: a scan must verify 500 shards");
-    store.verdicts.put("a", List.of(new Verdict("a", 500, 0), new Verdict("a", 1000, 101)));
-    store.verdictsSince = 1;
-    store.unwell.add("a");
-    assertThat(review(false).reason()).isEqualTo(reason + "; cannot leave safe mode: origin is unhealthy");
-    assertThat(store.brakes).containsKey("a");
-    store.unwell.clear();
-    assertThat(review(false)).isEqualTo(new BrakeMoved("a", null));
-    assertThat(store.told).isEmpty();
-    assertThat(store.brakes).isEmpty();
+    assertThat(leaveSafeMode(false).reason())
+        .startsWith(reason + "; cannot leave safe mode: a scan must verify 500 shards");
+    store.verifyStats.put(
+        "a", List.of(new VerifySample("a", 500, 0), new VerifySample("a", 1000, 101)));
+    store.samplesInSafeMode = 1;
+    store.unhealthy.add("a");
+    assertThat(leaveSafeMode(false).reason())
+        .isEqualTo(reason + "; cannot leave safe mode: origin is unhealthy");
+    assertThat(store.storedSafeModes).containsKey("a");
+    store.unhealthy.clear();
+    assertThat(leaveSafeMode(false)).isEqualTo(new SafeModeState("a", null));
+    assertThat(store.originSafeModes).isEmpty();
+    assertThat(store.storedSafeModes).isEmpty();
     assertThat(status().errorMessage()).isNull();
     run();
-    assertThat(store.remnants.get("a")).isEmpty();
+    assertThat(store.garbage.get("a")).isEmpty();
   }
 
-  private BrakeMoved review(boolean force) {
-    return bus.request(GcContract.REVIEW_BRAKE, new ReviewBrake("a", force)).await();
-  }
-
-  @Test
-  void anOperatorReleasesABrakeWhateverIsFound() {
-    store.brakes.put("a", "rot");
-    store.unwell.add("a");
-    deploy();
-    assertThat(review(true)).isEqualTo(new BrakeMoved("a", null));
-    assertThat(store.brakes).isEmpty();
+  private SafeModeState leaveSafeMode(boolean force) {
+    return bus.request(GcContract.LEAVE_SAFE_MODE, new LeaveSafeMode("a", force)).await();
   }
 
   @Test
-  void aBrakeOutlivesTheProcessAndIsToldAgainBeforeAnythingElse() {
-    store.brakes.put("a", "rot");
+  void forceLeavesSafeMode() {
+    store.storedSafeModes.put("a", "rot");
+    store.unhealthy.add("a");
     deploy();
-    assertThat(store.told).containsEntry("a", "rot");
+    assertThat(leaveSafeMode(true)).isEqualTo(new SafeModeState("a", null));
+    assertThat(store.storedSafeModes).isEmpty();
+  }
+
+  @Test
+  void restoresSafeModeAtStartup() {
+    store.storedSafeModes.put("a", "rot");
+    deploy();
+    assertThat(store.originSafeModes).containsEntry("a", "rot");
     assertThat(store.log).isEmpty();
   }
 
   @Test
-  void aBrakedOriginThatIsAwayKeepsNoOtherFromBeingBrakedAndCollected() {
-    store.brakes.put("a", "rot");
-    store.away.add("a");
-    store.verdicts.put("b", List.of(new Verdict("b", 1000, 10)));
-    remnants("b", 3);
+  void downOriginInSafeModeDoesNotAffectOthers() {
+    store.storedSafeModes.put("a", "rot");
+    store.down.add("a");
+    store.verifyStats.put("b", List.of(new VerifySample("b", 1000, 10)));
+    addGarbage("b", 3);
     deploy();
     assertThat(state(run(), 1)).isEqualTo("done");
-    assertThat(store.remnants.get("b")).isEmpty();
-    store.verdicts.put("b", List.of(new Verdict("b", 1000, 500)));
+    assertThat(store.garbage.get("b")).isEmpty();
+    store.verifyStats.put("b", List.of(new VerifySample("b", 1000, 500)));
     run();
-    assertThat(store.told).containsKey("b");
-    store.away.clear();
+    assertThat(store.originSafeModes).containsKey("b");
+    store.down.clear();
     run();
-    assertThat(store.told).containsEntry("a", "rot");
+    assertThat(store.originSafeModes).containsEntry("a", "rot");
   }
 
   @Test
-  void moreOrphansThanAreSaneAreLeftAloneUntilSomebodyVouchesForThem() {
+  void skipsOriginOverOrphanLimitUntilConfirmed() {
     store.orphans.put("a", 5000L);
-    remnants("a", 1);
+    addGarbage("a", 1);
     deploy();
     assertThat(state(run(), 0)).startsWith("skipped: 5000 of 10000 files");
     assertThat(store.log).noneMatch(line -> line.startsWith("a "));
     run();
-    until(() -> !doubts.isEmpty());
-    assertThat(doubts).containsExactly(new OrphansDoubted("a", 5000, 5000));
+    awaitCondition(() -> !orphanLimitEvents.isEmpty());
+    assertThat(orphanLimitEvents).containsExactly(new OrphanLimitExceeded("a", 5000, 5000));
     assertThat(status().errorMessage()).startsWith("a is skipped: ");
-    assertThat(state(run(new RunCollection("a")), 0)).isEqualTo("done");
-    assertThat(store.remnants.get("a")).isEmpty();
+    assertThat(state(run(new RunGc("a")), 0)).isEqualTo("done");
+    assertThat(store.garbage.get("a")).isEmpty();
     assertThat(status().errorMessage()).isNull();
   }
 
   @Test
-  void nobodyCanVouchForAnOriginThatThereIsNot() {
+  void rejectsConfirmationForUnknownOrigin() {
     deploy();
-    assertThatThrownBy(() -> run(new RunCollection("nope")))
+    assertThatThrownBy(() -> run(new RunGc("nope")))
         .isInstanceOfSatisfying(
             KintsugiException.class,
             failure -> assertThat(failure.code()).isEqualTo(FailureCode.NOT_FOUND))
@@ -318,95 +323,95 @@ class GcVerticleTest {
   }
 
   @Test
-  void whatSomebodyElseCollectsIsLeftToHim() {
-    remnants("a", 3);
-    store.held = "node-2/collect/1";
+  void skipsPassWhileAnotherNodeHoldsLease() {
+    addGarbage("a", 3);
+    store.otherLeaseHolder = "node-2/collect/1";
     deploy();
     run();
     assertThat(store.log).isEmpty();
-    store.held = null;
+    store.otherLeaseHolder = null;
     run();
-    assertThat(store.remnants.get("a")).isEmpty();
+    assertThat(store.garbage.get("a")).isEmpty();
   }
 
   private static final String OLD_PACK = "packs/0000000000000001-1";
 
-  private void sparse(int records) {
+  private void addSparsePack(int records) {
     var rows = new CopyOnWriteArrayList<RecordRow>();
     for (int i = 0; i < records; i++) {
       rows.add(
           new RecordRow(
               id(i), 0, id(5000 + i), "life-of-a", 64L * i, 60, "ab".repeat(32), true, 10));
     }
-    store.packs.live.put(OLD_PACK, rows);
+    store.packs.liveRecords.put(OLD_PACK, rows);
   }
 
   @Test
-  void whatLivesInASparsePackIsCopiedAndItsRowsPointedToTheCopies() {
-    sparse(150);
+  void compactsSparsePack() {
+    addSparsePack(150);
     deploy();
-    var told = run();
-    assertThat(store.packs.live.get(OLD_PACK)).isEmpty();
+    var report = run();
+    assertThat(store.packs.liveRecords.get(OLD_PACK)).isEmpty();
     assertThat(store.log)
         .containsSubsequence("a sparse? 50", "a copies 64", "a copies 64", "a copies 22");
     var moves = store.packs.moves.stream().flatMap(m -> m.moves().stream()).toList();
     assertThat(moves).hasSize(150);
     assertThat(moves.stream().map(m -> m.attemptId()).distinct()).hasSize(150);
     assertThat(moves.getFirst().oldAttemptId()).isEqualTo(id(5000));
-    assertThat(moves.getFirst().attemptId()).startsWith(PlayedPacks.SESSION);
-    assertThat(moves.getFirst().packed()).isEqualTo(new PackLocation(PlayedPacks.NEW_PACK, 0, 60));
-    assertThat(told.origins().getFirst().compaction())
-        .isEqualTo(new Compaction(0, 0, null, 150, 150 * 60));
-    assertThat(told.origins().get(1).compaction()).isEqualTo(Compaction.NONE);
+    assertThat(moves.getFirst().attemptId()).startsWith(GcFakePacks.SESSION);
+    assertThat(moves.getFirst().packed()).isEqualTo(new PackLocation(GcFakePacks.NEW_PACK, 0, 60));
+    assertThat(report.origins().getFirst().compaction())
+        .isEqualTo(new CompactionStats(0, 0, null, 150, 150 * 60));
+    assertThat(report.origins().get(1).compaction()).isEqualTo(CompactionStats.NONE);
   }
 
   @Test
-  void aDamagedRecordIsNotMovedButReportedAndWeighed() {
-    sparse(3);
-    store.packs.found.put(64L, ShardStatus.CORRUPT);
+  void compactionReportsDamagedRecordWithoutMovingIt() {
+    addSparsePack(3);
+    store.packs.statusByOffset.put(64L, ShardStatus.CORRUPT);
     deploy();
-    var told = run();
-    assertThat(store.packs.live.get(OLD_PACK)).hasSize(1);
+    var report = run();
+    assertThat(store.packs.liveRecords.get(OLD_PACK)).hasSize(1);
     assertThat(store.packs.damages)
         .containsExactly(
             new Damage(id(1), 0, id(5001), "a", ShardStatus.CORRUPT, false, "flipped"));
-    assertThat(store.packs.verdicts).containsExactly(new Verdict("a", 3, 1));
-    assertThat(told.origins().getFirst().compaction().sparsePacks()).isEqualTo(1);
+    assertThat(store.packs.verifyStats).containsExactly(new VerifySample("a", 3, 1));
+    assertThat(report.origins().getFirst().compaction().sparsePacks()).isEqualTo(1);
   }
 
   @Test
-  void anOriginThatTakesNoCopiesIsNotAskedAgainInThisPass() {
-    sparse(150);
+  void compactionStopsWhenOriginIsFull() {
+    addSparsePack(150);
     store.packs.full = true;
-    remnants("a", 3);
+    addGarbage("a", 3);
     deploy();
     assertThat(state(run(), 0)).isEqualTo("done");
-    assertThat(store.remnants.get("a")).isEmpty();
-    assertThat(store.packs.live.get(OLD_PACK)).hasSize(150);
+    assertThat(store.garbage.get("a")).isEmpty();
+    assertThat(store.packs.liveRecords.get(OLD_PACK)).hasSize(150);
     assertThat(store.log).containsOnlyOnce("a copies 64");
   }
 
   @Test
-  void aMoveWhoseAnswerIsLostIsAskedForOnceMore() {
-    sparse(3);
+  void retriesMoveAfterLostResponse() {
+    addSparsePack(3);
     store.packs.lostResponses.set(1);
     deploy();
     run();
     assertThat(store.packs.moves).hasSize(2);
     assertThat(store.packs.moves.get(1)).isEqualTo(store.packs.moves.get(0));
-    assertThat(store.packs.live.get(OLD_PACK)).isEmpty();
+    assertThat(store.packs.liveRecords.get(OLD_PACK)).isEmpty();
   }
 
   @Test
-  void copiesWhoseRowsDidNotMoveAreMadeAnewUnderOtherNames() {
-    sparse(3);
+  void recopiesUnderNewNamesAfterRejectedMove() {
+    addSparsePack(3);
     store.packs.refuseMoves = true;
     deploy();
     run();
-    assertThat(store.packs.live.get(OLD_PACK)).hasSize(3);
+    assertThat(store.packs.liveRecords.get(OLD_PACK)).hasSize(3);
     store.packs.refuseMoves = false;
     run();
-    assertThat(store.packs.live.get(OLD_PACK)).isEmpty();
+    assertThat(store.packs.liveRecords.get(OLD_PACK)).isEmpty();
     var attempts =
         store.packs.moves.stream()
             .flatMap(m -> m.moves().stream())

@@ -9,7 +9,7 @@ import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.heal.repair.FooterLocator;
-import io.kintsugi.testing.Disk;
+import io.kintsugi.testing.InMemoryDisk;
 import io.kintsugi.testing.StoredSegment;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -26,17 +26,17 @@ public final class HealFixture {
   public static StoredSegment segment(ErasureLayout layout, int sizeBytes, long counter) {
     var origins =
         IntStream.range(0, layout.shards()).mapToObj(i -> "disk-" + (char) ('a' + i)).toList();
-    return StoredSegment.make(
+    return StoredSegment.create(
         new WriteId(0x1234, counter),
         "photos",
         "key-" + counter,
         layout,
         sizeBytes,
         origins,
-        Disk.INCARNATION);
+        InMemoryDisk.INCARNATION);
   }
 
-  public static List<Damage> damages(StoredSegment stored, ShardStatus evidence, int... indexes) {
+  public static List<Damage> damages(StoredSegment stored, ShardStatus status, int... indexes) {
     return Arrays.stream(indexes)
         .mapToObj(index -> {
           var location = stored.segment().locations().get(index);
@@ -45,7 +45,7 @@ public final class HealFixture {
               index,
               location.attemptId(),
               location.originId(),
-              evidence,
+              status,
               false,
               "");
         })
@@ -55,9 +55,9 @@ public final class HealFixture {
   /// Returns a shard with altered data but valid block checksums.
   public static byte[] forge(StoredSegment stored, int index) {
     var bytes = stored.files().get(index).clone();
-    var striping = FooterLocator.header(stored.segment(), index).striping();
-    bytes[StripeLayout.FILE_HEADER_BYTES + StripeLayout.HEAD_BYTES + 5] ^= 1;
-    ShardBlock.encodeHead(
+    var striping = FooterLocator.header(stored.segment(), index).layout();
+    bytes[StripeLayout.FILE_HEADER_BYTES + StripeLayout.BLOCK_HEADER_BYTES + 5] ^= 1;
+    ShardBlock.encodeHeader(
         bytes,
         StripeLayout.FILE_HEADER_BYTES,
         WriteId.parse(stored.writeId()),
@@ -69,18 +69,19 @@ public final class HealFixture {
     return bytes;
   }
 
-  public static Map<Integer, List<byte[]>> blocks(StoredSegment stored, int first, int... indexes) {
+  public static Map<Integer, List<byte[]>> blocks(
+      StoredSegment stored, int firstStripe, int... indexes) {
     var header = FooterLocator.header(stored.segment(), 0);
-    var striping = header.striping();
+    var striping = header.layout();
     var blocks = new HashMap<Integer, List<byte[]>>();
     for (int index : indexes) {
       var file = stored.files().get(index);
-      var some = new ArrayList<byte[]>();
-      for (int stripe = first; stripe < header.blocks(); stripe++) {
+      var shardBlocks = new ArrayList<byte[]>();
+      for (int stripe = firstStripe; stripe < header.blocks(); stripe++) {
         int from = (int) striping.blockOffset(stripe);
-        some.add(Arrays.copyOfRange(file, from, from + striping.blockBytes(stripe)));
+        shardBlocks.add(Arrays.copyOfRange(file, from, from + striping.blockBytes(stripe)));
       }
-      blocks.put(index, some);
+      blocks.put(index, shardBlocks);
     }
     return blocks;
   }

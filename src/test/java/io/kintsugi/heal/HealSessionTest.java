@@ -6,15 +6,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
-import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.testing.CatalogTwin.Held;
-import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.FakeServicesVerticle;
+import io.kintsugi.testing.InMemoryCatalog.ActiveClaim;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -40,11 +40,11 @@ class HealSessionTest {
   @TempDir Path directory;
 
   private final Vertx vertx = Vertx.vertx();
-  private final Neighbours near = new Neighbours(10);
+  private final FakeServicesVerticle services = new FakeServicesVerticle(10);
 
   @BeforeEach
-  void deployNeighbours() throws Exception {
-    await(vertx.deployVerticle(near));
+  void deployFakes() throws Exception {
+    await(vertx.deployVerticle(services));
   }
 
   @AfterEach
@@ -56,173 +56,182 @@ class HealSessionTest {
     return future.toCompletionStage().toCompletableFuture().get(20, SECONDS);
   }
 
-  private String deploy(String life) throws Exception {
+  private String deploy(String instanceId) throws Exception {
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
-    var config = new JsonObject().put("keyFile", keyFile.toString()).put("life", life);
+    var config = new JsonObject().put("keyFile", keyFile.toString()).put("life", instanceId);
     return await(
         vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
   }
 
   /// Stores a segment without its first shard and queues a task for it.
-  private StoredSegment damaged(int counter) {
-    var stored = near.keep(HealFixture.segment(new ErasureLayout(4, 2), SIZE, counter));
-    near.origins.disk("disk-a").files.remove(stored.name(0));
-    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+  private StoredSegment storeDamaged(int counter) {
+    var stored = services.store(HealFixture.segment(new ErasureLayout(4, 2), SIZE, counter));
+    services.origins.disk("disk-a").files.remove(stored.name(0));
+    services.catalog.queueHeal(
+        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     return stored;
   }
 
-  private SettleHeal settled() throws InterruptedException {
-    return Objects.requireNonNull(
-        near.catalog.settled.poll(20, SECONDS), "no heal result");
+  private CompleteHeal awaitResult() throws InterruptedException {
+    return Objects.requireNonNull(services.catalog.healResults.poll(20, SECONDS), "no heal result");
   }
 
   private String sessionOfFirstShard(StoredSegment stored) {
-    var attempt = near.catalog.segment(stored).locations().getFirst().attemptId();
+    var attempt = services.catalog.segment(stored).locations().getFirst().attemptId();
     return HexFormat.of().toHexDigits(WriteId.parse(attempt).session());
   }
 
   @Test
-  void aNewLifeTakesUpAtOnceWhatAnEarlierLifeOfItsNodeHadClaimed() throws Exception {
-    var stored = damaged(1);
-    var task = Objects.requireNonNull(near.catalog.due.poll());
-    near.catalog.sessions.put("00000000000000aa", new OpenSession("node-1/heal", "life-1"));
-    near.catalog.held.put(task.taskId(), new Held("00000000000000aa", task));
+  void restartTakesOverOwnClaimsImmediately() throws Exception {
+    var stored = storeDamaged(1);
+    var task = Objects.requireNonNull(services.catalog.dueTasks.poll());
+    services.catalog.sessions.put("00000000000000aa", new OpenSession("node-1/heal", "life-1"));
+    services.catalog.activeClaims.put(task.taskId(), new ActiveClaim("00000000000000aa", task));
     deploy("life-2");
-    assertThat(settled().outcome()).isEqualTo("healed");
-    assertThat(near.catalog.closedSessions).containsExactly("00000000000000aa");
-    assertThat(near.catalog.segment(stored).locations().getFirst().attemptId())
+    assertThat(awaitResult().outcome()).isEqualTo("healed");
+    assertThat(services.catalog.closedSessions).containsExactly("00000000000000aa");
+    assertThat(services.catalog.segment(stored).locations().getFirst().attemptId())
         .isNotEqualTo(stored.segment().locations().getFirst().attemptId());
   }
 
   @Test
-  void whatAnotherNodeHasClaimedIsLeftAlone() throws Exception {
-    damaged(1);
-    var task = Objects.requireNonNull(near.catalog.due.poll());
-    near.catalog.sessions.put("00000000000000aa", new OpenSession("node-2/heal", "life-1"));
-    near.catalog.held.put(task.taskId(), new Held("00000000000000aa", task));
-    var other = damaged(2);
+  void leavesClaimsOfOtherNodes() throws Exception {
+    storeDamaged(1);
+    var task = Objects.requireNonNull(services.catalog.dueTasks.poll());
+    services.catalog.sessions.put("00000000000000aa", new OpenSession("node-2/heal", "life-1"));
+    services.catalog.activeClaims.put(task.taskId(), new ActiveClaim("00000000000000aa", task));
+    var other = storeDamaged(2);
     deploy("life-2");
-    assertThat(settled().outcome()).isEqualTo("healed");
-    assertThat(near.catalog.closedSessions).isEmpty();
-    assertThat(near.catalog.held).containsOnlyKeys(task.taskId());
+    assertThat(awaitResult().outcome()).isEqualTo("healed");
+    assertThat(services.catalog.closedSessions).isEmpty();
+    assertThat(services.catalog.activeClaims).containsOnlyKeys(task.taskId());
     assertThat(sessionOfFirstShard(other)).isNotEqualTo("00000000000000aa");
   }
 
   @Test
-  void underASessionThatWasClosedInMidRepairNothingIsPublishedAndTheTaskIsDoneAnew()
-      throws Exception {
+  void sessionClosedDuringRepairCommitsNothingAndTaskIsRepeated() throws Exception {
     var refused = new LinkedBlockingQueue<MoveShards>();
-    near.catalog.beforeMove =
+    services.catalog.beforeMove =
         move -> {
-          if (near.catalog.closedSessions.isEmpty()) {
-            near.catalog.closeSession(move.sessionId());
+          if (services.catalog.closedSessions.isEmpty()) {
+            services.catalog.closeSession(move.sessionId());
             refused.add(move);
           }
         };
-    var stored = damaged(1);
+    var stored = storeDamaged(1);
     deploy("life-1");
-    var end = settled();
-    assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
+    var result = awaitResult();
+    assertThat(result.outcome()).as("%s", result.reason()).isEqualTo("healed");
     var lost = Objects.requireNonNull(refused.poll());
-    assertThat(near.catalog.moves)
+    assertThat(services.catalog.moves)
         .hasSize(1)
         .noneMatch(m -> m.sessionId().equals(lost.sessionId()));
-    assertThat(sessionOfFirstShard(stored)).isEqualTo(end.owner()).isNotEqualTo(lost.sessionId());
-    assertThat(near.catalog.settled).isEmpty();
+    assertThat(sessionOfFirstShard(stored))
+        .isEqualTo(result.owner())
+        .isNotEqualTo(lost.sessionId());
+    assertThat(services.catalog.healResults).isEmpty();
   }
 
   @Test
-  void aRepairIsBrokenOffWhenItsSessionIsFoundToBeClosed() throws Exception {
-    var stored = damaged(1);
-    var disk = near.origins.disk("disk-b");
+  void abortsRepairWhenSessionIsClosed() throws Exception {
+    var stored = storeDamaged(1);
+    var disk = services.origins.disk("disk-b");
     disk.hangOnRead.add(stored.name(1));
     deploy("life-1");
-    var claim = Objects.requireNonNull(near.catalog.claims.poll(10, SECONDS));
-    var asked = new CopyOnWriteArrayList<>(near.catalog.held.values());
-    assertThat(asked).extracting(Held::owner).containsExactly(claim.owner());
+    var claim = Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
+    var claims = new CopyOnWriteArrayList<>(services.catalog.activeClaims.values());
+    assertThat(claims).extracting(ActiveClaim::owner).containsExactly(claim.owner());
     // Reject the old session first, then clear the hang before the task can be claimed again.
-    near.catalog.closedSessions.add(claim.owner());
+    services.catalog.closedSessions.add(claim.owner());
     disk.hangOnRead.clear();
-    near.catalog.closeSession(claim.owner());
-    var end = settled();
-    assertThat(end.outcome()).isEqualTo("healed");
-    assertThat(end.owner()).isNotEqualTo(claim.owner());
-    assertThat(near.catalog.moves).extracting(MoveShards::sessionId).containsOnly(end.owner());
+    services.catalog.closeSession(claim.owner());
+    var result = awaitResult();
+    assertThat(result.outcome()).isEqualTo("healed");
+    assertThat(result.owner()).isNotEqualTo(claim.owner());
+    assertThat(services.catalog.moves)
+        .extracting(MoveShards::sessionId)
+        .containsOnly(result.owner());
   }
 
   @Test
-  void whoeverHasItsSessionClosedClaimsUnderANewOne() throws Exception {
+  void opensNewSessionAfterLosingOne() throws Exception {
     deploy("life-1");
-    var claim = Objects.requireNonNull(near.catalog.claims.poll(10, SECONDS));
-    near.catalog.closeSession(claim.owner());
-    damaged(1);
-    assertThat(settled().owner()).isNotEqualTo(claim.owner());
+    var claim = Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
+    services.catalog.closeSession(claim.owner());
+    storeDamaged(1);
+    assertThat(awaitResult().owner()).isNotEqualTo(claim.owner());
   }
 
   @Test
   @DisplayName("A2: the heal service reports Failed while it has no write session")
-  void withoutASessionItHasFailed() throws Exception {
-    near.catalog.takesNoWrites = true;
+  void reportsFailedWithoutSession() throws Exception {
+    services.catalog.diskFull = true;
     deploy("life-1");
     // The second request shows that the first rejection has been processed.
     for (int i = 0; i < 2; i++) {
-      assertThat(near.catalog.sessionsRefused.poll(10, SECONDS)).isNotNull();
+      assertThat(services.catalog.sessionsRefused.poll(10, SECONDS)).isNotNull();
     }
-    var told = await(near.env().bus().request(HealContract.STATUS, new SubsystemStatus.Ask()));
-    assertThat(told.errorMessage()).endsWith("the disk of the database is full");
-    assertThat(told.status()).isEqualTo("Failed");
-    near.catalog.takesNoWrites = false;
-    assertThat(near.catalog.claims.poll(10, SECONDS)).isNotNull();
-    told = await(near.env().bus().request(HealContract.STATUS, new SubsystemStatus.Ask()));
-    assertThat(told.errorMessage()).isNull();
+    var status =
+        await(services.env().bus().request(HealContract.STATUS, new SubsystemStatus.GetStatus()));
+    assertThat(status.errorMessage()).endsWith("the disk of the database is full");
+    assertThat(status.status()).isEqualTo("Failed");
+    services.catalog.diskFull = false;
+    assertThat(services.catalog.claims.poll(10, SECONDS)).isNotNull();
+    status =
+        await(services.env().bus().request(HealContract.STATUS, new SubsystemStatus.GetStatus()));
+    assertThat(status.errorMessage()).isNull();
   }
 
   /// Restarts increase the attempt count, but only failures increase the backoff.
   @Test
-  void claimsThatDiedWithTheirOwnerDoNotLengthenTheBackOff() throws Exception {
-    var stored = near.keep(HealFixture.segment(new ErasureLayout(4, 2), SIZE, 1));
-    near.origins.disk("disk-a").files.remove(stored.name(0));
-    near.origins.disk("disk-b").files.remove(stored.name(1));
-    near.origins.disk("disk-d").down = true;
-    near.catalog.damaged(
+  void crashedAttemptsDoNotIncreaseBackoff() throws Exception {
+    var stored = services.store(HealFixture.segment(new ErasureLayout(4, 2), SIZE, 1));
+    services.origins.disk("disk-a").files.remove(stored.name(0));
+    services.origins.disk("disk-b").files.remove(stored.name(1));
+    services.origins.disk("disk-d").down = true;
+    services.catalog.queueHeal(
         stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0, 1), 5, 0);
     deploy("life-1");
-    var end = settled();
-    assertThat(end.outcome()).isEqualTo("retry");
-    assertThat(end.attempt()).isEqualTo(5);
-    assertThat(end.retryMillis()).isEqualTo(5_000);
-    near.catalog.damaged(
+    var result = awaitResult();
+    assertThat(result.outcome()).isEqualTo("retry");
+    assertThat(result.attempt()).isEqualTo(5);
+    assertThat(result.retryMillis()).isEqualTo(5_000);
+    services.catalog.queueHeal(
         stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0, 1), 9, 4);
-    assertThat(settled().retryMillis()).isEqualTo(240_000);
+    assertThat(awaitResult().retryMillis()).isEqualTo(240_000);
   }
 
   @Test
-  void whatBacksOffIsHastenedAfterAStartAndWhenAnOriginReturns() throws Exception {
+  void resetsBackoffOnStartAndWhenOriginReturns() throws Exception {
     deploy("life-1");
-    assertThat(near.catalog.hastened.poll(10, SECONDS)).isNotNull();
-    var disk = near.origins.disk("disk-c");
+    assertThat(services.catalog.backoffResets.poll(10, SECONDS)).isNotNull();
+    var disk = services.origins.disk("disk-c");
     disk.down = true;
-    near.catalog.claims.clear();
-    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
-    assertThat(near.catalog.claims.poll(10, SECONDS)).as("claim after the origin event").isNotNull();
+    services.catalog.claims.clear();
+    services.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
+    assertThat(services.catalog.claims.poll(10, SECONDS))
+        .as("claim after the origin event")
+        .isNotNull();
     disk.down = false;
-    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
-    assertThat(near.catalog.hastened.poll(10, SECONDS)).isNotNull();
-    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
-    assertThat(near.catalog.hastened.poll(3, SECONDS)).as("no reset for an origin that stayed up").isNull();
+    services.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
+    assertThat(services.catalog.backoffResets.poll(10, SECONDS)).isNotNull();
+    services.env().bus().publish(OriginContract.ORIGIN_CHANGED, disk.state());
+    assertThat(services.catalog.backoffResets.poll(3, SECONDS))
+        .as("no reset for an origin that stayed up")
+        .isNull();
   }
 
   @Test
-  void aHealerThatIsStoppedGivesBackWhatItHasNotDone() throws Exception {
-    near.policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100);
-    var stored = damaged(1);
-    near.origins.disk("disk-b").hangOnRead.add(stored.name(1));
+  void stoppingReleasesUnfinishedClaims() throws Exception {
+    services.policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100);
+    var stored = storeDamaged(1);
+    services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
     deploy("life-1");
-    Objects.requireNonNull(near.catalog.claims.poll(10, SECONDS));
-    near.policy.status = "Stopped";
-    near.policy.publish(near.env());
-    var end = settled();
-    assertThat(end.outcome()).isEqualTo("interrupted");
-    assertThat(near.catalog.moves).isEmpty();
+    Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
+    services.policy.status = "Stopped";
+    services.policy.publish(services.env());
+    var result = awaitResult();
+    assertThat(result.outcome()).isEqualTo("interrupted");
+    assertThat(services.catalog.moves).isEmpty();
   }
 }

@@ -10,8 +10,8 @@ import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.HealContract.HealEnded;
 import io.kintsugi.contract.HealContract.RequestHeal;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
-import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ShardLocation;
@@ -19,7 +19,7 @@ import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -51,13 +51,13 @@ class HealVerticleTest {
   @TempDir Path directory;
 
   private final Vertx vertx = Vertx.vertx();
-  private final Neighbours near = new Neighbours(10);
+  private final FakeServicesVerticle services = new FakeServicesVerticle(10);
   private final LinkedBlockingQueue<HealEnded> ended = new LinkedBlockingQueue<>();
 
   @BeforeEach
-  void deployNeighbours() throws Exception {
-    await(vertx.deployVerticle(near));
-    near.env().bus().subscribe(HealContract.HEAL_ENDED, ended::add);
+  void deployFakes() throws Exception {
+    await(vertx.deployVerticle(services));
+    services.env().bus().subscribe(HealContract.HEAL_ENDED, ended::add);
   }
 
   @AfterEach
@@ -80,43 +80,43 @@ class HealVerticleTest {
         vertx.deployVerticle(new HealVerticle(), new DeploymentOptions().setConfig(config)));
   }
 
-  private StoredSegment keep(ErasureLayout layout, int sizeBytes, int counter) {
-    return near.keep(HealFixture.segment(layout, sizeBytes, counter));
+  private StoredSegment store(ErasureLayout layout, int sizeBytes, int counter) {
+    return services.store(HealFixture.segment(layout, sizeBytes, counter));
   }
 
-  private void lose(StoredSegment stored, int... indexes) {
+  private void deleteShards(StoredSegment stored, int... indexes) {
     for (int index : indexes) {
       var location = stored.segment().locations().get(index);
-      near.origins.disk(location.originId()).files.remove(stored.name(index));
+      services.origins.disk(location.originId()).files.remove(stored.name(index));
     }
   }
 
-  private void flip(StoredSegment stored, int index, long offset) {
+  private void flipBit(StoredSegment stored, int index, long offset) {
     var location = stored.segment().locations().get(index);
-    near.origins.disk(location.originId()).flip(stored.name(index), offset);
+    services.origins.disk(location.originId()).flipBit(stored.name(index), offset);
   }
 
   /// Queues a task, deploys the heal service and waits for the result.
-  private SettleHeal heal(StoredSegment stored, List<Damage> known) throws Exception {
-    return heal(stored, "Background", known);
+  private CompleteHeal heal(StoredSegment stored, List<Damage> damages) throws Exception {
+    return heal(stored, "Background", damages);
   }
 
-  private SettleHeal heal(StoredSegment stored, String mode, List<Damage> known) throws Exception {
-    near.catalog.damaged(stored, mode, known);
+  private CompleteHeal heal(StoredSegment stored, String mode, List<Damage> damages)
+      throws Exception {
+    services.catalog.queueHeal(stored, mode, damages);
     deploy();
-    return settled();
+    return awaitResult();
   }
 
-  private SettleHeal settled() throws InterruptedException {
-    return Objects.requireNonNull(
-        near.catalog.settled.poll(20, SECONDS), "no heal result");
+  private CompleteHeal awaitResult() throws InterruptedException {
+    return Objects.requireNonNull(services.catalog.healResults.poll(20, SECONDS), "no heal result");
   }
 
   /// Asserts that every location holds the originally written bytes.
-  private void assertWhole(StoredSegment stored) {
-    var segment = near.catalog.segment(stored);
+  private void assertIntact(StoredSegment stored) {
+    var segment = services.catalog.segment(stored);
     for (var location : segment.locations()) {
-      var disk = near.origins.disk(location.originId());
+      var disk = services.origins.disk(location.originId());
       assertThat(disk.bytes(StoredSegment.name(segment, location)))
           .as("shard %s", location.index())
           .isEqualTo(stored.files().get(location.index()));
@@ -128,26 +128,27 @@ class HealVerticleTest {
   /// Covers requirement A6.
   @ParameterizedTest(name = "bytes={0}")
   @ValueSource(ints = {0, 1, 4_096, 131_071, 131_072})
-  void lostCopiesInPacksAreRebuiltIntoPacks(int sizeBytes) throws Exception {
-    var stored = near.keep(HealFixture.segment(new ErasureLayout(1, 2), sizeBytes, 1).packed());
-    lose(stored, 0);
-    near.origins.disk("disk-c").records.clear();
-    var settled = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 2));
-    assertThat(settled.outcome()).isEqualTo("healed");
-    assertWhole(stored);
-    for (var location : near.catalog.segment(stored).locations()) {
+  void rebuildsPackedCopiesIntoPacks(int sizeBytes) throws Exception {
+    var stored =
+        services.store(HealFixture.segment(new ErasureLayout(1, 2), sizeBytes, 1).packed());
+    deleteShards(stored, 0);
+    services.origins.disk("disk-c").records.clear();
+    var result = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 2));
+    assertThat(result.outcome()).isEqualTo("healed");
+    assertIntact(stored);
+    for (var location : services.catalog.segment(stored).locations()) {
       assertThat(location.packed()).isNotNull();
     }
-    assertThat(near.origins.verified).anyMatch(look -> look.startsWith("FORENSIC"));
+    assertThat(services.origins.verified).anyMatch(check -> check.startsWith("FORENSIC"));
   }
 
   @Test
-  void lostShardsOfLargeSegmentsAreRebuiltAsFiles() throws Exception {
-    var stored = keep(new ErasureLayout(1, 2), 131_073, 1);
-    lose(stored, 1);
+  void rebuildsLargeShardsAsFiles() throws Exception {
+    var stored = store(new ErasureLayout(1, 2), 131_073, 1);
+    deleteShards(stored, 1);
     heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 1));
-    assertWhole(stored);
-    assertThat(near.catalog.segment(stored).locations().get(1).packed()).isNull();
+    assertIntact(stored);
+    assertThat(services.catalog.segment(stored).locations().get(1).packed()).isNull();
   }
 
   @ParameterizedTest(name = "{0}+{1} bytes={2} lost={3},{4} -> {5}")
@@ -161,17 +162,17 @@ class HealVerticleTest {
     "1,2,100000,0,2,ReplicaRepair",
     "1,2,0,1,1,ReplicaRepair"
   })
-  void lostShardsAreRebuiltByteForByte(
-      int k, int m, int sizeBytes, int lost, int lostToo, String strategy) throws Exception {
-    var stored = keep(new ErasureLayout(k, m), sizeBytes, 1);
-    var lostOnes = lost == lostToo ? new int[] {lost} : new int[] {lost, lostToo};
-    lose(stored, lostOnes);
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, lostOnes));
-    assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
-    assertWhole(stored);
-    var result = Objects.requireNonNull(end.result());
+  void rebuildsLostShardsByteForByte(
+      int k, int m, int sizeBytes, int lost, int secondLost, String strategy) throws Exception {
+    var stored = store(new ErasureLayout(k, m), sizeBytes, 1);
+    var lostIndexes = lost == secondLost ? new int[] {lost} : new int[] {lost, secondLost};
+    deleteShards(stored, lostIndexes);
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, lostIndexes));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertIntact(stored);
+    var result = Objects.requireNonNull(completion.result());
     assertThat(result.strategyUsed()).isEqualTo(strategy);
-    assertThat(result.shardsRepaired()).isEqualTo(lostOnes.length);
+    assertThat(result.shardsRepaired()).isEqualTo(lostIndexes.length);
     assertThat(result.totalShards()).isEqualTo(k + m);
     assertThat(result.validations())
         .extracting(v -> v.type() + " " + v.passed() + " " + v.details())
@@ -179,366 +180,380 @@ class HealVerticleTest {
             "Checksum true Object checksum verified",
             "ShardCount true All " + (k + m) + " shards present",
             "ReadBack true Read back and verified");
-    var told = Objects.requireNonNull(ended.poll(10, SECONDS));
-    assertThat(told.outcome()).isEqualTo("healed");
+    var event = Objects.requireNonNull(ended.poll(10, SECONDS));
+    assertThat(event.outcome()).isEqualTo("healed");
   }
 
   @ParameterizedTest(name = "byte {0}")
   @CsvSource({"4096", "4200", "266239", "266240", "300000"})
-  void aFlippedBitInABlockIsMendedUnderANewNameAndTheEvidenceStays(long offset) throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    flip(stored, 2, offset);
-    var rotten = near.origins.disk("disk-c").bytes(stored.name(2));
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
-    assertThat(end.outcome()).isEqualTo("healed");
-    assertWhole(stored);
-    assertThat(near.origins.disk("disk-c").bytes(stored.name(2))).isEqualTo(rotten);
+  void healsBitFlipUnderNewNameAndKeepsCorruptFile(long offset) throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    flipBit(stored, 2, offset);
+    var corrupt = services.origins.disk("disk-c").bytes(stored.name(2));
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
+    assertThat(completion.outcome()).isEqualTo("healed");
+    assertIntact(stored);
+    assertThat(services.origins.disk("disk-c").bytes(stored.name(2))).isEqualTo(corrupt);
   }
 
   @Test
-  void damageInTheManifestAloneIsAManifestRepair() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    flip(stored, 0, stored.segment().shardBytes() - 40);
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 0));
-    assertThat(end.outcome()).isEqualTo("healed");
-    assertThat(Objects.requireNonNull(end.result()).strategyUsed()).isEqualTo("ManifestRepair");
-    assertWhole(stored);
+  void manifestOnlyDamageIsManifestRepair() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    flipBit(stored, 0, stored.segment().shardBytes() - 40);
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 0));
+    assertThat(completion.outcome()).isEqualTo("healed");
+    assertThat(Objects.requireNonNull(completion.result()).strategyUsed())
+        .isEqualTo("ManifestRepair");
+    assertIntact(stored);
   }
 
   @Test
-  void blocksUnderADamagedManifestAreBuiltFromWhereNothingElseIsLeft() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 1, 5);
-    flip(stored, 0, stored.segment().shardBytes() - 40);
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 1, 5));
-    assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
-    assertThat(Objects.requireNonNull(end.result()).shardsRepaired()).isEqualTo(3);
-    assertWhole(stored);
+  void usesShardWithDamagedManifestAsLastSource() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 1, 5);
+    flipBit(stored, 0, stored.segment().shardBytes() - 40);
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 1, 5));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertThat(Objects.requireNonNull(completion.result()).shardsRepaired()).isEqualTo(3);
+    assertIntact(stored);
   }
 
   @ParameterizedTest(name = "{0}+{1}, packed={2}")
   @CsvSource({"1,0,false", "1,1,false", "2,1,false", "1,0,true", "1,2,true"})
-  @DisplayName("A6: a segment with intact blocks and one footer is healed even if every header is damaged")
-  void aDamagedHeaderKeepsNoFooterFromBeingUsed(int k, int m, boolean packed) throws Exception {
-    var made = HealFixture.segment(new ErasureLayout(k, m), packed ? 4_000 : SIZE, 1);
-    var stored = near.keep(packed ? made.packed() : made);
+  @DisplayName(
+      "A6: a segment with intact blocks and one footer is healed even if every header is damaged")
+  void usesFooterOfShardWithDamagedHeader(int k, int m, boolean packed) throws Exception {
+    var created = HealFixture.segment(new ErasureLayout(k, m), packed ? 4_000 : SIZE, 1);
+    var stored = services.store(packed ? created.packed() : created);
     int[] all = IntStream.range(0, k + m).toArray();
     for (int index : all) {
-      flip(stored, index, 10);
+      flipBit(stored, index, 10);
     }
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, all));
-    assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
-    assertWhole(stored);
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, all));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertIntact(stored);
   }
 
   @Test
-  void aSourceThatRotsWhileItIsReadIsReplacedAndMendedToo() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0);
-    near.origins.disk("disk-b").rotOnRead.add(stored.name(1));
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
-    assertThat(Objects.requireNonNull(end.result()).shardsRepaired()).isEqualTo(2);
-    assertWhole(stored);
+  void healsSourceCorruptedDuringRead() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    services.origins.disk("disk-b").corruptOnRead.add(stored.name(1));
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertThat(Objects.requireNonNull(completion.result()).shardsRepaired()).isEqualTo(2);
+    assertIntact(stored);
   }
 
   @Test
-  void moreRotThanParityWhileReadingEndsUnrecoverableAndWritesNothing() throws Exception {
-    var stored = keep(new ErasureLayout(2, 1), SIZE, 1);
-    lose(stored, 0);
-    near.origins.disk("disk-b").rotOnRead.add(stored.name(1));
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(end.outcome()).isEqualTo("unrecoverable");
-    assertThat(near.catalog.moves).isEmpty();
+  void corruptionExceedingParityDuringReadIsUnrecoverable() throws Exception {
+    var stored = store(new ErasureLayout(2, 1), SIZE, 1);
+    deleteShards(stored, 0);
+    services.origins.disk("disk-b").corruptOnRead.add(stored.name(1));
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).isEqualTo("unrecoverable");
+    assertThat(services.catalog.moves).isEmpty();
   }
 
   @Test
-  void beyondParityIsUnrecoverableAndTriedSeldom() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0, 1, 5);
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1, 5));
-    assertThat(end.outcome()).isEqualTo("unrecoverable");
-    assertThat(end.retryMillis()).isEqualTo(3_600_000);
-    assertThat(end.reason()).isEqualTo("only 3 of the 4 required shards are readable");
-    assertThat(near.catalog.moves).isEmpty();
+  void lossExceedingParityIsUnrecoverableAndRetriedHourly() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0, 1, 5);
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1, 5));
+    assertThat(completion.outcome()).isEqualTo("unrecoverable");
+    assertThat(completion.retryMillis()).isEqualTo(3_600_000);
+    assertThat(completion.reason()).isEqualTo("only 3 of the 4 required shards are readable");
+    assertThat(services.catalog.moves).isEmpty();
   }
 
   @Test
-  void aSourceThatIsAwayMakesItARetryAndNotALoss() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0, 1);
-    near.origins.disk("disk-d").down = true;
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1));
-    assertThat(end.outcome()).isEqualTo("retry");
-    assertThat(end.retryMillis()).isEqualTo(5_000);
-    assertThat(end.reason()).contains("3 of the 4").contains("1 shard cannot be read now");
-    assertThat(near.catalog.moves).isEmpty();
+  void retriesWhenSourceIsDown() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0, 1);
+    services.origins.disk("disk-d").down = true;
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1));
+    assertThat(completion.outcome()).isEqualTo("retry");
+    assertThat(completion.retryMillis()).isEqualTo(5_000);
+    assertThat(completion.reason()).contains("3 of the 4").contains("1 shard cannot be read now");
+    assertThat(services.catalog.moves).isEmpty();
   }
 
   @Test
-  void aFullTargetIsPassedOverForAnotherOrigin() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 3);
-    near.origins.disk("disk-d").full = true;
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
-    assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
-    assertWhole(stored);
-    assertThat(near.catalog.segment(stored).locations().get(3).originId()).isEqualTo("disk-g");
+  void usesAnotherOriginWhenTargetIsFull() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 3);
+    services.origins.disk("disk-d").full = true;
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertIntact(stored);
+    assertThat(services.catalog.segment(stored).locations().get(3).originId()).isEqualTo("disk-g");
   }
 
   @Test
-  void aTargetThatReadsBackWrongIsNeverPointedTo() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 3);
-    near.origins.disk("disk-d").scribbles = true;
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
-    assertThat(end.outcome()).isEqualTo("healed");
-    assertWhole(stored);
-    assertThat(near.catalog.segment(stored).locations().get(3).originId()).isNotEqualTo("disk-d");
+  void neverCommitsTargetThatFailsReadBack() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 3);
+    services.origins.disk("disk-d").corruptsWrites = true;
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
+    assertThat(completion.outcome()).isEqualTo("healed");
+    assertIntact(stored);
+    assertThat(services.catalog.segment(stored).locations().get(3).originId())
+        .isNotEqualTo("disk-d");
   }
 
   @Test
-  void withVerificationOffNothingIsReadBack() throws Exception {
-    near.policy.heal = new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100);
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 3);
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
-    assertThat(end.outcome()).isEqualTo("healed");
-    assertWhole(stored);
-    assertThat(near.origins.verified).noneMatch(look -> look.startsWith("FORENSIC"));
-    assertThat(Objects.requireNonNull(end.result()).validations())
+  void skipsReadBackWhenVerificationIsDisabled() throws Exception {
+    services.policy.heal = new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100);
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 3);
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
+    assertThat(completion.outcome()).isEqualTo("healed");
+    assertIntact(stored);
+    assertThat(services.origins.verified).noneMatch(check -> check.startsWith("FORENSIC"));
+    assertThat(Objects.requireNonNull(completion.result()).validations())
         .extracting(v -> v.type())
         .doesNotContain("ReadBack");
   }
 
   @Test
-  void aSourceWrittenWrongFromTheStartIsFoundByTheManifestsHash() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0);
-    near.origins.disk("disk-b").files.put(stored.name(1), HealFixture.forge(stored, 1));
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
-    assertThat(Objects.requireNonNull(end.result()).shardsRepaired()).isEqualTo(2);
-    assertWhole(stored);
+  void manifestHashDetectsIncorrectlyWrittenSource() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    services.origins.disk("disk-b").files.put(stored.name(1), HealFixture.forge(stored, 1));
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertThat(Objects.requireNonNull(completion.result()).shardsRepaired()).isEqualTo(2);
+    assertIntact(stored);
   }
 
   @Test
-  void whatDoesNotHashToTheManifestIsNeverFinishedNorPointedTo() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0);
-    var disk = near.origins.disk("disk-b");
+  void neverSealsOrCommitsShardWithWrongHash() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    var disk = services.origins.disk("disk-b");
     disk.files.put(stored.name(1), HealFixture.forge(stored, 1));
-    disk.lies = true;
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(end.outcome()).isEqualTo("retry");
-    assertThat(end.reason()).contains("do not match the manifest");
-    assertThat(near.catalog.moves).isEmpty();
-    assertThat(near.origins.disk("disk-a").files).isEmpty();
+    disk.reportsAllHealthy = true;
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).isEqualTo("retry");
+    assertThat(completion.reason()).contains("do not match the manifest");
+    assertThat(services.catalog.moves).isEmpty();
+    assertThat(services.origins.disk("disk-a").files).isEmpty();
   }
 
   @Test
-  void aLostClaimIsLeftToItsNewOwner() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0);
-    near.catalog.claimsLost = true;
-    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+  void lostClaimChangesNothing() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    services.catalog.claimsLost = true;
+    services.catalog.queueHeal(
+        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     deploy();
-    var next = keep(new ErasureLayout(4, 2), SIZE, 2);
-    near.catalog.damaged(next, "Background", List.of());
-    near.env().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
-    var end = settled();
-    assertThat(end.outcome()).isEqualTo("healthy");
-    assertThat(near.catalog.segment(stored)).isEqualTo(stored.segment());
+    var next = store(new ErasureLayout(4, 2), SIZE, 2);
+    services.catalog.queueHeal(next, "Background", List.of());
+    services.env().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
+    var completion = awaitResult();
+    assertThat(completion.outcome()).isEqualTo("healthy");
+    assertThat(services.catalog.segment(stored)).isEqualTo(stored.segment());
   }
 
   @Test
-  void aSegmentThatDiedMeanwhileIsGone() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0);
-    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    near.catalog.rows.clear();
+  void deletedSegmentEndsAsGone() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    services.catalog.queueHeal(
+        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    services.catalog.rows.clear();
     deploy();
-    assertThat(settled().outcome()).isEqualTo("gone");
+    assertThat(awaitResult().outcome()).isEqualTo("gone");
   }
 
   @Test
   @DisplayName("a record moved by compaction is not treated as deleted")
-  void aRecordThatWasMovedMeanwhileIsNotGone() throws Exception {
-    var stored = near.keep(HealFixture.segment(new ErasureLayout(1, 2), 4_096, 1).packed());
-    lose(stored, 0);
-    near.catalog.beforeMove =
+  void concurrentlyMovedRecordIsRetried() throws Exception {
+    var stored = services.store(HealFixture.segment(new ErasureLayout(1, 2), 4_096, 1).packed());
+    deleteShards(stored, 0);
+    services.catalog.beforeMove =
         move -> {
-          var old = near.catalog.segment(stored).locations().getFirst();
-          near.catalog.swap(
+          var old = services.catalog.segment(stored).locations().getFirst();
+          services.catalog.swap(
               stored.writeId(),
               old.attemptId(),
               new ShardLocation(
                   0, "b".repeat(32), old.originId(), old.incarnation(), true, old.packed()));
         };
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(end.outcome()).isEqualTo("retry");
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).isEqualTo("retry");
   }
 
   @Test
   @DisplayName("A5: an on-demand heal also repairs unreported damage")
-  void aHealOnDemandMendsMoreThanWasReported() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0);
-    flip(stored, 5, 100_000);
-    var end = heal(stored, "OnDemand", HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(end.outcome()).isEqualTo("healed");
-    assertWhole(stored);
+  void onDemandHealRepairsUnreportedDamage() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    flipBit(stored, 5, 100_000);
+    var completion = heal(stored, "OnDemand", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).isEqualTo("healed");
+    assertIntact(stored);
   }
 
   @Test
-  void aCheckOnDemandSeesEveryShardAndFindsNothingWrong() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    var end = heal(stored, "OnDemand", List.of());
-    assertThat(end.outcome()).isEqualTo("healthy");
-    assertThat(end.verified()).isTrue();
-    assertThat(near.origins.verified).hasSize(6).allMatch(look -> look.startsWith("DEEP"));
+  void onDemandCheckVerifiesEveryShard() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    var completion = heal(stored, "OnDemand", List.of());
+    assertThat(completion.outcome()).isEqualTo("healthy");
+    assertThat(completion.verified()).isTrue();
+    assertThat(services.origins.verified).hasSize(6).allMatch(check -> check.startsWith("DEEP"));
   }
 
   @Test
-  void aCheckOnDemandFindsWhatNobodyReported() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    flip(stored, 4, 5000);
-    var end = heal(stored, "OnDemand", List.of());
-    assertThat(end.outcome()).isEqualTo("healed");
-    assertThat(end.verified()).isTrue();
-    assertWhole(stored);
+  void onDemandCheckFindsUnreportedDamage() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    flipBit(stored, 4, 5000);
+    var completion = heal(stored, "OnDemand", List.of());
+    assertThat(completion.outcome()).isEqualTo("healed");
+    assertThat(completion.verified()).isTrue();
+    assertIntact(stored);
   }
 
   @Test
-  void whatWasNotReadBackIsNotCalledVerified() throws Exception {
-    near.policy.heal = new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100);
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    flip(stored, 4, 5000);
-    var end = heal(stored, "OnDemand", List.of());
-    assertThat(end.outcome()).isEqualTo("healed");
-    assertThat(end.verified()).isFalse();
+  void healWithoutReadBackIsNotVerified() throws Exception {
+    services.policy.heal = new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100);
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    flipBit(stored, 4, 5000);
+    var completion = heal(stored, "OnDemand", List.of());
+    assertThat(completion.outcome()).isEqualTo("healed");
+    assertThat(completion.verified()).isFalse();
   }
 
   @Test
-  void aCheckOnDemandDoesNotCallWhatItCannotSeeHealthy() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    near.origins.disk("disk-f").down = true;
-    var end = heal(stored, "OnDemand", List.of());
-    assertThat(end.outcome()).isEqualTo("retry");
-    assertThat(end.verified()).isFalse();
+  void onDemandCheckRetriesWhenShardIsUnreachable() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    services.origins.disk("disk-f").down = true;
+    var completion = heal(stored, "OnDemand", List.of());
+    assertThat(completion.outcome()).isEqualTo("retry");
+    assertThat(completion.verified()).isFalse();
   }
 
   @Test
-  void aShardOfAReplacedOriginIsRebuiltThereUnderItsNewIncarnation() throws Exception {
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    var disk = near.origins.disk("disk-a");
+  void rebuildsOnReplacedOriginUnderNewIncarnation() throws Exception {
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    var disk = services.origins.disk("disk-a");
     disk.files.clear();
     disk.incarnation = "2".repeat(16);
-    var end = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(end.outcome()).isEqualTo("healed");
-    assertWhole(stored);
-    var location = near.catalog.segment(stored).locations().getFirst();
+    var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).isEqualTo("healed");
+    assertIntact(stored);
+    var location = services.catalog.segment(stored).locations().getFirst();
     assertThat(location.originId()).isEqualTo("disk-a");
     assertThat(location.incarnation()).isEqualTo("2".repeat(16));
   }
 
   @Test
-  void anEmergencyDoesNotWaitForASourceThatHangs() throws Exception {
-    near.policy.heal = new HealPolicy(1, 8, 3_000, true, true, Map.of(), 8, 100);
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0);
-    near.origins.disk("disk-b").hangOnRead.add(stored.name(1));
-    var end = heal(stored, "Emergency", HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(end.outcome()).as("%s", end.reason()).isEqualTo("healed");
-    assertWhole(stored);
+  void emergencyHealSkipsHangingSource() throws Exception {
+    services.policy.heal = new HealPolicy(1, 8, 3_000, true, true, Map.of(), 8, 100);
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
+    var completion = heal(stored, "Emergency", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertIntact(stored);
   }
 
   @Test
-  void oneTaskThatCannotBeDoneDoesNotHoldUpTheOthers() throws Exception {
-    var hopeless = keep(new ErasureLayout(2, 1), SIZE, 1);
-    lose(hopeless, 0, 1);
-    near.catalog.damaged(
-        hopeless, "Background", HealFixture.damages(hopeless, ShardStatus.MISSING, 0, 1));
+  void unrecoverableTaskDoesNotBlockOthers() throws Exception {
+    var unrecoverable = store(new ErasureLayout(2, 1), SIZE, 1);
+    deleteShards(unrecoverable, 0, 1);
+    services.catalog.queueHeal(
+        unrecoverable, "Background", HealFixture.damages(unrecoverable, ShardStatus.MISSING, 0, 1));
     for (int i = 2; i < 8; i++) {
-      var stored = keep(new ErasureLayout(2, 1), 300_000, i);
-      lose(stored, 1);
-      near.catalog.damaged(
+      var stored = store(new ErasureLayout(2, 1), 300_000, i);
+      deleteShards(stored, 1);
+      services.catalog.queueHeal(
           stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 1));
     }
-    near.policy.heal = new HealPolicy(1, 2, 300_000, true, true, Map.of(), 8, 100);
+    services.policy.heal = new HealPolicy(1, 2, 300_000, true, true, Map.of(), 8, 100);
     deploy();
     int healed = 0;
     for (int i = 1; i < 8; i++) {
-      healed += settled().outcome().equals("healed") ? 1 : 0;
+      healed += awaitResult().outcome().equals("healed") ? 1 : 0;
     }
     assertThat(healed).isEqualTo(6);
-    assertThat(near.catalog.claims).allMatch(claim -> claim.max() <= 2);
+    assertThat(services.catalog.claims).allMatch(claim -> claim.max() <= 2);
   }
 
   @Test
-  void aStoppedSystemHealsNothingUntilItIsStarted() throws Exception {
-    near.policy.status = "Stopped";
-    var stored = keep(new ErasureLayout(4, 2), SIZE, 1);
-    lose(stored, 0);
-    near.catalog.damaged(stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+  void stoppedSystemHealsOnlyAfterStart() throws Exception {
+    services.policy.status = "Stopped";
+    var stored = store(new ErasureLayout(4, 2), SIZE, 1);
+    deleteShards(stored, 0);
+    services.catalog.queueHeal(
+        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     deploy();
-    near.env().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
+    services.env().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
     assertThat(
-            await(near.env().bus().request(HealContract.STATUS, new SubsystemStatus.Ask()))
+            await(
+                    services
+                        .env()
+                        .bus()
+                        .request(HealContract.STATUS, new SubsystemStatus.GetStatus()))
                 .status())
         .isEqualTo("Stopped");
-    assertThat(near.catalog.claims.poll(300, MILLISECONDS)).isNull();
-    near.policy.status = "Running";
-    near.policy.publish(near.env());
-    assertThat(settled().outcome()).isEqualTo("healed");
+    assertThat(services.catalog.claims.poll(300, MILLISECONDS)).isNull();
+    services.policy.status = "Running";
+    services.policy.publish(services.env());
+    assertThat(awaitResult().outcome()).isEqualTo("healed");
   }
 
   @Test
-  void withoutAutomaticHealingOnlyWhatWasAskedForIsClaimed() throws Exception {
-    near.policy.heal = new HealPolicy(1, 8, 300_000, false, true, Map.of(), 3, 100);
+  void claimsOnlyOnDemandTasksWhenAutoHealIsDisabled() throws Exception {
+    services.policy.heal = new HealPolicy(1, 8, 300_000, false, true, Map.of(), 3, 100);
     deploy();
-    var claim = Objects.requireNonNull(near.catalog.claims.poll(10, SECONDS));
+    var claim = Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
     assertThat(claim.onDemandOnly()).isTrue();
     assertThat(claim.max()).isEqualTo(3);
   }
 
   @Test
-  void aRequestIsCheckedBeforeItIsQueued() throws Exception {
+  void validatesRequestBeforeQueueing() throws Exception {
     deploy();
-    assertThat(near.catalog.claims.poll(20, SECONDS)).as("the policy has been loaded").isNotNull();
-    var stored = keep(new ErasureLayout(1, 1), 1000, 1);
+    assertThat(services.catalog.claims.poll(20, SECONDS))
+        .as("the policy has been loaded")
+        .isNotNull();
+    var stored = store(new ErasureLayout(1, 1), 1000, 1);
     var key = stored.row().key();
-    assertRefused(
+    assertRejected(
         new RequestHeal("photos", key, null, Priority.HIGH, "Sometime", 3),
         FailureCode.INVALID_REQUEST,
         "mode");
-    assertRefused(
+    assertRejected(
         new RequestHeal("photos", key, null, Priority.HIGH, "OnDemand", 101),
         FailureCode.INVALID_REQUEST,
         "max_retries");
-    assertRefused(
+    assertRejected(
         new RequestHeal("photos", "no such", null, Priority.HIGH, "OnDemand", 3),
         FailureCode.NOT_FOUND,
         "no such key");
     var request =
         await(
-            near.env()
+            services
+                .env()
                 .bus()
                 .request(
                     HealContract.REQUEST_HEAL,
                     new RequestHeal("photos", key, null, Priority.LOW, "emergency", 3)));
     assertThat(request.status()).isEqualTo("Queued");
     assertThat(request.priority()).isEqualTo(Priority.EMERGENCY);
-    assertThat(near.catalog.requests.getLast().capacity()).isEqualTo(100);
+    assertThat(services.catalog.requests.getLast().capacity()).isEqualTo(100);
   }
 
-  private void assertRefused(RequestHeal request, FailureCode code, String word) {
-    assertThatThrownBy(() -> await(near.env().bus().request(HealContract.REQUEST_HEAL, request)))
+  private void assertRejected(RequestHeal request, FailureCode code, String expectedText) {
+    assertThatThrownBy(
+            () -> await(services.env().bus().request(HealContract.REQUEST_HEAL, request)))
         .isInstanceOfSatisfying(
             KintsugiException.class,
             failure -> {
               assertThat(failure.code()).isEqualTo(code);
-              assertThat(failure.text()).contains(word);
+              assertThat(failure.text()).contains(expectedText);
             });
   }
 }

@@ -6,9 +6,9 @@ import static org.assertj.core.api.Assertions.catchThrowable;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.JournalView;
-import io.kintsugi.contract.JournalContract.Reach;
 import io.kintsugi.contract.JournalContract.RebuildView;
 import io.kintsugi.contract.JournalContract.StartRebuild;
+import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -50,13 +50,13 @@ class JournalVerticleTest {
   @TempDir private Path directory;
   private final Vertx vertx = Vertx.vertx();
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
-  private final PlayedCatalog catalog = new PlayedCatalog(bus, CLUSTER);
-  private final Disks disks = new Disks(bus, CLUSTER, DISKS);
+  private final JournalFakeCatalog catalog = new JournalFakeCatalog(bus, CLUSTER);
+  private final JournalFakeOrigins disks = new JournalFakeOrigins(bus, CLUSTER, DISKS);
   private String deployment = "";
   private long snapshotBytes = Long.MAX_VALUE;
 
   @BeforeEach
-  void begin() throws Exception {
+  void writeKey() throws Exception {
     Files.writeString(directory.resolve("key"), ClusterKey.parse("5a".repeat(32)).revealHex());
   }
 
@@ -86,8 +86,8 @@ class JournalVerticleTest {
     start();
   }
 
-  private long reach() {
-    return bus.request(JournalContract.REACH, new Reach()).await().seq();
+  private long sync() {
+    return bus.request(JournalContract.SYNC, new SyncJournal()).await().seq();
   }
 
   private JournalView view() {
@@ -96,14 +96,14 @@ class JournalVerticleTest {
 
   private RebuildView rebuild(StartRebuild request) {
     bus.request(JournalContract.START_REBUILD, request).await();
-    until(() -> {
+    awaitCondition(() -> {
       var running = view().rebuild();
       return running != null && running.ended() != null;
     });
     return Objects.requireNonNull(view().rebuild());
   }
 
-  private void until(BooleanSupplier condition) {
+  private void awaitCondition(BooleanSupplier condition) {
     while (!condition.getAsBoolean()) {
       vertx.timer(10, TimeUnit.MILLISECONDS).await();
     }
@@ -114,17 +114,17 @@ class JournalVerticleTest {
   }
 
   /// Writes one record per change, then empties the catalog.
-  private void loseAfter(int changes) {
+  private void loseCatalogAfter(int changes) {
     start();
     for (int i = 0; i < changes; i++) {
-      catalog.change(1);
-      assertThat(reach()).isEqualTo(catalog.seqs().size());
+      catalog.commitChanges(1);
+      assertThat(sync()).isEqualTo(catalog.seqs().size());
     }
     stop();
-    catalog.lose(NEW_CLUSTER);
+    catalog.reset(NEW_CLUSTER);
   }
 
-  private Map.Entry<String, byte[]> only(String disk) {
+  private Map.Entry<String, byte[]> singleFile(String disk) {
     var files = disks.files(disk).entrySet().stream().filter(f -> f.getValue().length > 0).toList();
     assertThat(files).hasSize(1);
     return files.getFirst();
@@ -132,21 +132,21 @@ class JournalVerticleTest {
 
   @Test
   @DisplayName("G1: a change is stored on m+1 origins before it is acknowledged")
-  void changesLieOnMPlusOneOrigins() {
+  void replicatesToParityPlusOneOrigins() {
     start();
-    catalog.change(5);
-    assertThat(reach()).isEqualTo(5);
-    assertThat(disks.bearers()).hasSize(3);
-    assertThat(view().origins()).isEqualTo(disks.bearers());
-    assertThat(catalog.guards).containsExactly("free");
+    catalog.commitChanges(5);
+    assertThat(sync()).isEqualTo(5);
+    assertThat(disks.withJournal()).hasSize(3);
+    assertThat(view().origins()).isEqualTo(disks.withJournal());
+    assertThat(catalog.fenceStates).containsExactly("free");
   }
 
   @Test
-  void whereFilesDoNotGrowEveryRecordIsAFileOfItsOwnAndAllOfThemAreRead() {
-    disks.objects.addAll(IntStream.rangeClosed(1, DISKS).mapToObj(i -> "disk-" + i).toList());
-    loseAfter(4);
-    for (var bearer : disks.bearers()) {
-      assertThat(disks.files(bearer)).hasSize(4);
+  void writesOneFilePerRecordOnNonAppendableOrigins() {
+    disks.nonAppendable.addAll(IntStream.rangeClosed(1, DISKS).mapToObj(i -> "disk-" + i).toList());
+    loseCatalogAfter(4);
+    for (var replica : disks.withJournal()) {
+      assertThat(disks.files(replica)).hasSize(4);
     }
     start();
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
@@ -154,298 +154,300 @@ class JournalVerticleTest {
   }
 
   @Test
-  void originsWhereFilesGrowAreChosenBeforeThoseWhereTheyDoNot() {
-    disks.objects.addAll(List.of("disk-1", "disk-2", "disk-3", "disk-4", "disk-5", "disk-6"));
+  void prefersAppendableOrigins() {
+    disks.nonAppendable.addAll(List.of("disk-1", "disk-2", "disk-3", "disk-4", "disk-5", "disk-6"));
     start();
-    catalog.change(1);
-    reach();
-    assertThat(disks.bearers()).hasSize(3).contains("disk-7", "disk-8");
+    catalog.commitChanges(1);
+    sync();
+    assertThat(disks.withJournal()).hasSize(3).contains("disk-7", "disk-8");
   }
 
   @Test
-  void nobodyHasToAskForChangesToBeWritten() {
+  void replicatesWithoutSyncRequest() {
     start();
-    catalog.change(1);
-    until(() -> view().reachedSeq() == 1);
-    assertThat(disks.bearers()).hasSize(3);
+    catalog.commitChanges(1);
+    awaitCondition(() -> view().durableSeq() == 1);
+    assertThat(disks.withJournal()).hasSize(3);
   }
 
   @Test
   @DisplayName("G1: a lost catalog is fenced and can be rebuilt from one of three replicas")
-  void aLostCatalogComesBackFromOneOrigin() {
-    loseAfter(7);
-    var bearers = disks.bearers();
-    disks.gone.addAll(bearers.subList(0, 2));
+  void rebuildsLostCatalogFromOneOrigin() {
+    loseCatalogAfter(7);
+    var replicas = disks.withJournal();
+    disks.down.addAll(replicas.subList(0, 2));
     start();
-    assertThat(catalog.guards.getLast()).isEqualTo("lost");
-    assertThat(KintsugiException.from(catchThrowable(this::reach)).is(FailureCode.UNAVAILABLE))
+    assertThat(catalog.fenceStates.getLast()).isEqualTo("lost");
+    assertThat(KintsugiException.from(catchThrowable(this::sync)).is(FailureCode.UNAVAILABLE))
         .isTrue();
-    var health = bus.request(JournalContract.STATUS, new SubsystemStatus.Ask()).await();
+    var health = bus.request(JournalContract.STATUS, new SubsystemStatus.GetStatus()).await();
     assertThat(health.errorMessage()).contains("rebuild-catalog");
 
-    var ended = rebuild(new StartRebuild(false, false, false));
-    assertThat(ended.error()).isNull();
-    assertThat(ended.sources()).containsExactly(bearers.get(2));
+    var result = rebuild(new StartRebuild(false, false, false));
+    assertThat(result.error()).isNull();
+    assertThat(result.sources()).containsExactly(replicas.get(2));
     assertThat(catalog.seqs()).isEqualTo(upTo(7));
     assertThat(catalog.cluster()).isEqualTo(CLUSTER);
-    until(() -> catalog.guards.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
     // Replication returns to three copies.
-    catalog.change(1);
+    catalog.commitChanges(1);
     // Wait until replication has started again.
-    until(() -> view().reachedSeq() > 0);
-    assertThat(reach()).isEqualTo(8);
-    assertThat(view().origins()).hasSize(3).doesNotContainAnyElementsOf(bearers.subList(0, 2));
+    awaitCondition(() -> view().durableSeq() > 0);
+    assertThat(sync()).isEqualTo(8);
+    assertThat(view().origins()).hasSize(3).doesNotContainAnyElementsOf(replicas.subList(0, 2));
   }
 
   @Test
-  void aDryRunChangesNothing() {
-    loseAfter(4);
+  void dryRunChangesNothing() {
+    loseCatalogAfter(4);
     start();
-    var ended = rebuild(new StartRebuild(true, false, false));
-    assertThat(ended.counts()).containsEntry("changes", 4L).containsEntry("open_uploads", 4L);
+    var result = rebuild(new StartRebuild(true, false, false));
+    assertThat(result.counts()).containsEntry("changes", 4L).containsEntry("open_uploads", 4L);
     assertThat(catalog.seqs()).isEmpty();
-    assertThat(catalog.guards.getLast()).isEqualTo("lost");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo("lost");
   }
 
   @Test
   @DisplayName("G1: an outdated catalog is replayed forward before it is used")
-  void anOlderCatalogIsReplayedForward() {
+  void replaysOutdatedCatalogForward() {
     start();
-    catalog.change(9);
-    reach();
+    catalog.commitChanges(9);
+    sync();
     stop();
-    catalog.goBack(4);
+    catalog.rollBackTo(4);
     start();
-    assertThat(catalog.guards.getLast()).isEqualTo("behind");
-    var ended = rebuild(new StartRebuild(false, false, false));
-    assertThat(ended.fromSeq()).isEqualTo(4);
+    assertThat(catalog.fenceStates.getLast()).isEqualTo("behind");
+    var result = rebuild(new StartRebuild(false, false, false));
+    assertThat(result.fromSeq()).isEqualTo(4);
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
-    until(() -> catalog.guards.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
   }
 
   @Test
   @DisplayName("G1: a rollback of a running catalog is detected immediately")
-  void anOlderCatalogIsNoticedWhileItIsInUse() {
+  void detectsRollbackWhileRunning() {
     start();
-    catalog.change(9);
-    reach();
-    catalog.goBack(4);
-    until(() -> catalog.guards.getLast().equals("behind"));
+    catalog.commitChanges(9);
+    sync();
+    catalog.rollBackTo(4);
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
-    until(() -> catalog.guards.getLast().equals("free"));
-    catalog.change(1);
-    until(() -> view().reachedSeq() == 10);
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
+    catalog.commitChanges(1);
+    awaitCondition(() -> view().durableSeq() == 10);
   }
 
   @Test
-  @DisplayName(
-      "G1: a running catalog that is rolled back and modified is detected as forked")
-  void anOlderCatalogThatIsWrittenOnWhileItIsInUseIsForked() {
+  @DisplayName("G1: a running catalog that is rolled back and modified is detected as forked")
+  void detectsForkWhileRunning() {
     start();
-    catalog.change(9);
-    reach();
-    catalog.takeAnotherWay(4);
-    catalog.goBack(4);
-    until(() -> catalog.guards.getLast().equals("forked"));
+    catalog.commitChanges(9);
+    sync();
+    catalog.fork(4);
+    catalog.rollBackTo(4);
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("forked"));
   }
 
   @Test
   @DisplayName("G1: a rolled-back catalog is fenced even if all journals are down")
-  void anOlderCatalogIsNotUsedThoughNobodyKnowsBetter() {
+  void fencesRolledBackCatalogWhileJournalsAreDown() {
     start();
-    catalog.change(9);
-    reach();
-    disks.gone.addAll(disks.bearers());
-    catalog.goBack(4);
-    until(() -> catalog.guards.getLast().equals("behind"));
-    assertThat(trouble()).contains("is fenced");
+    catalog.commitChanges(9);
+    sync();
+    disks.down.addAll(disks.withJournal());
+    catalog.rollBackTo(4);
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
+    assertThat(errorMessage()).contains("is fenced");
   }
 
   @Test
   @DisplayName("G1: a second node running on a copy of the catalog is detected")
-  void aNodeOnACopyOfTheCatalogIsNoticed() {
+  void detectsNodeOnCatalogCopy() {
     start();
-    catalog.change(3);
-    reach();
+    catalog.commitChanges(3);
+    sync();
     stop();
     var before = disks.copy();
     start();
-    catalog.change(2);
-    reach();
+    catalog.commitChanges(2);
+    sync();
     stop();
     var others = disks.copy();
-    catalog.goBack(3);
+    catalog.rollBackTo(3);
     before.forEach((id, files) -> disks.files(id).keySet().retainAll(files.keySet()));
     start();
-    assertThat(catalog.guards.getLast()).isEqualTo("free");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo("free");
     others.forEach((id, files) -> disks.files(id).putAll(files));
-    until(() -> catalog.guards.getLast().equals("behind"));
-    assertThat(trouble()).contains("ANOTHER NODE");
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
+    assertThat(errorMessage()).contains("ANOTHER NODE");
   }
 
   @Test
   @DisplayName("G1: foreign writes are reported until they are acknowledged")
-  void whatAnotherWroteWaitsToBeCompared() {
+  void reportsForeignWritesUntilAcknowledged() {
     start();
-    catalog.change(1);
-    reach();
+    catalog.commitChanges(1);
+    sync();
     stop();
-    var id = disks.bearers().iterator().next();
-    var neighbours = new ConcurrentWriterDetector(VertxEnvironment.of(vertx, new JsonObject()), 1);
-    assertThat(neighbours.look().await()).doesNotContain(id);
+    var id = disks.withJournal().iterator().next();
+    var detector = new ConcurrentWriterDetector(VertxEnvironment.of(vertx, new JsonObject()), 1);
+    assertThat(detector.check().await()).doesNotContain(id);
     disks.files(id).replaceAll((_, bytes) -> Arrays.copyOf(bytes, bytes.length + 1));
-    assertThat(neighbours.look().await()).contains(id);
-    assertThat(neighbours.look().await()).as("not acknowledged yet").contains(id);
-    neighbours.heeded(Set.of(id));
-    assertThat(neighbours.look().await()).doesNotContain(id);
+    assertThat(detector.check().await()).contains(id);
+    assertThat(detector.check().await()).as("not acknowledged yet").contains(id);
+    detector.acknowledge(Set.of(id));
+    assertThat(detector.check().await()).doesNotContain(id);
   }
 
   /// Rolls the catalog back and restarts while every origin with a journal is down.
-  private void startUnheard(int changes, int kept) {
+  private void startWithJournalsDown(int changes, int kept) {
     start();
-    catalog.change(changes);
-    reach();
+    catalog.commitChanges(changes);
+    sync();
     stop();
-    catalog.goBack(kept);
-    disks.gone.addAll(disks.bearers());
+    catalog.rollBackTo(kept);
+    disks.down.addAll(disks.withJournal());
     start();
-    assertThat(catalog.guards.getLast()).isEqualTo("free");
-    assertThat(trouble()).contains("until these origins respond").contains("disk-");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo("free");
+    assertThat(errorMessage()).contains("until these origins respond").contains("disk-");
   }
 
-  private @Nullable String trouble() {
-    return bus.request(JournalContract.STATUS, new SubsystemStatus.Ask()).await().errorMessage();
+  private @Nullable String errorMessage() {
+    return bus.request(JournalContract.STATUS, new SubsystemStatus.GetStatus())
+        .await()
+        .errorMessage();
   }
 
   @Test
   @DisplayName("G1: an outdated catalog is detected when the journal origins return")
-  void anOlderCatalogIsNoticedOnceTheJournalsAnswer() {
-    startUnheard(9, 4);
-    disks.gone.clear();
-    until(() -> catalog.guards.getLast().equals("behind"));
+  void detectsOutdatedCatalogWhenJournalsReturn() {
+    startWithJournalsDown(9, 4);
+    disks.down.clear();
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
-    until(() -> catalog.guards.getLast().equals("free"));
-    catalog.change(1);
-    assertThat(reach()).isEqualTo(10);
-    assertThat(trouble()).isNull();
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
+    catalog.commitChanges(1);
+    assertThat(sync()).isEqualTo(10);
+    assertThat(errorMessage()).isNull();
   }
 
   @Test
   @DisplayName("G1: a fork is detected when the journal origins return")
-  void anOlderCatalogThatWasWrittenOnMeanwhileIsNoticedOnceTheJournalsAnswer() {
-    startUnheard(9, 4);
-    catalog.takeAnotherWay(9);
-    catalog.change(7);
-    assertThat(reach()).isEqualTo(11);
-    disks.gone.clear();
-    until(() -> catalog.guards.getLast().equals("forked"));
-    assertThat(trouble()).contains("forked");
+  void detectsForkWhenJournalsReturn() {
+    startWithJournalsDown(9, 4);
+    catalog.fork(9);
+    catalog.commitChanges(7);
+    assertThat(sync()).isEqualTo(11);
+    disks.down.clear();
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("forked"));
+    assertThat(errorMessage()).contains("forked");
   }
 
   @Test
-  @DisplayName(
-      "G1: one stale journal does not confirm an outdated catalog")
-  void anOldJournalDoesNotSpeakForAnOlderCatalog() {
+  @DisplayName("G1: one stale journal does not confirm an outdated catalog")
+  void staleJournalDoesNotConfirmOutdatedCatalog() {
     start();
-    catalog.change(3);
-    reach();
+    catalog.commitChanges(3);
+    sync();
     var early = view().origins().getFirst();
-    disks.gone.add(early);
-    catalog.change(6);
-    reach();
+    disks.down.add(early);
+    catalog.commitChanges(6);
+    sync();
     stop();
-    catalog.goBack(4);
-    disks.gone.addAll(disks.bearers());
-    disks.gone.remove(early);
+    catalog.rollBackTo(4);
+    disks.down.addAll(disks.withJournal());
+    disks.down.remove(early);
     start();
-    assertThat(trouble()).contains("until these origins respond").doesNotContain(early);
-    disks.gone.clear();
-    until(() -> catalog.guards.getLast().equals("behind"));
+    assertThat(errorMessage()).contains("until these origins respond").doesNotContain(early);
+    disks.down.clear();
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
   }
 
   @Test
   @DisplayName("G1: a rebuild rejects diverged journals until an operator removes one")
-  void twoStoriesAreNotMixed() {
-    startUnheard(9, 4);
-    var right = List.copyOf(disks.gone);
-    catalog.takeAnotherWay(9);
-    catalog.change(7);
-    assertThat(reach()).isEqualTo(11);
-    disks.gone.clear();
-    until(() -> catalog.guards.getLast().equals("forked"));
-    var refused = rebuild(new StartRebuild(false, false, true));
-    assertThat(refused.error()).contains("Change 9 differs").contains(disks.bearers());
+  void rebuildRejectsDivergedJournals() {
+    startWithJournalsDown(9, 4);
+    var originalReplicas = List.copyOf(disks.down);
+    catalog.fork(9);
+    catalog.commitChanges(7);
+    assertThat(sync()).isEqualTo(11);
+    disks.down.clear();
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("forked"));
+    var rejected = rebuild(new StartRebuild(false, false, true));
+    assertThat(rejected.error()).contains("Change 9 differs").contains(disks.withJournal());
     assertThat(catalog.seqs()).isEqualTo(upTo(11));
 
-    disks.bearers().stream().filter(d -> !right.contains(d)).forEach(d -> disks.files(d).clear());
+    disks.withJournal().stream()
+        .filter(d -> !originalReplicas.contains(d))
+        .forEach(d -> disks.files(d).clear());
     assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNull();
-    until(() -> catalog.guards.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
   }
 
   @Test
-  void aCurrentCatalogStaysInUseWhenTheJournalsAnswerLate() {
-    startUnheard(5, 5);
-    catalog.change(2);
-    assertThat(reach()).isEqualTo(7);
-    disks.gone.clear();
-    until(() -> trouble() == null);
-    assertThat(catalog.guards).doesNotContain("behind", "forked");
-    assertThat(catalog.guards.getLast()).isEqualTo("free");
+  void currentCatalogStaysInServiceWhenJournalsReturn() {
+    startWithJournalsDown(5, 5);
+    catalog.commitChanges(2);
+    assertThat(sync()).isEqualTo(7);
+    disks.down.clear();
+    awaitCondition(() -> errorMessage() == null);
+    assertThat(catalog.fenceStates).doesNotContain("behind", "forked");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo("free");
   }
 
   @Test
-  void anOlderCatalogThatWasWrittenOnIsNotUsed() {
+  void forkedCatalogRequiresRebuildFromEmpty() {
     start();
-    catalog.change(5);
-    reach();
+    catalog.commitChanges(5);
+    sync();
     stop();
-    catalog.takeAnotherWay();
+    catalog.fork();
     start();
-    assertThat(catalog.guards.getLast()).isEqualTo("forked");
-    var refused = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
-    assertThat(KintsugiException.from(refused).is(FailureCode.CONFLICT)).isTrue();
+    assertThat(catalog.fenceStates.getLast()).isEqualTo("forked");
+    var rejected = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
+    assertThat(KintsugiException.from(rejected).is(FailureCode.CONFLICT)).isTrue();
     assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(5));
   }
 
   @Test
-  void anOlderCatalogThatTookAnotherWayIsNotReplayedForward() {
+  void forkedCatalogIsNotReplayedForward() {
     start();
-    catalog.change(9);
-    reach();
+    catalog.commitChanges(9);
+    sync();
     stop();
-    catalog.goBack(5);
-    catalog.takeAnotherWay();
+    catalog.rollBackTo(5);
+    catalog.fork();
     start();
-    assertThat(catalog.guards.getLast()).isEqualTo("forked");
-    var refused = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
-    assertThat(KintsugiException.from(refused).is(FailureCode.CONFLICT)).isTrue();
+    assertThat(catalog.fenceStates.getLast()).isEqualTo("forked");
+    var rejected = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
+    assertThat(KintsugiException.from(rejected).is(FailureCode.CONFLICT)).isTrue();
   }
 
   @Test
   @DisplayName("G1: a returning origin with a diverged journal is identified")
-  void oneOriginWithAnotherTailIsNoticed() {
+  void identifiesOriginWithDivergedJournal() {
     start();
-    catalog.change(7);
-    reach();
+    catalog.commitChanges(7);
+    sync();
     stop();
     var before = new TreeMap<>(disks.files("disk-1"));
     for (int disk = 1; disk <= DISKS; disk++) {
       disks.files("disk-" + disk).clear();
     }
     // Simulate a catalog that was rebuilt without that origin and then diverged.
-    catalog.goBack(4);
-    catalog.change(1);
-    catalog.takeAnotherWay();
+    catalog.rollBackTo(4);
+    catalog.commitChanges(1);
+    catalog.fork();
     start();
-    reach();
+    sync();
     stop();
-    assertThat(disks.bearers()).doesNotContain("disk-8");
+    assertThat(disks.withJournal()).doesNotContain("disk-8");
     disks.files("disk-8").putAll(before);
     start();
     assertThat(view().state()).isEqualTo("forked");
@@ -454,24 +456,24 @@ class JournalVerticleTest {
 
   @Test
   @DisplayName("G1: a diverged journal is identified even after newer writes to its origin")
-  void anotherTailIsNoticedBehindWhatWasWrittenSince() {
+  void identifiesDivergedJournalDespiteNewerWrites() {
     start();
-    catalog.change(7);
-    reach();
+    catalog.commitChanges(7);
+    sync();
     stop();
     var before = new TreeMap<>(disks.files("disk-1"));
     for (int disk = 1; disk <= DISKS; disk++) {
       disks.files("disk-" + disk).clear();
     }
-    catalog.goBack(4);
-    catalog.change(1);
-    catalog.takeAnotherWay();
-    catalog.change(2);
-    catalog.takeAnotherWay();
+    catalog.rollBackTo(4);
+    catalog.commitChanges(1);
+    catalog.fork();
+    catalog.commitChanges(2);
+    catalog.fork();
     start();
     disks.files("disk-1").putAll(before);
-    catalog.change(1);
-    reach();
+    catalog.commitChanges(1);
+    sync();
     assertThat(view().origins()).contains("disk-1");
     restart();
     assertThat(view().state()).isEqualTo("forked");
@@ -479,106 +481,108 @@ class JournalVerticleTest {
   }
 
   @Test
-  void aRebuildNamesTheOriginsThatItCouldNotAsk() {
-    loseAfter(3);
-    disks.gone.add(disks.bearers().getFirst());
+  void rebuildListsUnreachableOrigins() {
+    loseCatalogAfter(3);
+    disks.down.add(disks.withJournal().getFirst());
     start();
-    var ended = rebuild(new StartRebuild(false, false, false));
-    assertThat(ended.error()).isNull();
-    assertThat(ended.refused()).singleElement().asString().contains("cannot be read");
+    var result = rebuild(new StartRebuild(false, false, false));
+    assertThat(result.error()).isNull();
+    assertThat(result.refused()).singleElement().asString().contains("cannot be read");
   }
 
   @Test
-  void aCatalogInUseIsNotRebuilt() {
+  void rejectsRebuildOfCatalogInService() {
     start();
-    var refused = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
-    assertThat(KintsugiException.from(refused).is(FailureCode.CONFLICT)).isTrue();
+    var rejected = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
+    assertThat(KintsugiException.from(rejected).is(FailureCode.CONFLICT)).isTrue();
   }
 
   @Test
-  void recordsThatWereCutShortEndNothingButThemselves() {
-    loseAfter(6);
+  void truncatedRecordDoesNotAffectEarlierOnes() {
+    loseCatalogAfter(6);
     // Truncate the last record in its trailer, body and header.
-    int[] cuts = {10, 60, 200};
-    for (int i = 0; i < cuts.length; i++) {
-      var disk = disks.bearers().get(i);
-      var file = only(disk);
+    int[] truncations = {10, 60, 200};
+    for (int i = 0; i < truncations.length; i++) {
+      var disk = disks.withJournal().get(i);
+      var file = singleFile(disk);
       disks
           .files(disk)
-          .put(file.getKey(), Arrays.copyOf(file.getValue(), file.getValue().length - cuts[i]));
+          .put(
+              file.getKey(),
+              Arrays.copyOf(file.getValue(), file.getValue().length - truncations[i]));
     }
     start();
-    var ended = rebuild(new StartRebuild(false, false, false));
-    assertThat(ended.refused()).isEmpty();
+    var result = rebuild(new StartRebuild(false, false, false));
+    assertThat(result.refused()).isEmpty();
     assertThat(catalog.seqs()).isEqualTo(upTo(5));
   }
 
   @Test
-  void aByteThatFlippedInEveryCopyCostsNothingIfItIsAnotherRecordEachTime() {
-    loseAfter(9);
-    var copies = disks.bearers();
+  void rebuildsWhenEachCopyHasDifferentCorruptRecord() {
+    loseCatalogAfter(9);
+    var copies = disks.withJournal();
     for (int i = 0; i < copies.size(); i++) {
-      var bytes = only(copies.get(i)).getValue();
+      var bytes = singleFile(copies.get(i)).getValue();
       // Corrupt a length field, a magic number and a body.
       int record = bytes.length / 9;
       bytes[record * (2 * i + 1) + List.of(45, 3, 80).get(i)] ^= 1;
     }
     start();
-    var ended = rebuild(new StartRebuild(false, false, false));
-    assertThat(ended.error()).isNull();
-    assertThat(ended.refused()).hasSize(3);
+    var result = rebuild(new StartRebuild(false, false, false));
+    assertThat(result.error()).isNull();
+    assertThat(result.refused()).hasSize(3);
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
   }
 
   @Test
-  void whatOneCopyLacksOrHasWrongAnotherMakesGood() {
-    loseAfter(12);
-    var copies = disks.bearers();
-    var first = only(copies.get(0));
+  void rebuildsFromRemainingIntactCopy() {
+    loseCatalogAfter(12);
+    var copies = disks.withJournal();
+    var first = singleFile(copies.get(0));
     first.getValue()[first.getValue().length / 2] ^= 1;
     disks.files(copies.get(1)).clear();
     start();
-    var ended = rebuild(new StartRebuild(false, false, false));
-    assertThat(ended.error()).isNull();
-    assertThat(ended.gaps()).isEmpty();
-    assertThat(ended.refused()).singleElement().asString().startsWith(copies.get(0));
+    var result = rebuild(new StartRebuild(false, false, false));
+    assertThat(result.error()).isNull();
+    assertThat(result.gaps()).isEmpty();
+    assertThat(result.refused()).singleElement().asString().startsWith(copies.get(0));
     assertThat(catalog.seqs()).isEqualTo(upTo(12));
   }
 
   @Test
-  void aFileThatShrankSinceItWasListedIsReadAsFarAsItGoes() {
-    loseAfter(3);
-    disks.shrunk.addAll(disks.bearers());
+  void readsFileThatShrankAfterListing() {
+    loseCatalogAfter(3);
+    disks.shrunk.addAll(disks.withJournal());
     start();
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(3));
   }
 
   @Test
-  void aRecordOfAnotherKeyIsNotBelieved() throws Exception {
-    loseAfter(3);
+  void rejectsRecordsOfAnotherKey() throws Exception {
+    loseCatalogAfter(3);
     Files.writeString(directory.resolve("key"), ClusterKey.parse("6b".repeat(32)).revealHex());
     start();
-    var ended = rebuild(new StartRebuild(false, false, false));
-    assertThat(ended.error()).contains("no origin holds a journal");
-    assertThat(ended.refused()).hasSize(3).allMatch(why -> why.contains("unknown key"));
+    var result = rebuild(new StartRebuild(false, false, false));
+    assertThat(result.error()).contains("no origin holds a journal");
+    assertThat(result.refused()).hasSize(3).allMatch(reason -> reason.contains("unknown key"));
     assertThat(catalog.seqs()).isEmpty();
   }
 
   @Test
-  void aGapInAllCopiesIsToldAndStepsOverOnlyWhenAccepted() {
-    loseAfter(4);
+  void skipsGapOnlyWhenAccepted() {
+    loseCatalogAfter(4);
     start();
     rebuild(new StartRebuild(false, false, false));
-    until(() -> catalog.guards.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
     // Write a second file, then truncate the first on every origin.
     stop();
     var before = disks.copy();
     start();
-    catalog.change(3);
-    reach();
+    catalog.commitChanges(3);
+    sync();
     stop();
-    catalog.lose(NEW_CLUSTER);
+    catalog.reset(NEW_CLUSTER);
     before.forEach((disk, files) ->
         files.forEach((name, bytes) -> {
           if (bytes.length > 0) {
@@ -586,9 +590,9 @@ class JournalVerticleTest {
           }
         }));
     start();
-    var refused = rebuild(new StartRebuild(false, false, false));
-    assertThat(refused.gaps()).containsExactly("3..4");
-    assertThat(refused.error()).contains("3..4", "--accept-gap");
+    var rejected = rebuild(new StartRebuild(false, false, false));
+    assertThat(rejected.gaps()).containsExactly("3..4");
+    assertThat(rejected.error()).contains("3..4", "--accept-gap");
     assertThat(catalog.seqs()).isEmpty();
 
     var accepted = rebuild(new StartRebuild(false, true, false));
@@ -598,92 +602,91 @@ class JournalVerticleTest {
   }
 
   @Test
-  void aFullOriginIsLeftForAnother() {
+  void replacesFullOrigin() {
     start();
-    catalog.change(1);
-    reach();
+    catalog.commitChanges(1);
+    sync();
     var before = view().origins();
     disks.full.add(before.getFirst());
-    catalog.change(1);
-    assertThat(reach()).isEqualTo(2);
+    catalog.commitChanges(1);
+    assertThat(sync()).isEqualTo(2);
     assertThat(view().origins()).hasSize(3).doesNotContain(before.getFirst());
   }
 
   @Test
-  void onFullOriginsNothingIsAnsweredForUntilThereIsRoom() {
+  void syncFailsWhileAllOriginsAreFull() {
     IntStream.rangeClosed(1, DISKS).forEach(i -> disks.full.add("disk-" + i));
-    catalog.change(1);
+    catalog.commitChanges(1);
     start();
-    var failure = KintsugiException.from(catchThrowable(this::reach));
+    var failure = KintsugiException.from(catchThrowable(this::sync));
     assertThat(failure.is(FailureCode.UNAVAILABLE)).isTrue();
     assertThat(failure.text()).contains("Cannot write the journal to any origin");
     assertThat(view().warning()).isNotNull();
     disks.full.clear();
-    assertThat(reach()).isEqualTo(1);
+    assertThat(sync()).isEqualTo(1);
     restart();
-    assertThat(catalog.guards.getLast()).isEqualTo("free");
-    assertThat(view().reachedSeq()).isEqualTo(1);
+    assertThat(catalog.fenceStates.getLast()).isEqualTo("free");
+    assertThat(view().durableSeq()).isEqualTo(1);
   }
 
   @Test
-  void aHungOriginHoldsNobodyUpForLong() {
+  void replacesHungOriginBeforeSyncTimesOut() {
     start();
-    catalog.change(1);
-    reach();
+    catalog.commitChanges(1);
+    sync();
     var hung = view().origins().getFirst();
     disks.hung.add(hung);
-    catalog.change(1);
+    catalog.commitChanges(1);
     // The append must time out before the sync request does.
-    assertThat(reach()).isEqualTo(2);
+    assertThat(sync()).isEqualTo(2);
     assertThat(view().origins()).hasSize(3).doesNotContain(hung);
   }
 
   @Test
-  void whatAnOriginTookWithItIsWrittenToAnother() {
+  void reReplicatesAfterOriginFailure() {
     start();
-    catalog.change(10);
-    reach();
+    catalog.commitChanges(10);
+    sync();
     var lost = view().origins().getFirst();
     long early = disks.sizeBytes(lost);
-    disks.gone.add(lost);
-    catalog.change(1);
-    assertThat(reach()).isEqualTo(11);
-    var now = view().origins().stream().filter(id -> !id.equals(lost)).toList();
-    assertThat(now).hasSize(3);
-    var latecomer = disks.bearers().stream().filter(now::contains).toList();
-    assertThat(latecomer).hasSize(3);
-    until(() -> now.stream().allMatch(id -> disks.sizeBytes(id) > early));
+    disks.down.add(lost);
+    catalog.commitChanges(1);
+    assertThat(sync()).isEqualTo(11);
+    var current = view().origins().stream().filter(id -> !id.equals(lost)).toList();
+    assertThat(current).hasSize(3);
+    var replicas = disks.withJournal().stream().filter(current::contains).toList();
+    assertThat(replicas).hasSize(3);
+    awaitCondition(() -> current.stream().allMatch(id -> disks.sizeBytes(id) > early));
     // Each replica now holds every change.
     stop();
-    catalog.lose(NEW_CLUSTER);
-    now.subList(0, 2).forEach(disks.gone::add);
+    catalog.reset(NEW_CLUSTER);
+    current.subList(0, 2).forEach(disks.down::add);
     start();
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(11));
   }
 
   @Test
-  @DisplayName(
-      "G1: old changes on a removed origin are re-replicated")
-  void whatLayOnARemovedOriginIsWrittenToAnother() {
+  @DisplayName("G1: old changes on a removed origin are re-replicated")
+  void reReplicatesAfterOriginRemoval() {
     start();
-    catalog.change(10);
-    reach();
+    catalog.commitChanges(10);
+    sync();
     var before = view().origins();
     var early = before.getFirst();
     disks.full.add(early);
-    catalog.change(1);
-    reach();
-    var now = view().origins();
-    assertThat(now).hasSize(3).doesNotContain(early);
+    catalog.commitChanges(1);
+    sync();
+    var current = view().origins();
+    assertThat(current).hasSize(3).doesNotContain(early);
     // Every change has three copies, but on different origins.
-    var late = now.stream().filter(disk -> !before.contains(disk)).findFirst().orElseThrow();
+    var late = current.stream().filter(disk -> !before.contains(disk)).findFirst().orElseThrow();
     long tail = disks.sizeBytes(late);
     disks.removed.add(early);
-    until(() -> disks.sizeBytes(late) > tail);
+    awaitCondition(() -> disks.sizeBytes(late) > tail);
     stop();
-    catalog.lose(NEW_CLUSTER);
-    before.forEach(disks.gone::add);
+    catalog.reset(NEW_CLUSTER);
+    before.forEach(disks.down::add);
     start();
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(11));
@@ -691,40 +694,40 @@ class JournalVerticleTest {
 
   @Test
   @DisplayName("re-replication does not delay new changes")
-  void whatIsWrittenAgainGivesWay() {
+  void reReplicationYieldsToNewChanges() {
     start();
-    catalog.change(12_000);
-    reach();
-    catalog.asked.clear();
-    disks.gone.add(view().origins().getFirst());
-    catalog.change(1);
-    reach();
-    until(() -> catalog.asked.contains(10_000L));
-    var all = List.copyOf(catalog.asked);
-    var asked = all.subList(all.indexOf(0L), all.size());
+    catalog.commitChanges(12_000);
+    sync();
+    catalog.readPositions.clear();
+    disks.down.add(view().origins().getFirst());
+    catalog.commitChanges(1);
+    sync();
+    awaitCondition(() -> catalog.readPositions.contains(10_000L));
+    var all = List.copyOf(catalog.readPositions);
+    var reads = all.subList(all.indexOf(0L), all.size());
     // Each page of old changes is followed by a read of new ones.
-    for (int i = 1; i < asked.size(); i++) {
-      assertThat(Math.max(asked.get(i - 1), asked.get(i))).isEqualTo(12_001);
+    for (int i = 1; i < reads.size(); i++) {
+      assertThat(Math.max(reads.get(i - 1), reads.get(i))).isEqualTo(12_001);
     }
   }
 
   @Test
   @DisplayName("G1: earlier changes are replicated to added origins")
-  void whatWasWrittenBeforeThereWereMoreOriginsLiesOnMore() {
+  void replicatesEarlierChangesToAddedOrigins() {
     IntStream.rangeClosed(3, DISKS).forEach(i -> disks.removed.add("disk-" + i));
     start();
-    catalog.change(10);
-    reach();
+    catalog.commitChanges(10);
+    sync();
     long early = disks.sizeBytes("disk-1");
     disks.removed.clear();
-    catalog.change(1);
-    reach();
+    catalog.commitChanges(1);
+    sync();
     assertThat(view().origins()).hasSize(3);
     var late = view().origins().getLast();
-    until(() -> disks.sizeBytes(late) > early);
+    awaitCondition(() -> disks.sizeBytes(late) > early);
     stop();
-    catalog.lose(NEW_CLUSTER);
-    disks.gone.addAll(List.of("disk-1", "disk-2"));
+    catalog.reset(NEW_CLUSTER);
+    disks.down.addAll(List.of("disk-1", "disk-2"));
     start();
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(11));
@@ -732,14 +735,14 @@ class JournalVerticleTest {
 
   @Test
   @DisplayName("snapshots keep the journal short, and a rebuild begins with one")
-  void snapshotsMakeOlderFilesDispensable() {
+  void snapshotsSupersedeOlderFiles() {
     snapshotBytes = 1000;
     start();
     int last = 0;
     while (catalog.firstKept() < 5) {
-      catalog.change(1);
+      catalog.commitChanges(1);
       last++;
-      reach();
+      sync();
       vertx.timer(20, TimeUnit.MILLISECONDS).await();
       // A restart interrupts maintenance, so stop restarting eventually on slow machines.
       if (last % 5 == 0 && last < 50) {
@@ -747,24 +750,25 @@ class JournalVerticleTest {
       }
     }
     stop();
-    catalog.lose(NEW_CLUSTER);
+    catalog.reset(NEW_CLUSTER);
     start();
-    var ended = rebuild(new StartRebuild(false, false, false));
-    assertThat(ended.error()).isNull();
-    assertThat(ended.snapshotSeq()).isPositive();
+    var result = rebuild(new StartRebuild(false, false, false));
+    assertThat(result.error()).isNull();
+    assertThat(result.snapshotSeq()).isPositive();
     assertThat(catalog.seqs()).isEqualTo(upTo(last));
   }
 
   @Test
-  void snapshotsThatFailDoNotPileUp() {
+  void prunesFailedSnapshots() {
     IntStream.rangeClosed(4, DISKS).forEach(i -> disks.removed.add("disk-" + i));
     disks.full.add("disk-3");
     snapshotBytes = 1000;
     start();
-    catalog.change(10);
-    reach();
+    catalog.commitChanges(10);
+    sync();
     // Each attempt uses a new file number.
-    until(() -> snapshots("disk-1").stream().anyMatch(name -> name.compareTo(FIFTEENTH) > 0));
+    awaitCondition(
+        () -> snapshots("disk-1").stream().anyMatch(name -> name.compareTo(FIFTEENTH) > 0));
     assertThat(snapshots("disk-1")).hasSizeLessThan(3);
   }
 
@@ -777,19 +781,19 @@ class JournalVerticleTest {
   }
 
   @Test
-  void aSnapshotThatWasCutShortIsNoneAndTheOneBeforeItServes() {
+  void fallsBackToPreviousSnapshotWhenNewestIsTruncated() {
     snapshotBytes = 1000;
     start();
     int last = 0;
     while (catalog.firstKept() < 5) {
-      catalog.change(1);
+      catalog.commitChanges(1);
       last++;
-      reach();
+      sync();
       vertx.timer(20, TimeUnit.MILLISECONDS).await();
     }
     stop();
-    catalog.lose(NEW_CLUSTER);
-    for (var disk : disks.bearers()) {
+    catalog.reset(NEW_CLUSTER);
+    for (var disk : disks.withJournal()) {
       var newest =
           disks.files(disk).keySet().stream().filter(name -> name.endsWith(".snapshot")).toList();
       var file = newest.getLast();

@@ -33,7 +33,7 @@ class MemberVerticleTest {
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
 
   @BeforeEach
-  void begin() {
+  void setUp() {
     var config =
         new JsonObject()
             .put("node", "node-7")
@@ -48,17 +48,17 @@ class MemberVerticleTest {
   }
 
   @Test
-  void beforeAnythingIsDeployedTheNodeIsNotReady() {
+  void nodeIsNotReadyBeforeDeployment() {
     var node = bus.request(MemberContract.GET_NODE, new GetNode()).await();
     assertThat(node.node()).isEqualTo("node-7");
     assertThat(node.version()).isEqualTo("1.2.3");
-    assertThat(node.started()).isEqualTo(Instant.parse("2024-01-15T10:30:00Z"));
+    assertThat(node.startedAt()).isEqualTo(Instant.parse("2024-01-15T10:30:00Z"));
     assertThat(node.ready()).isFalse();
     assertThat(node.verticles()).isEmpty();
   }
 
   @Test
-  void whatIsDeployedIsTold() {
+  void reportsDeployedVerticlesAndPorts() {
     var scan =
         new JsonObject()
             .put("name", "scan")
@@ -80,7 +80,7 @@ class MemberVerticleTest {
   }
 
   @Test
-  void aLevelHoldsFromNowOn() {
+  void logLevelChangeAppliesImmediately() {
     var log = LoggerFactory.getLogger("io.kintsugi.delta.Something");
     assertThat(log.isTraceEnabled()).isFalse();
     var levels =
@@ -97,7 +97,7 @@ class MemberVerticleTest {
 
   @ParameterizedTest
   @CsvSource({"scan, loud", "io.vertx, debug", "../x, debug", "nope, debug"})
-  void whatIsNoFeatureOrLevelIsRefused(String feature, String level) {
+  void rejectsUnknownFeatureOrLevel(String feature, String level) {
     var failure =
         KintsugiException.from(
             catchThrowable(() ->

@@ -13,70 +13,70 @@ import org.junit.jupiter.api.Test;
 class MetricsHistoryTest {
   private static final Instant T0 = Instant.parse("2024-01-15T10:00:00Z");
 
-  private static double[] healed(double count) {
+  private static double[] sampleWithHeals(double count) {
     var sample = new double[MetricDefinition.values().length];
     sample[MetricDefinition.HEALS_COMPLETED.slot()] = count;
     return sample;
   }
 
-  private static double increase(MetricsHistory history, int fromSecond, double now) {
-    return history.increase(MetricDefinition.HEALS_COMPLETED, T0.plusSeconds(fromSecond), now);
+  private static double increase(MetricsHistory history, int fromSecond, double current) {
+    return history.increase(MetricDefinition.HEALS_COMPLETED, T0.plusSeconds(fromSecond), current);
   }
 
   @Test
-  void withoutAnySampleNothingGrew() {
+  void increaseIsZeroWithoutSamples() {
     assertThat(increase(new MetricsHistory(4), 0, 7)).isZero();
   }
 
   @Test
-  void onlyWhatGrewWithinThePeriodCounts() {
+  void increaseCoversOnlyThePeriod() {
     var history = new MetricsHistory(8);
     for (int i = 0; i < 5; i++) {
-      history.add(T0.plusSeconds(i * 10L), healed(i * 100));
+      history.add(T0.plusSeconds(i * 10L), sampleWithHeals(i * 100));
     }
     assertThat(increase(history, 25, 410)).isEqualTo(210);
     assertThat(increase(history, 100, 410)).isEqualTo(10);
   }
 
   @Test
-  void aRestartIsNoDecrease() {
+  void handlesCounterReset() {
     var history = new MetricsHistory(8);
-    history.add(T0, healed(100));
-    history.add(T0.plusSeconds(10), healed(120));
-    history.add(T0.plusSeconds(20), healed(5));
+    history.add(T0, sampleWithHeals(100));
+    history.add(T0.plusSeconds(10), sampleWithHeals(120));
+    history.add(T0.plusSeconds(20), sampleWithHeals(5));
     assertThat(increase(history, -1, 8)).isEqualTo(20 + 5 + 3);
   }
 
   @Test
   @DisplayName("A11: past successes do not hide recent failures")
-  void theSuccessRateIsThatOfThePeriod() {
+  void successRateCoversOnlyThePeriod() {
     var history = new MetricsHistory(8);
-    history.add(T0, healed(1_000_000));
-    var now = healed(1_000_001);
-    now[MetricDefinition.HEALS_FAILED.slot()] = 3;
+    history.add(T0, sampleWithHeals(1_000_000));
+    var current = sampleWithHeals(1_000_001);
+    current[MetricDefinition.HEALS_FAILED.slot()] = 3;
     var hour = new QueryMetrics(3_600_000, List.of("heal_success_rate"));
-    assertThat(MetricsResponseBuilder.to(hour, now, history, T0.plusSeconds(60)).metrics())
+    assertThat(MetricsResponseBuilder.build(hour, current, history, T0.plusSeconds(60)).metrics())
         .extracting(MetricValue::value)
         .containsExactly(0.25);
   }
 
   @Test
   @DisplayName("A11: a gap in the samples does not affect the increase")
-  void whatWasUnknownIsNoFall() {
+  void skipsUnknownSamples() {
     var history = new MetricsHistory(8);
-    history.add(T0, healed(100));
-    history.add(T0.plusSeconds(10), healed(Double.NaN));
-    history.add(T0.plusSeconds(20), healed(103));
+    history.add(T0, sampleWithHeals(100));
+    history.add(T0.plusSeconds(10), sampleWithHeals(Double.NaN));
+    history.add(T0.plusSeconds(20), sampleWithHeals(103));
     assertThat(increase(history, -1, 104)).isEqualTo(4);
   }
 
   @Test
-  void theOldestSamplesMakeRoom() {
+  void evictsOldestSamples() {
     var history = new MetricsHistory(3);
     for (int i = 0; i < 10; i++) {
-      history.add(T0.plusSeconds(i), healed(i));
+      history.add(T0.plusSeconds(i), sampleWithHeals(i));
     }
-    assertThat(history.oldest()).isEqualTo(T0.plusSeconds(7));
+    assertThat(history.oldestSampleTime()).isEqualTo(T0.plusSeconds(7));
     assertThat(increase(history, -1, 9)).isEqualTo(2);
   }
 }

@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kintsugi.contract.GcContract;
-import io.kintsugi.contract.GcContract.Collection;
-import io.kintsugi.contract.GcContract.Compaction;
-import io.kintsugi.contract.GcContract.OriginCollection;
+import io.kintsugi.contract.GcContract.CompactionStats;
+import io.kintsugi.contract.GcContract.GcReport;
+import io.kintsugi.contract.GcContract.OriginGcReport;
 import io.kintsugi.contract.HealContract;
-import io.kintsugi.contract.HealContract.Healing;
+import io.kintsugi.contract.HealContract.HealStats;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValue;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
@@ -20,10 +20,10 @@ import io.kintsugi.contract.ScanContract.Progress;
 import io.kintsugi.contract.ScanContract.ScanList;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.BucketStanding;
-import io.kintsugi.contract.catalog.CatalogContract.Standing;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.Queue;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.IssueType;
@@ -57,19 +57,19 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class MetricsVerticleTest {
   private static final Instant AT = Instant.parse("2024-01-15T10:30:00Z");
-  private static final int TRIES = 1_000;
+  private static final int MAX_POLLS = 1_000;
 
   private final Vertx vertx = Vertx.vertx();
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
-  private volatile Queue queue = new Queue(1, 2, 3, 4, 49, 1);
-  private volatile boolean catalogIsAway;
+  private volatile HealQueueStats queue = new HealQueueStats(1, 2, 3, 4, 49, 1);
+  private volatile boolean catalogDown;
   private volatile List<OriginState> origins =
       List.of(origin("disk-1", "ours"), origin("disk-2", "blank"));
-  private volatile List<OriginCollection> collections = List.of();
+  private volatile List<OriginGcReport> gcStats = List.of();
 
-  private void playAll() {
+  private void registerFakeSources() {
     var bucket =
-        new BucketStanding(
+        new BucketDurability(
             "user-uploads",
             new ErasureLayout(6, 2),
             2_500_000,
@@ -79,22 +79,22 @@ class MetricsVerticleTest {
             null,
             null);
     bus.handle(
-        CatalogContract.GET_STANDING,
-        _ -> catalog(() -> new Standing(List.of(bucket), 2_500_000, 9_000, AT)));
-    bus.handle(CatalogHealContract.GET_QUEUE, _ -> catalog(() -> queue));
+        CatalogContract.GET_DURABILITY,
+        _ -> catalog(() -> new DurabilityReport(List.of(bucket), 2_500_000, 9_000, AT)));
+    bus.handle(CatalogHealContract.GET_HEAL_QUEUE, _ -> catalog(() -> queue));
     bus.handle(
-        HealContract.GET_HEALING,
-        _ -> Future.succeededFuture(new Healing(1, 2, 3, 4, 49, 1, 60, 7_000)));
+        HealContract.GET_HEAL_STATS,
+        _ -> Future.succeededFuture(new HealStats(1, 2, 3, 4, 49, 1, 60, 7_000)));
     bus.handle(
-        GcContract.GET_COLLECTION,
-        _ -> Future.succeededFuture(new Collection(false, AT, 1, 0, collections)));
+        GcContract.GET_GC_REPORT,
+        _ -> Future.succeededFuture(new GcReport(false, AT, 1, 0, gcStats)));
     bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(origins)));
     bus.handle(
         ScanContract.LIST_SCANS, _ -> Future.succeededFuture(new ScanList(List.of(scan()), null)));
   }
 
   private <T> Future<T> catalog(Supplier<T> response) {
-    return catalogIsAway
+    return catalogDown
         ? Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "no database"))
         : Future.succeededFuture(response.get());
   }
@@ -129,17 +129,17 @@ class MetricsVerticleTest {
   }
 
   /// Scrapes until all expected strings appear or the attempts run out, and returns the last text.
-  private String scrapeUntil(String... wanted) {
-    return until(this::scrape, text -> Stream.of(wanted).allMatch(text::contains));
+  private String scrapeUntil(String... expected) {
+    return pollUntil(this::scrape, text -> Stream.of(expected).allMatch(text::contains));
   }
 
-  private <T> T until(Supplier<T> look, Predicate<T> wanted) {
-    var last = look.get();
-    for (int i = 0; i < TRIES && !wanted.test(last); i++) {
+  private <T> T pollUntil(Supplier<T> probe, Predicate<T> expected) {
+    var last = probe.get();
+    for (int i = 0; i < MAX_POLLS && !expected.test(last); i++) {
       var promise = Promise.<Void>promise();
       vertx.setTimer(10, _ -> promise.complete());
       promise.future().await();
-      last = look.get();
+      last = probe.get();
     }
     return last;
   }
@@ -165,8 +165,8 @@ class MetricsVerticleTest {
 
   @Test
   @DisplayName("A11: the scrape contains the required metrics")
-  void theTextIsAsInTheSeed() {
-    playAll();
+  void exportsRequiredMetrics() {
+    registerFakeSources();
     deploy();
     var text =
         scrapeUntil(
@@ -205,8 +205,8 @@ class MetricsVerticleTest {
   }
 
   @Test
-  void everyFamilyIsDescribedOnceAndEveryLineIsWellFormed() {
-    playAll();
+  void scrapeIsWellFormed() {
+    registerFakeSources();
     deploy();
     bus.publish(
         MetricsContract.USAGE,
@@ -220,8 +220,8 @@ class MetricsVerticleTest {
   }
 
   @Test
-  void issuesAreCountedBySeverity() {
-    playAll();
+  void countsIssuesBySeverity() {
+    registerFakeSources();
     deploy();
     for (var severity : List.of(Severity.HIGH, Severity.HIGH, Severity.LOW)) {
       bus.publish(ScanContract.ISSUE_FOUND, new IssueFound("scan-1", issue(severity)));
@@ -231,7 +231,7 @@ class MetricsVerticleTest {
   }
 
   @Test
-  void whatEdgesCountIsSummedUpAndNonsenseIsNot() {
+  void sumsUsageAndDropsMalformedIncrements() {
     deploy();
     var series = "requests_total{method=\"GET\",status=\"2xx\"}";
     bus.publish(
@@ -247,9 +247,9 @@ class MetricsVerticleTest {
   }
 
   @Test
-  void withoutAnyAttemptHealingIsNotCalledUnsuccessful() {
-    queue = new Queue(0, 0, 0, 0, 0, 0);
-    playAll();
+  void successRateIsOneWithoutAttempts() {
+    queue = new HealQueueStats(0, 0, 0, 0, 0, 0);
+    registerFakeSources();
     deploy();
     scrapeUntil("kintsugi_objects_total 2500000");
     assertThat(value("heal_success_rate")).isEqualTo(1);
@@ -257,8 +257,8 @@ class MetricsVerticleTest {
 
   @Test
   @DisplayName("A11: metric names are accepted with and without unit suffix")
-  void namesAreKnownWithAndWithoutSuffix() {
-    playAll();
+  void acceptsNamesWithAndWithoutSuffix() {
+    registerFakeSources();
     deploy();
     scrapeUntil("kintsugi_scan_rate_objects_per_second 117.5");
     for (var name : List.of("scan_rate", "scan_rate_objects_per_second", "kintsugi_scan_rate")) {
@@ -272,7 +272,7 @@ class MetricsVerticleTest {
   }
 
   @Test
-  void anUnknownNameOrPeriodIsRefusedWithTheKnownOnes() {
+  void rejectsUnknownNameOrInvalidPeriod() {
     deploy();
     var unknown =
         KintsugiException.from(
@@ -293,73 +293,77 @@ class MetricsVerticleTest {
     assertThat(tooLong.detail("period")).contains("24h");
   }
 
-  private Queue healOne() {
-    queue = new Queue(0, 0, 0, 0, queue.completed() + 1, 1);
+  private HealQueueStats healOne() {
+    queue = new HealQueueStats(0, 0, 0, 0, queue.completed() + 1, 1);
     return queue;
   }
 
   @Test
-  void aCounterIsAnsweredAsItsIncrease() {
-    playAll();
+  void queryReturnsCounterIncrease() {
+    registerFakeSources();
     deploy();
     scrapeUntil("kintsugi_heals_completed_total 49");
     // The increase is zero until the first sample is taken.
-    until(this::healOne, _ -> value("heals_completed") > 0);
+    pollUntil(this::healOne, _ -> value("heals_completed") > 0);
     scrapeUntil("kintsugi_heals_completed_total " + queue.completed());
     double before = value("heals_completed");
     healOne();
     healOne();
     healOne();
-    assertThat(until(() -> value("heals_completed"), v -> v == before + 3)).isEqualTo(before + 3);
+    assertThat(pollUntil(() -> value("heals_completed"), v -> v == before + 3))
+        .isEqualTo(before + 3);
   }
 
   @Test
-  void aSourceThatDoesNotAnswerIsNamed() {
-    playAll();
+  void statusHasNoErrorWhenSourcesRespond() {
+    registerFakeSources();
     deploy();
-    var fine = until(this::status, s -> s.errorMessage() == null);
-    assertThat(fine.status()).isEqualTo("Running");
-    assertThat(fine.errorMessage()).isNull();
+    var status = pollUntil(this::status, s -> s.errorMessage() == null);
+    assertThat(status.status()).isEqualTo("Running");
+    assertThat(status.errorMessage()).isNull();
   }
 
   @Test
-  void aloneItServesAndSaysWhatItLacks() {
+  void statusListsUnavailableSources() {
     deploy();
-    var lacking = List.of("origins", "queue", "scans", "durability");
+    var missingSources = List.of("origins", "queue", "scans", "durability");
     var status =
-        until(
+        pollUntil(
             this::status,
-            s -> s.errorMessage() != null && lacking.stream().allMatch(s.errorMessage()::contains));
-    assertThat(status.errorMessage()).contains(lacking);
+            s ->
+                s.errorMessage() != null
+                    && missingSources.stream().allMatch(s.errorMessage()::contains));
+    assertThat(status.errorMessage()).contains(missingSources);
     assertThat(scrape())
         .contains("kintsugi_scans_completed_total 0")
         .doesNotContain("kintsugi_objects_", "kintsugi_heal_", "kintsugi_origins_");
   }
 
-  private static OriginCollection collected(String origin, long bytes) {
-    return new OriginCollection(origin, "done", 0, 0, 0, 0, 0, 0, 1, bytes, null, Compaction.NONE);
+  private static OriginGcReport collected(String origin, long bytes) {
+    return new OriginGcReport(
+        origin, "done", 0, 0, 0, 0, 0, 0, 1, bytes, null, CompactionStats.NONE);
   }
 
   @Test
   @DisplayName("A11: a counter does not decrease when an origin is removed")
-  void whatWasCollectedStaysCounted() {
-    collections = List.of(collected("a", 500), collected("b", 70));
-    playAll();
+  void collectedBytesSurviveOriginRemoval() {
+    gcStats = List.of(collected("a", 500), collected("b", 70));
+    registerFakeSources();
     deploy();
     scrapeUntil("kintsugi_collected_bytes_total 0");
-    collections = List.of(collected("a", 503), collected("b", 74));
+    gcStats = List.of(collected("a", 503), collected("b", 74));
     scrapeUntil("kintsugi_collected_bytes_total 7");
-    collections = List.of(collected("b", 75));
+    gcStats = List.of(collected("b", 75));
     assertThat(scrapeUntil("kintsugi_collected_bytes_total 8"))
         .contains("kintsugi_collected_bytes_total 8");
   }
 
   @Test
   @DisplayName("D3: unreported capacity is omitted")
-  void whoDoesNotTellOfItsRoomIsLeftOut() {
+  void omitsUnreportedCapacity() {
     origins =
         List.of(origin("disk-1", "ours"), origin("sftp", "ours", Long.MAX_VALUE, Long.MAX_VALUE));
-    playAll();
+    registerFakeSources();
     deploy();
     assertThat(scrapeUntil("origin_healthy{kind=\"local\",origin=\"sftp\"} 1"))
         .contains("kintsugi_origins_free_bytes 40", "kintsugi_origins_capacity_bytes 100")
@@ -368,43 +372,44 @@ class MetricsVerticleTest {
 
   @Test
   @DisplayName("D3: free space on the catalog's disk is exported")
-  void theRoomOfTheCatalogIsTold() {
+  void exportsCatalogFreeSpace() {
     var config = new JsonObject().put("catalogFolder", System.getProperty("java.io.tmpdir"));
     vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
-    assertThat(until(() -> value("catalog_free_bytes"), free -> free > 0)).isPositive();
+    assertThat(pollUntil(() -> value("catalog_free_bytes"), free -> free > 0)).isPositive();
   }
 
   @Test
   @DisplayName("A11: stale values are not exported")
-  void aFigureGoesWithItsSource() {
-    playAll();
+  void omitsMetricsWhileSourceIsUnavailable() {
+    registerFakeSources();
     deploy();
     scrapeUntil("kintsugi_objects_unreadable 2", "kintsugi_heal_queue_unrecoverable 4");
-    catalogIsAway = true;
-    var text = until(this::scrape, t -> !t.contains("_unreadable") && !t.contains("heal_queue"));
+    catalogDown = true;
+    var text =
+        pollUntil(this::scrape, t -> !t.contains("_unreadable") && !t.contains("heal_queue"));
     assertThat(text)
         .contains("kintsugi_origins_healthy 1")
         .doesNotContain("kintsugi_objects_unreadable", "kintsugi_heal_queue_unrecoverable");
-    var asked = new QueryMetrics(1_000, List.of("objects_unreadable", "origins_healthy"));
-    assertThat(bus.request(MetricsContract.QUERY_METRICS, asked).await().metrics())
+    var query = new QueryMetrics(1_000, List.of("objects_unreadable", "origins_healthy"));
+    assertThat(bus.request(MetricsContract.QUERY_METRICS, query).await().metrics())
         .extracting(MetricValue::name)
         .containsExactly("origins_healthy");
-    catalogIsAway = false;
+    catalogDown = false;
     assertThat(scrapeUntil("kintsugi_objects_unreadable 2"))
         .contains("kintsugi_objects_unreadable 2");
   }
 
   @Test
-  void aNodeWhosePartsAreStillStartingIsNotComplainedOf() {
+  void toleratesSourcesThatStartLate() {
     deploy(5_000);
     assertThat(status().errorMessage()).isNull();
-    playAll();
+    registerFakeSources();
     assertThat(scrapeUntil("kintsugi_objects_total 2500000"))
         .contains("kintsugi_objects_total 2500000");
     assertThat(status().errorMessage()).isNull();
   }
 
   private SubsystemStatus status() {
-    return bus.request(MetricsContract.STATUS, new SubsystemStatus.Ask()).await();
+    return bus.request(MetricsContract.STATUS, new SubsystemStatus.GetStatus()).await();
   }
 }

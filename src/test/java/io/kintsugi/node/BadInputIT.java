@@ -35,13 +35,13 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 @ExtendWith(NodeLogs.class)
 class BadInputIT {
   private static final int BLOCK_BYTES = 262_080;
-  private static final int SMALL_MAX = 131_072;
-  private static final int KEY_BYTES_MAX = 1024;
+  private static final int MAX_PACKED_BYTES = 131_072;
+  private static final int MAX_KEY_BYTES = 1024;
   private static final int CLIENTS = 16;
   private static final String BUCKET = "bad-input";
 
   /// Row counts of all tables that a write touches.
-  private static final String ROWS =
+  private static final String ROW_COUNTS =
       "SELECT (SELECT count(*) FROM version) || ' ' || (SELECT count(*) FROM object) || ' '"
           + " || (SELECT count(*) FROM segment) || ' ' || (SELECT count(*) FROM location) || ' '"
           + " || (SELECT count(*) FROM part) || ' ' || (SELECT count(*) FROM heal_task)";
@@ -54,7 +54,7 @@ class BadInputIT {
   @BeforeAll
   static void startNode() throws Exception {
     node = RunningNode.start(data);
-    try (var store = new Store(node.s3Url())) {
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket(BUCKET);
     }
   }
@@ -64,55 +64,57 @@ class BadInputIT {
     node.close();
   }
 
-  private static String rows() throws Exception {
-    return new CatalogRows(data).read(ROWS).getFirst();
+  private static String rowCounts() throws Exception {
+    return new NodeDatabase(data).query(ROW_COUNTS).getFirst();
   }
 
-  private static <T> List<T> together(List<Callable<T>> works) throws Exception {
-    var done = new ArrayList<T>();
+  private static <T> List<T> runConcurrently(List<Callable<T>> tasks) throws Exception {
+    var results = new ArrayList<T>();
     try (var clients = Executors.newFixedThreadPool(CLIENTS)) {
-      for (var work : clients.invokeAll(works)) {
-        done.add(work.get());
+      for (var future : clients.invokeAll(tasks)) {
+        results.add(future.get());
       }
     }
-    return done;
+    return results;
   }
 
   @ParameterizedTest
   @CsvSource({"1,2", "2,1", "4,2", "6,2"})
   @DisplayName("F6: sizes around block, stripe and pack boundaries round-trip")
-  void sizesBesideEveryBorderComeBack(int k, int m) throws Exception {
+  void boundarySizesRoundTrip(int k, int m) throws Exception {
     var bucket = "sizes-" + k + "-" + m;
     node.rest().put("/api/v1/buckets/" + bucket, "{\"layout\":{\"k\":" + k + ",\"m\":" + m + "}}");
     var sizes = new TreeSet<>(List.of(0, 1, 2));
-    for (int border : new int[] {SMALL_MAX, BLOCK_BYTES, k * BLOCK_BYTES, 2 * k * BLOCK_BYTES}) {
-      sizes.addAll(List.of(border - 1, border, border + 1));
+    for (int boundary :
+        new int[] {MAX_PACKED_BYTES, BLOCK_BYTES, k * BLOCK_BYTES, 2 * k * BLOCK_BYTES}) {
+      sizes.addAll(List.of(boundary - 1, boundary, boundary + 1));
     }
-    try (var store = new Store(node.s3Url())) {
-      var works = new ArrayList<Callable<Boolean>>();
+    try (var store = new NodeS3Client(node.s3Url())) {
+      var tasks = new ArrayList<Callable<Boolean>>();
       for (int size : sizes) {
-        works.add(() -> comesBack(store, bucket, size));
+        tasks.add(() -> assertRoundTrip(store, bucket, size));
       }
-      assertThat(together(works)).containsOnly(true);
+      assertThat(runConcurrently(tasks)).containsOnly(true);
     }
-    assertThat(node.rest().wrong()).isEmpty();
+    assertThat(node.rest().deepScanIssues()).isEmpty();
   }
 
-  private static boolean comesBack(Store store, String bucket, int size) {
+  private static boolean assertRoundTrip(NodeS3Client store, String bucket, int size) {
     var key = "size-" + size;
-    var body = Store.bytes(size, size);
+    var body = NodeS3Client.randomBytes(size, size);
     store.put(bucket, key, body);
     assertThat(store.get(bucket, key)).as(key).isEqualTo(body);
-    for (int border = SMALL_MAX; border < size; border += SMALL_MAX) {
-      ranged(store, bucket, body, border - 1, Math.min(size, border + 2));
+    for (int boundary = MAX_PACKED_BYTES; boundary < size; boundary += MAX_PACKED_BYTES) {
+      assertRange(store, bucket, body, boundary - 1, Math.min(size, boundary + 2));
     }
-    for (int border = BLOCK_BYTES; border < size; border += BLOCK_BYTES) {
-      ranged(store, bucket, body, border - 1, Math.min(size, border + 1));
+    for (int boundary = BLOCK_BYTES; boundary < size; boundary += BLOCK_BYTES) {
+      assertRange(store, bucket, body, boundary - 1, Math.min(size, boundary + 1));
     }
     return true;
   }
 
-  private static void ranged(Store store, String bucket, byte[] body, int from, int to) {
+  private static void assertRange(
+      NodeS3Client store, String bucket, byte[] body, int from, int to) {
     var range = "bytes=" + from + "-" + (to - 1);
     var part =
         store
@@ -125,21 +127,22 @@ class BadInputIT {
 
   @Test
   @DisplayName("F6: 1024-byte UTF-8 keys can be stored, listed, scanned and deleted")
-  void longKeysOfAnyTextAreKept() throws Exception {
+  void supportsMaximumLengthUnicodeKeys() throws Exception {
     var keys = new ArrayList<String>();
     for (var piece : List.of("a", "é", "金", "𝄞", "\u0001", "\"\\", "%2F", "a/", "<&>", "\uFFFD")) {
-      keys.add(filled(piece));
+      keys.add(maxLengthKey(piece));
     }
     for (long seed = 0; seed < 10; seed++) {
-      keys.add(random(seed));
+      keys.add(randomKey(seed));
     }
-    try (var store = new Store(node.s3Url())) {
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket("keys");
       for (var key : keys) {
-        assertThat(key.getBytes(StandardCharsets.UTF_8)).hasSize(KEY_BYTES_MAX);
+        assertThat(key.getBytes(StandardCharsets.UTF_8)).hasSize(MAX_KEY_BYTES);
         store.put("keys", key, key.getBytes(StandardCharsets.UTF_8));
-        store.put("keys", key, Store.bytes(key.hashCode(), 200_000));
-        assertThat(store.get("keys", key)).isEqualTo(Store.bytes(key.hashCode(), 200_000));
+        store.put("keys", key, NodeS3Client.randomBytes(key.hashCode(), 200_000));
+        assertThat(store.get("keys", key))
+            .isEqualTo(NodeS3Client.randomBytes(key.hashCode(), 200_000));
       }
       var listed =
           store
@@ -150,9 +153,9 @@ class BadInputIT {
               .map(object -> object.key())
               .toList();
       assertThat(listed).containsExactlyInAnyOrderElementsOf(keys);
-      assertThat(node.rest().wrong()).isEmpty();
+      assertThat(node.rest().deepScanIssues()).isEmpty();
       for (var key : keys) {
-        var request = "{\"bucket\":\"keys\",\"object\":%s}".formatted(quoted(key));
+        var request = "{\"bucket\":\"keys\",\"object\":%s}".formatted(toJsonString(key));
         var heal =
             node.rest().post("/admin/heal/request", request).path("heal_request_id").asText();
         assertThat(node.rest().awaitHeal(heal).path("status").asText()).isEqualTo("Completed");
@@ -163,28 +166,28 @@ class BadInputIT {
     }
   }
 
-  private static String filled(String piece) {
+  private static String maxLengthKey(String piece) {
     int bytes = piece.getBytes(StandardCharsets.UTF_8).length;
-    var text = piece.repeat(KEY_BYTES_MAX / bytes);
-    return text + "x".repeat(KEY_BYTES_MAX - bytes * (KEY_BYTES_MAX / bytes));
+    var text = piece.repeat(MAX_KEY_BYTES / bytes);
+    return text + "x".repeat(MAX_KEY_BYTES - bytes * (MAX_KEY_BYTES / bytes));
   }
 
   /// Uses any code point except NUL and surrogates.
-  private static String random(long seed) {
+  private static String randomKey(long seed) {
     var random = new Random(seed);
     var text = new StringBuilder();
     int bytes = 0;
-    while (bytes < KEY_BYTES_MAX - 4) {
+    while (bytes < MAX_KEY_BYTES - 4) {
       int character = 1 + random.nextInt(random.nextBoolean() ? 0x7F : 0x10FFFF);
       if (character < 0xD800 || character > 0xDFFF) {
         text.appendCodePoint(character);
         bytes += Character.toString(character).getBytes(StandardCharsets.UTF_8).length;
       }
     }
-    return text + "x".repeat(KEY_BYTES_MAX - bytes);
+    return text + "x".repeat(MAX_KEY_BYTES - bytes);
   }
 
-  private static String quoted(String text) {
+  private static String toJsonString(String text) {
     var json = new StringBuilder("\"");
     for (int i = 0; i < text.length(); i++) {
       json.append("\\u%04x".formatted((int) text.charAt(i)));
@@ -194,21 +197,22 @@ class BadInputIT {
 
   @ParameterizedTest
   @ValueSource(ints = {1025, 1026, 5000})
-  void keysThatAreTooLongAreRefused(int bytes) throws Exception {
-    var before = rows();
-    try (var store = new Store(node.s3Url())) {
+  void rejectsOverlongKeys(int bytes) throws Exception {
+    var before = rowCounts();
+    try (var store = new NodeS3Client(node.s3Url())) {
       var key = "k".repeat(bytes);
       for (var body : List.of(new byte[10], new byte[300_000])) {
         assertThatThrownBy(() -> store.put(BUCKET, key, body))
-            .isInstanceOfSatisfying(S3Exception.class, e -> refused(e, 400, "KeyTooLongError"));
+            .isInstanceOfSatisfying(
+                S3Exception.class, e -> assertS3Error(e, 400, "KeyTooLongError"));
       }
       assertThatThrownBy(() -> store.client().createMultipartUpload(b -> b.bucket(BUCKET).key(key)))
-          .isInstanceOfSatisfying(S3Exception.class, e -> refused(e, 400, "KeyTooLongError"));
+          .isInstanceOfSatisfying(S3Exception.class, e -> assertS3Error(e, 400, "KeyTooLongError"));
     }
-    assertThat(rows()).isEqualTo(before);
+    assertThat(rowCounts()).isEqualTo(before);
   }
 
-  private static void refused(S3Exception response, int status, String code) {
+  private static void assertS3Error(S3Exception response, int status, String code) {
     assertThat(response.statusCode()).as(response.getMessage()).isEqualTo(status);
     assertThat(response.awsErrorDetails().errorCode()).isEqualTo(code);
   }
@@ -241,24 +245,25 @@ class BadInputIT {
         "abcdefghijklmnopqrstuvwxyz-abcdefghijklmnopqrstuvwxyz-0123456789"
       })
   @DisplayName("F4, F6: REST and S3 reject the same bucket names")
-  void badNamesOfBucketsAreRefusedByBothEdges(String name) throws Exception {
-    var before = new CatalogRows(data).read(BUCKETS);
+  void bothGatewaysRejectInvalidBucketNames(String name) throws Exception {
+    var before = new NodeDatabase(data).query(BUCKETS);
     var encoded = URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20");
     for (var method : List.of("PUT", "GET", "DELETE")) {
-      var response = rest(method, "/api/v1/buckets/" + encoded, method.equals("PUT") ? "{}" : "");
+      var response =
+          sendRest(method, "/api/v1/buckets/" + encoded, method.equals("PUT") ? "{}" : "");
       assertThat(response).as("%s %s", method, name).matches("(?s)4[0-9]{2} .*");
       assertThat(response).doesNotContain("INTERNAL_ERROR");
     }
     if (!name.equals("..") && !name.equals("...")) {
-      try (var store = new Store(node.s3Url())) {
+      try (var store = new NodeS3Client(node.s3Url())) {
         assertThatThrownBy(() -> store.createBucket(name)).isInstanceOf(RuntimeException.class);
       }
     }
-    assertThat(new CatalogRows(data).read(BUCKETS)).isEqualTo(before);
+    assertThat(new NodeDatabase(data).query(BUCKETS)).isEqualTo(before);
   }
 
   /// Returns the status code followed by the body.
-  private static String rest(String method, String path, String body) throws Exception {
+  private static String sendRest(String method, String path, String body) throws Exception {
     try (var http = HttpClient.newHttpClient()) {
       var request =
           HttpRequest.newBuilder(URI.create(node.httpUrl() + path))
@@ -289,27 +294,27 @@ class BadInputIT {
         "\"6+2\""
       })
   @DisplayName("F4: an invalid k+m layout creates no bucket")
-  void absurdLayoutsAreRefused(String layout) throws Exception {
-    var before = new CatalogRows(data).read(BUCKETS);
-    var response = rest("PUT", "/api/v1/buckets/absurd", "{\"layout\":" + layout + "}");
+  void rejectsInvalidLayouts(String layout) throws Exception {
+    var before = new NodeDatabase(data).query(BUCKETS);
+    var response = sendRest("PUT", "/api/v1/buckets/absurd", "{\"layout\":" + layout + "}");
     assertThat(response).startsWith("400 ").contains("layout");
-    assertThat(new CatalogRows(data).read(BUCKETS)).isEqualTo(before);
+    assertThat(new NodeDatabase(data).query(BUCKETS)).isEqualTo(before);
   }
 
   @Test
   @DisplayName("F6: writes fail with 503 and leave no rows if the layout needs more origins")
-  void aLayoutThatNoOriginsCanHoldRefusesWrites() throws Exception {
+  void rejectsWritesWhenLayoutExceedsOrigins() throws Exception {
     node.rest().put("/api/v1/buckets/too-wide", "{\"layout\":{\"k\":16,\"m\":8}}");
-    var before = rows();
-    try (var store = new Store(node.s3Url())) {
+    var before = rowCounts();
+    try (var store = new NodeS3Client(node.s3Url())) {
       for (int size : new int[] {0, 100, 1_000_000}) {
-        assertThatThrownBy(() -> store.put("too-wide", "x", Store.bytes(1, size)))
+        assertThatThrownBy(() -> store.put("too-wide", "x", NodeS3Client.randomBytes(1, size)))
             .isInstanceOfSatisfying(
                 S3Exception.class, e -> assertThat(e.statusCode()).isEqualTo(503));
       }
       assertThat(store.find("too-wide", "x")).isNull();
     }
-    assertThat(rows()).isEqualTo(before);
+    assertThat(rowCounts()).isEqualTo(before);
     node.rest().put("/api/v1/buckets/too-wide", "{\"layout\":{\"k\":2,\"m\":2}}");
   }
 }

@@ -35,7 +35,7 @@ class BlocksIT {
   /// Large enough to be stored in shard files instead of packs.
   private static final int LARGE_BYTES = 300_000;
 
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   @TempDir private static Path data;
   private static RunningNode node;
@@ -78,17 +78,17 @@ class BlocksIT {
 
   private static Cid put(byte[] block) throws Exception {
     var cid = Cid.of(ByteBuffer.wrap(block));
-    assertThat(call("PUT", "/" + cid.text(), block).statusCode()).isEqualTo(201);
+    assertThat(call("PUT", "/" + cid.toBase32(), block).statusCode()).isEqualTo(201);
     return cid;
   }
 
   @Test
   @DisplayName("C4: put, get, has, list, length, delete")
-  void blocksAreKeptByTheirNames() throws Exception {
+  void storesBlocksByCid() throws Exception {
     var small = put("kintsugi".getBytes(UTF_8));
     var large = put(random(1, LARGE_BYTES));
-    assertThat(call("GET", "/" + large.text()).body()).isEqualTo(random(1, LARGE_BYTES));
-    assertThat(call("HEAD", "/" + small.text()).headers().firstValueAsLong("content-length"))
+    assertThat(call("GET", "/" + large.toBase32()).body()).isEqualTo(random(1, LARGE_BYTES));
+    assertThat(call("HEAD", "/" + small.toBase32()).headers().firstValueAsLong("content-length"))
         .hasValue(8);
     var cids = new HashSet<String>();
     var list = data(call("GET", "?limit=1000"));
@@ -97,44 +97,44 @@ class BlocksIT {
           cids.add(block.path("cid").asText());
           assertThat(block.path("backends").size()).isGreaterThan(1);
         });
-    assertThat(cids).contains(small.text(), large.text());
+    assertThat(cids).contains(small.toBase32(), large.toBase32());
     assertThat(data(call("GET", "/count")).path("count").asInt()).isEqualTo(cids.size());
-    assertThat(data(call("DELETE", "/" + small.text())).path("deleted").asBoolean()).isTrue();
-    assertThat(call("GET", "/" + small.text()).statusCode()).isEqualTo(404);
+    assertThat(data(call("DELETE", "/" + small.toBase32())).path("deleted").asBoolean()).isTrue();
+    assertThat(call("GET", "/" + small.toBase32()).statusCode()).isEqualTo(404);
 
     node.close();
     node = RunningNode.start(data);
-    assertThat(call("GET", "/" + large.text()).body()).isEqualTo(random(1, LARGE_BYTES));
+    assertThat(call("GET", "/" + large.toBase32()).body()).isEqualTo(random(1, LARGE_BYTES));
     assertThat(data(call("GET", "/count")).path("count").asInt()).isEqualTo(cids.size() - 1);
   }
 
   @Test
   @DisplayName("C4: a corrupt block is never returned, and is restored by healing or another PUT")
-  void aDamagedBlockIsNeverReturned() throws Exception {
+  void neverReturnsCorruptBlock() throws Exception {
     var block = random(2, LARGE_BYTES);
     var cid = put(block);
     // A write may skip a slow origin, whose shard is healed afterwards.
-    node.rest().awaitWhole();
-    var shards = new Disk(data).shards(".blocks", cid.text());
+    node.rest().awaitFullRedundancy();
+    var shards = new NodeShardFiles(data).shards(".blocks", cid.toBase32());
     assertThat(shards).hasSize(8);
-    flip(shards.get(0));
-    flip(shards.get(3));
-    assertThat(call("GET", "/" + cid.text()).body()).isEqualTo(block);
+    flipBit(shards.get(0));
+    flipBit(shards.get(3));
+    assertThat(call("GET", "/" + cid.toBase32()).body()).isEqualTo(block);
     // A read reports damage shortly after it responds.
     await("both shards are healed")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .untilAsserted(() ->
-            assertThat(new Disk(data).shards(".blocks", cid.text()))
+            assertThat(new NodeShardFiles(data).shards(".blocks", cid.toBase32()))
                 .hasSize(8)
                 .doesNotContain(shards.get(0), shards.get(3)));
-    node.rest().awaitWhole();
+    node.rest().awaitFullRedundancy();
 
-    for (var shard : new Disk(data).shards(".blocks", cid.text()).subList(0, 3)) {
-      flip(shard);
+    for (var shard : new NodeShardFiles(data).shards(".blocks", cid.toBase32()).subList(0, 3)) {
+      flipBit(shard);
     }
     HttpResponse<byte[]> response = null;
     try {
-      response = call("GET", "/" + cid.text());
+      response = call("GET", "/" + cid.toBase32());
     } catch (java.io.IOException e) {
       assertThat(e).as("aborted response").isNotNull();
     }
@@ -142,11 +142,11 @@ class BlocksIT {
       assertThat(response.statusCode()).isGreaterThanOrEqualTo(500);
       assertThat(response.body()).isNotEqualTo(block).hasSizeLessThan(2000);
     }
-    assertThat(call("PUT", "/" + cid.text(), block).statusCode()).isEqualTo(201);
-    assertThat(call("GET", "/" + cid.text()).body()).isEqualTo(block);
+    assertThat(call("PUT", "/" + cid.toBase32(), block).statusCode()).isEqualTo(201);
+    assertThat(call("GET", "/" + cid.toBase32()).body()).isEqualTo(block);
   }
 
-  private static void flip(Path shard) throws Exception {
+  private static void flipBit(Path shard) throws Exception {
     var bytes = Files.readAllBytes(shard);
     bytes[5000] ^= 1;
     Files.write(shard, bytes);
@@ -154,9 +154,9 @@ class BlocksIT {
 
   @Test
   @DisplayName("C4: the block bucket is hidden from S3 clients")
-  void theBucketOfBlocksIsTheSystems() throws Exception {
+  void blockBucketIsHiddenFromS3() throws Exception {
     put("hidden".getBytes(UTF_8));
-    try (var store = new Store(node.s3Url())) {
+    try (var store = new NodeS3Client(node.s3Url())) {
       assertThat(store.client().listBuckets().buckets())
           .noneMatch(bucket -> bucket.name().startsWith("."));
       assertThatThrownBy(() -> store.put(".blocks", "bafk", new byte[1]))

@@ -34,7 +34,7 @@ class ClockSkewIT {
   private static final int FILE_BYTES = 1_700_000;
   private static final int SMALL_BYTES = 30_000;
   private static final int OK = 200;
-  private static final Duration LIMIT = Duration.ofMinutes(2);
+  private static final Duration TIMEOUT = Duration.ofMinutes(2);
 
   @TempDir private Path data;
   private final Map<String, byte[]> expected = new HashMap<>();
@@ -52,9 +52,9 @@ class ClockSkewIT {
 
   @Test
   @DisplayName("T18: clock jumps cause no data loss and no early garbage collection")
-  void aClockThatJumpsByHoursLosesNothingAndCollectsNothingEarly() throws Exception {
-    Set<Path> dead;
-    try (var store = new Store(node.s3Url())) {
+  void clockJumpsCauseNoDataLossOrEarlyGc() throws Exception {
+    Set<Path> garbage;
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket(BUCKET);
       put(store, "file", 1, FILE_BYTES);
       put(store, "small", 2, SMALL_BYTES);
@@ -63,45 +63,45 @@ class ClockSkewIT {
       var before = files();
       put(store, "overwritten", 5, FILE_BYTES);
       delete(store, "deleted");
-      dead = new TreeSet<>(before);
-      dead.removeAll(live());
-      assertThat(dead).hasSizeGreaterThan(10);
+      garbage = new TreeSet<>(before);
+      garbage.removeAll(liveFiles());
+      assertThat(garbage).hasSizeGreaterThan(10);
     }
 
-    jumpInAPut(5);
-    assertAllThere();
-    assertThat(files()).as("garbage 5 hours into a 24-hour grace period").containsAll(dead);
+    shiftClockDuringPut(5);
+    assertAllReadable();
+    assertThat(files()).as("garbage 5 hours into a 24-hour grace period").containsAll(garbage);
 
-    jump(-10);
-    collect();
-    Files.delete(live().iterator().next());
-    assertAllThere();
+    shiftClock(-10);
+    runGcPass();
+    Files.delete(liveFiles().iterator().next());
+    assertAllReadable();
     node.killJvm();
     node.restart();
-    assertAllThere();
+    assertAllReadable();
     node.rest().awaitScan(node.rest().startScan("Deep"));
-    assertThat(node.rest().wrong()).as("issues with the clock 5 hours behind").isEmpty();
-    assertThat(files()).as("garbage with a future timestamp").containsAll(dead);
+    assertThat(node.rest().deepScanIssues()).as("issues with the clock 5 hours behind").isEmpty();
+    assertThat(files()).as("garbage with a future timestamp").containsAll(garbage);
 
-    jump(35);
+    shiftClock(35);
     await("garbage older than the grace period is deleted")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .ignoreExceptions()
         .untilAsserted(() -> {
-          collect();
-          assertThat(files()).doesNotContainAnyElementsOf(dead);
+          runGcPass();
+          assertThat(files()).doesNotContainAnyElementsOf(garbage);
         });
-    assertAllThere();
-    assertThat(files()).containsAll(live());
+    assertAllReadable();
+    assertThat(files()).containsAll(liveFiles());
     // A write rejected during a jump may have left orphan shards.
-    assertThat(node.rest().wrong())
+    assertThat(node.rest().deepScanIssues())
         .as("issues after 30 hours")
         .allMatch(issue -> issue.contains("OrphanShards"));
   }
 
   /// The jump expires the write session's lease. The PUT must either succeed or leave no object.
-  private void jumpInAPut(int hours) throws Exception {
-    var body = Store.bytes(6, FILE_BYTES);
+  private void shiftClockDuringPut(int hours) throws Exception {
+    var body = NodeS3Client.randomBytes(6, FILE_BYTES);
     int status =
         SlowPut.put(
             node.s3Url(),
@@ -109,10 +109,10 @@ class ClockSkewIT {
             "slow",
             body,
             () -> {
-              jump(hours);
-              collect();
+              shiftClock(hours);
+              runGcPass();
             });
-    try (var store = new Store(node.s3Url())) {
+    try (var store = new NodeS3Client(node.s3Url())) {
       if (status == OK) {
         expected.put("slow", body);
       } else {
@@ -122,10 +122,10 @@ class ClockSkewIT {
   }
 
   /// Also asserts that writes work and that the last write wins, regardless of the clock.
-  private void assertAllThere() {
-    try (var store = new Store(node.s3Url())) {
+  private void assertAllReadable() {
+    try (var store = new NodeS3Client(node.s3Url())) {
       await("a write under a new session")
-          .atMost(LIMIT)
+          .atMost(TIMEOUT)
           .ignoreExceptionsInstanceOf(SdkException.class)
           .until(() -> {
             put(store, "rewritten", expected.size() + System.nanoTime(), SMALL_BYTES);
@@ -141,20 +141,20 @@ class ClockSkewIT {
     }
   }
 
-  private void put(Store store, String key, long seed, int bytes) {
-    var body = Store.bytes(seed, bytes);
+  private void put(NodeS3Client store, String key, long seed, int bytes) {
+    var body = NodeS3Client.randomBytes(seed, bytes);
     store.put(BUCKET, key, body);
     expected.put(key, body);
   }
 
-  private void delete(Store store, String key) {
+  private void delete(NodeS3Client store, String key) {
     store.client().deleteObject(d -> d.bucket(BUCKET).key(key));
     expected.remove(key);
   }
 
   /// Runs one complete garbage collection pass. `last_pass` cannot identify it: that field has a
   /// resolution of one second, and two passes can finish within the same second.
-  private void collect() throws Exception {
+  private void runGcPass() throws Exception {
     // A request made during a pass does not start another one.
     awaitCollectorIdle();
     node.rest().post("/api/v1/collection/run", "{}");
@@ -163,14 +163,14 @@ class ClockSkewIT {
 
   private void awaitCollectorIdle() {
     await("garbage collector idle")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(() -> !node.rest().get("/api/v1/collection").required("running").asBoolean());
   }
 
-  private void jump(int hours) throws Exception {
-    var columns =
-        new CatalogRows(data)
-            .read(
+  private void shiftClock(int hours) throws Exception {
+    var statements =
+        new NodeDatabase(data)
+            .query(
                 "SELECT 'UPDATE ' || c.table_name || ' SET ' || string_agg(c.column_name || ' = '"
                     + " || c.column_name || ' - interval ''"
                     + hours
@@ -179,23 +179,23 @@ class ClockSkewIT {
                     + " WHERE c.table_schema = current_schema() AND t.table_type = 'BASE TABLE'"
                     + " AND c.data_type = 'timestamp with time zone' AND c.table_name <> 'change'"
                     + " GROUP BY c.table_name");
-    assertThat(columns).hasSizeGreaterThan(8);
+    assertThat(statements).hasSizeGreaterThan(8);
     await("timestamps shifted")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .ignoreExceptionsInstanceOf(SQLException.class)
         .until(() -> {
-          update(columns);
+          update(statements);
           return true;
         });
   }
 
-  private void update(List<String> columns) throws Exception {
+  private void update(List<String> statements) throws Exception {
     var address = PgConnectionConfig.parse(Files.readString(data.resolve("postgres.uri")).strip());
     try (var connection =
             DriverManager.getConnection(address.jdbcUrl(), address.user(), address.password());
         var statement = connection.createStatement()) {
       connection.setAutoCommit(false);
-      for (var update : columns) {
+      for (var update : statements) {
         statement.executeUpdate(update);
       }
       connection.commit();
@@ -203,14 +203,14 @@ class ClockSkewIT {
   }
 
   private Set<Path> files() throws Exception {
-    return new TreeSet<>(new Disk(data).sizes().keySet());
+    return new TreeSet<>(new NodeShardFiles(data).sizes().keySet());
   }
 
-  private Set<Path> live() throws Exception {
+  private Set<Path> liveFiles() throws Exception {
     var names =
         Set.copyOf(
-            new CatalogRows(data)
-                .read(
+            new NodeDatabase(data)
+                .query(
                     "SELECT replace(write_id::text, '-', '') || '.'"
                         + " || lpad(shard_index::text, 2, '0') || '.'"
                         + " || replace(attempt_id::text, '-', '')"

@@ -68,11 +68,11 @@ import java.util.List;
 ///
 /// @param hit the node crashes the n-th time it reaches the point
 /// @param losesCatalog whether the database is also deleted and rebuilt from the origins (G1)
-record CrashCase(Work work, CrashPoint point, int passing, boolean lost) {
+record CrashCase(Workload workload, CrashPoint point, int hit, boolean losesCatalog) {
   /// Segments use a 6+2 layout, and some points are hit once per shard.
   private static final int DATA_SHARDS = 6;
 
-  enum Work {
+  enum Workload {
     PUT_FILE,
     PUT_SMALL,
     OVERWRITE_FILE,
@@ -87,95 +87,114 @@ record CrashCase(Work work, CrashPoint point, int passing, boolean lost) {
     STOP;
 
     /// Whether the workload needs a short grace period and manually triggered GC.
-    boolean collects() {
+    boolean usesGc() {
       return this == COLLECT || this == COMPACT;
     }
   }
 
   static List<CrashCase> matrix() {
     var cases = new ArrayList<CrashCase>();
-    for (var work : List.of(Work.PUT_FILE, Work.OVERWRITE_FILE)) {
-      add(cases, work, 1, WRITE_BEGUN, WRITE_PLACED);
-      addShards(cases, work);
-      add(cases, work, 1, WRITE_LANDED, COMMIT_OPEN, COMMIT_MADE, WRITE_COMMITTED);
-      addJournal(cases, work);
+    for (var workload : List.of(Workload.PUT_FILE, Workload.OVERWRITE_FILE)) {
+      add(cases, workload, 1, WRITE_BEGUN, WRITE_PLACED);
+      addShards(cases, workload);
+      add(cases, workload, 1, WRITE_LANDED, COMMIT_OPEN, COMMIT_MADE, WRITE_COMMITTED);
+      addJournal(cases, workload);
     }
-    for (var work : List.of(Work.PUT_SMALL, Work.OVERWRITE_SMALL)) {
-      add(cases, work, 1, WRITE_BEGUN, WRITE_PLACED, PACK_CREATED, PACK_WRITTEN, PACK_FLUSHED);
-      add(cases, work, 2, PACK_WRITTEN, PACK_FLUSHED);
-      add(cases, work, 1, WRITE_LANDED, COMMIT_OPEN, COMMIT_MADE, WRITE_COMMITTED);
-      addJournal(cases, work);
+    for (var workload : List.of(Workload.PUT_SMALL, Workload.OVERWRITE_SMALL)) {
+      add(cases, workload, 1, WRITE_BEGUN, WRITE_PLACED, PACK_CREATED, PACK_WRITTEN, PACK_FLUSHED);
+      add(cases, workload, 2, PACK_WRITTEN, PACK_FLUSHED);
+      add(cases, workload, 1, WRITE_LANDED, COMMIT_OPEN, COMMIT_MADE, WRITE_COMMITTED);
+      addJournal(cases, workload);
     }
-    addShards(cases, Work.MULTIPART);
-    add(cases, Work.MULTIPART, 1, PART_OPEN, PART_MADE, COMPLETE_OPEN, COMPLETE_MADE);
-    add(cases, Work.MULTIPART, 2, PART_MADE, JOURNAL_REACHED);
-    addJournal(cases, Work.MULTIPART);
-    add(cases, Work.COPY, 1, COPY_READ, WRITE_LANDED, COMMIT_OPEN, COMMIT_MADE, WRITE_COMMITTED);
-    addShards(cases, Work.COPY);
-    add(cases, Work.DELETE, 1, DELETE_OPEN, DELETE_MADE, JOURNAL_REACHED);
-    addJournal(cases, Work.DELETE);
-    add(cases, Work.HEAL_FILE, 1, SHARD_BEGUN, SHARD_WRITTEN, SHARD_FLUSHED, SHARD_LANDED);
-    add(cases, Work.HEAL_FILE, 2, SHARD_LANDED);
-    add(cases, Work.HEAL_SMALL, 1, PACK_CREATED, PACK_WRITTEN, PACK_FLUSHED);
-    for (var work : List.of(Work.HEAL_FILE, Work.HEAL_SMALL)) {
-      add(cases, work, 1, HEAL_CLAIMED, HEAL_READ, HEAL_BUILT, HEAL_PROVEN, MOVE_OPEN, MOVE_MADE);
-      add(cases, work, 1, HEAL_MOVED, SETTLE_OPEN, SETTLE_MADE, JOURNAL_DUE);
+    addShards(cases, Workload.MULTIPART);
+    add(cases, Workload.MULTIPART, 1, PART_OPEN, PART_MADE, COMPLETE_OPEN, COMPLETE_MADE);
+    add(cases, Workload.MULTIPART, 2, PART_MADE, JOURNAL_REACHED);
+    addJournal(cases, Workload.MULTIPART);
+    add(
+        cases,
+        Workload.COPY,
+        1,
+        COPY_READ,
+        WRITE_LANDED,
+        COMMIT_OPEN,
+        COMMIT_MADE,
+        WRITE_COMMITTED);
+    addShards(cases, Workload.COPY);
+    add(cases, Workload.DELETE, 1, DELETE_OPEN, DELETE_MADE, JOURNAL_REACHED);
+    addJournal(cases, Workload.DELETE);
+    add(cases, Workload.HEAL_FILE, 1, SHARD_BEGUN, SHARD_WRITTEN, SHARD_FLUSHED, SHARD_LANDED);
+    add(cases, Workload.HEAL_FILE, 2, SHARD_LANDED);
+    add(cases, Workload.HEAL_SMALL, 1, PACK_CREATED, PACK_WRITTEN, PACK_FLUSHED);
+    for (var workload : List.of(Workload.HEAL_FILE, Workload.HEAL_SMALL)) {
+      add(
+          cases,
+          workload,
+          1,
+          HEAL_CLAIMED,
+          HEAL_READ,
+          HEAL_BUILT,
+          HEAL_PROVEN,
+          MOVE_OPEN,
+          MOVE_MADE);
+      add(cases, workload, 1, HEAL_MOVED, SETTLE_OPEN, SETTLE_MADE, JOURNAL_DUE);
     }
-    addCollecting(cases);
-    add(cases, Work.STOP, 1, PACK_SEALED);
-    add(cases, Work.STOP, 2, PACK_SEALED);
-    for (var work : List.of(Work.PUT_FILE, Work.OVERWRITE_SMALL, Work.MULTIPART, Work.DELETE)) {
-      addLost(cases, work, JOURNAL_DUE, JOURNAL_WRITTEN, JOURNAL_FLUSHED);
+    addGcCases(cases);
+    add(cases, Workload.STOP, 1, PACK_SEALED);
+    add(cases, Workload.STOP, 2, PACK_SEALED);
+    for (var workload :
+        List.of(Workload.PUT_FILE, Workload.OVERWRITE_SMALL, Workload.MULTIPART, Workload.DELETE)) {
+      addCatalogLossCases(cases, workload, JOURNAL_DUE, JOURNAL_WRITTEN, JOURNAL_FLUSHED);
     }
-    addLost(cases, Work.OVERWRITE_SMALL, COMMIT_MADE);
-    addLost(cases, Work.MULTIPART, COMPLETE_MADE, JOURNAL_REACHED);
-    addLost(cases, Work.DELETE, DELETE_MADE, JOURNAL_REACHED);
-    addLost(cases, Work.COLLECT, CLEAR_REMOVED, CLEAR_MOVED);
-    addLost(cases, Work.COMPACT, RECORDS_MADE, PACK_QUARANTINED, PACK_REMOVED);
+    addCatalogLossCases(cases, Workload.OVERWRITE_SMALL, COMMIT_MADE);
+    addCatalogLossCases(cases, Workload.MULTIPART, COMPLETE_MADE, JOURNAL_REACHED);
+    addCatalogLossCases(cases, Workload.DELETE, DELETE_MADE, JOURNAL_REACHED);
+    addCatalogLossCases(cases, Workload.COLLECT, CLEAR_REMOVED, CLEAR_MOVED);
+    addCatalogLossCases(cases, Workload.COMPACT, RECORDS_MADE, PACK_QUARANTINED, PACK_REMOVED);
     return List.copyOf(cases);
   }
 
-  private static void addCollecting(List<CrashCase> cases) {
-    var work = Work.COLLECT;
-    add(cases, work, 1, RETIRE_OPEN, RETIRE_MADE, COLLECT_LISTED, CLEAR_REMOVE, CLEAR_REMOVED);
-    add(cases, work, 1, CLEAR_FLUSHED, COLLECT_CLEARED, CONFIRM_OPEN, CONFIRM_MADE);
-    add(cases, work, DATA_SHARDS, CLEAR_REMOVED, CLEAR_FLUSHED, CONFIRM_MADE);
-    add(cases, work, 1, CONDEMN_MADE, COLLECT_JUDGED, CLEAR_MOVE, CLEAR_MOVED, CLEAR_RESTORED);
-    add(cases, work, 1, FATE_OPEN, FATE_MADE);
-    add(cases, work, 2, CLEAR_MOVED, CLEAR_RESTORED, FATE_OPEN);
-    work = Work.COMPACT;
-    add(cases, work, 1, COMPACT_READ, PACK_CREATED, PACK_WRITTEN, PACK_FLUSHED, COMPACT_COPIED);
-    add(cases, work, 1, RECORDS_OPEN, RECORDS_MADE, COMPACT_MOVED, COMPACT_LEFT, JOURNAL_DUE);
-    add(cases, work, 2, COMPACT_COPIED, RECORDS_MADE, COMPACT_LEFT);
-    add(cases, work, 1, CONFIRM_MADE, CONDEMN_MADE, PACK_QUARANTINED, FATE_MADE, PACK_REMOVED);
-    add(cases, work, 2, PACK_QUARANTINED, PACK_REMOVED);
+  private static void addGcCases(List<CrashCase> cases) {
+    var workload = Workload.COLLECT;
+    add(cases, workload, 1, RETIRE_OPEN, RETIRE_MADE, COLLECT_LISTED, CLEAR_REMOVE, CLEAR_REMOVED);
+    add(cases, workload, 1, CLEAR_FLUSHED, COLLECT_CLEARED, CONFIRM_OPEN, CONFIRM_MADE);
+    add(cases, workload, DATA_SHARDS, CLEAR_REMOVED, CLEAR_FLUSHED, CONFIRM_MADE);
+    add(cases, workload, 1, CONDEMN_MADE, COLLECT_JUDGED, CLEAR_MOVE, CLEAR_MOVED, CLEAR_RESTORED);
+    add(cases, workload, 1, FATE_OPEN, FATE_MADE);
+    add(cases, workload, 2, CLEAR_MOVED, CLEAR_RESTORED, FATE_OPEN);
+    workload = Workload.COMPACT;
+    add(cases, workload, 1, COMPACT_READ, PACK_CREATED, PACK_WRITTEN, PACK_FLUSHED, COMPACT_COPIED);
+    add(cases, workload, 1, RECORDS_OPEN, RECORDS_MADE, COMPACT_MOVED, COMPACT_LEFT, JOURNAL_DUE);
+    add(cases, workload, 2, COMPACT_COPIED, RECORDS_MADE, COMPACT_LEFT);
+    add(cases, workload, 1, CONFIRM_MADE, CONDEMN_MADE, PACK_QUARANTINED, FATE_MADE, PACK_REMOVED);
+    add(cases, workload, 2, PACK_QUARANTINED, PACK_REMOVED);
   }
 
-  private static void addShards(List<CrashCase> cases, Work work) {
-    add(cases, work, 1, SHARD_BEGUN, SHARD_WRITTEN, SHARD_FLUSHED, SHARD_LANDED);
-    add(cases, work, DATA_SHARDS, SHARD_WRITTEN, SHARD_FLUSHED, SHARD_LANDED);
-    add(cases, work, DATA_SHARDS + 1, SHARD_LANDED);
+  private static void addShards(List<CrashCase> cases, Workload workload) {
+    add(cases, workload, 1, SHARD_BEGUN, SHARD_WRITTEN, SHARD_FLUSHED, SHARD_LANDED);
+    add(cases, workload, DATA_SHARDS, SHARD_WRITTEN, SHARD_FLUSHED, SHARD_LANDED);
+    add(cases, workload, DATA_SHARDS + 1, SHARD_LANDED);
   }
 
-  private static void addJournal(List<CrashCase> cases, Work work) {
-    add(cases, work, 1, JOURNAL_DUE, JOURNAL_WRITTEN, JOURNAL_FLUSHED);
-    add(cases, work, 2, JOURNAL_FLUSHED);
+  private static void addJournal(List<CrashCase> cases, Workload workload) {
+    add(cases, workload, 1, JOURNAL_DUE, JOURNAL_WRITTEN, JOURNAL_FLUSHED);
+    add(cases, workload, 2, JOURNAL_FLUSHED);
   }
 
-  private static void addLost(List<CrashCase> cases, Work work, CrashPoint... points) {
+  private static void addCatalogLossCases(
+      List<CrashCase> cases, Workload workload, CrashPoint... points) {
     for (var point : points) {
-      cases.add(new CrashCase(work, point, 1, true));
+      cases.add(new CrashCase(workload, point, 1, true));
     }
   }
 
-  private static void add(List<CrashCase> cases, Work work, int passing, CrashPoint... points) {
+  private static void add(List<CrashCase> cases, Workload workload, int hit, CrashPoint... points) {
     for (var point : points) {
-      cases.add(new CrashCase(work, point, passing, false));
+      cases.add(new CrashCase(workload, point, hit, false));
     }
   }
 
   /// Points that need a disk fault or a federated bucket.
-  static EnumSet<CrashPoint> elsewhere() {
+  static EnumSet<CrashPoint> coveredByOtherTests() {
     return EnumSet.of(
         CrashPoint.PACK_POISONED,
         CrashPoint.TREE_SEALED,
@@ -185,16 +204,16 @@ record CrashCase(Work work, CrashPoint point, int passing, boolean lost) {
   }
 
   /// Delays the crash, because startup also hits some points.
-  CrashCase after(int passings) {
-    return new CrashCase(work, point, passing + passings, lost);
+  CrashCase skipHits(int hits) {
+    return new CrashCase(workload, point, hit + hits, losesCatalog);
   }
 
-  String armed() {
-    return point.word() + ":" + passing;
+  String toPropertyValue() {
+    return point.externalName() + ":" + hit;
   }
 
   @Override
   public String toString() {
-    return work + "@" + armed() + (lost ? "+lost" : "");
+    return workload + "@" + toPropertyValue() + (losesCatalog ? "+lost" : "");
   }
 }

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.node.CrashCase.Work;
+import io.kintsugi.node.CrashCase.Workload;
 import io.kintsugi.sql.TestPostgres;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
@@ -35,9 +35,9 @@ class CrashPointsIT {
   private static final String POINTS = System.getProperty("kintsugi.points", "some");
   private static final boolean ALL = !POINTS.equals("some");
   private static final long SEED = Long.getLong("kintsugi.seed", 258_373);
-  private static final int SOME = 5;
-  private static final int PASSINGS_AT_START_MAX = 8;
-  private static final int KILLED = 128 + 9;
+  private static final int SAMPLE_SIZE = 5;
+  private static final int MAX_STARTUP_HITS = 8;
+  private static final int SIGKILL_EXIT_CODE = 128 + 9;
   private static final Duration TIMEOUT = Duration.ofSeconds(90);
   private static final long NANOS_PER_MILLI = 1_000_000;
 
@@ -46,26 +46,26 @@ class CrashPointsIT {
 
   @Test
   @DisplayName("T5, T6: writes are atomic and durable at every crash point")
-  void aNodeThatDiesAnywhereLosesNothingThatItAcknowledged() throws Exception {
+  void crashLosesNoAcknowledgedData() throws Exception {
     var cases = cases();
     assertThat(cases).isNotEmpty();
     System.out.printf("seed %d: %s%n", SEED, cases);
-    setPace(false);
+    writeVerticleConfig(false);
     try (var node = RunningNode.start(data, List.of(), "--verticles", verticles().toString())) {
-      try (var store = new Store(node.s3Url())) {
-        store.createBucket(CrashLoad.BUCKET);
+      try (var store = new NodeS3Client(node.s3Url())) {
+        store.createBucket(CrashWorkload.BUCKET);
       }
-      var expected = new Expected(CrashLoad.BUCKET);
+      var expected = new ExpectedObjects(CrashWorkload.BUCKET);
       for (int round = 0; round < cases.size(); round++) {
-        round(node, cases.get(round), round, expected);
+        runRound(node, cases.get(round), round, expected);
       }
     }
   }
 
   @Test
-  void everyPointHasItsCase() {
-    var points = EnumSet.copyOf(CrashCase.elsewhere());
-    CrashCase.matrix().forEach(one -> points.add(one.point()));
+  void everyCrashPointHasCase() {
+    var points = EnumSet.copyOf(CrashCase.coveredByOtherTests());
+    CrashCase.matrix().forEach(crashCase -> points.add(crashCase.point()));
     assertThat(points).isEqualTo(EnumSet.allOf(CrashPoint.class));
     assertThat(CrashCase.matrix()).doesNotHaveDuplicates();
   }
@@ -73,56 +73,65 @@ class CrashPointsIT {
   private static List<CrashCase> cases() {
     var all = CrashCase.matrix();
     if (ALL) {
-      var chosen = Pattern.compile(POINTS);
+      var filter = Pattern.compile(POINTS);
       return all.stream()
-          .filter(one -> POINTS.equals("all") || chosen.matcher(one.toString()).find())
+          .filter(crashCase -> POINTS.equals("all") || filter.matcher(crashCase.toString()).find())
           .toList();
     }
     var shuffled = new ArrayList<>(all);
     Collections.shuffle(shuffled, new Random(SEED));
-    var works = EnumSet.noneOf(Work.class);
-    var kinds = shuffled.stream().filter(one -> works.add(one.work())).toList();
-    var collecting = kinds.stream().filter(one -> one.work().collects()).findFirst().orElseThrow();
-    var others = kinds.stream().filter(one -> !one.work().collects()).limit(SOME - 1);
-    return Stream.concat(others, Stream.of(collecting)).toList();
+    var workloads = EnumSet.noneOf(Workload.class);
+    var onePerWorkload =
+        shuffled.stream().filter(crashCase -> workloads.add(crashCase.workload())).toList();
+    var gcCase =
+        onePerWorkload.stream()
+            .filter(crashCase -> crashCase.workload().usesGc())
+            .findFirst()
+            .orElseThrow();
+    var others =
+        onePerWorkload.stream()
+            .filter(crashCase -> !crashCase.workload().usesGc())
+            .limit(SAMPLE_SIZE - 1);
+    return Stream.concat(others, Stream.of(gcCase)).toList();
   }
 
-  private void round(RunningNode node, CrashCase one, int round, Expected expected)
+  private void runRound(RunningNode node, CrashCase crashCase, int round, ExpectedObjects expected)
       throws Exception {
-    long begin = System.nanoTime();
-    var load = new CrashLoad(one.work(), round, expected);
-    try (var store = new Store(node.s3Url())) {
+    long startNanos = System.nanoTime();
+    var load = new CrashWorkload(crashCase.workload(), round, expected);
+    try (var store = new NodeS3Client(node.s3Url())) {
       load.prepare(store);
     }
     node.killJvm();
     load.damage(data);
-    setPace(one.work().collects());
-    die(node, one, load);
-    var died = Instant.now();
-    long unanswered = expected.unanswered();
+    writeVerticleConfig(crashCase.workload().usesGc());
+    runUntilCrash(node, crashCase, load);
+    var crashedAt = Instant.now();
+    long unacknowledged = expected.unacknowledgedCount();
     long killed = System.nanoTime();
-    if (one.lost()) {
+    if (crashCase.losesCatalog()) {
       loseCatalog(node);
     }
     node.restart();
-    if (one.lost()) {
+    if (crashCase.losesCatalog()) {
       rebuilt = true;
       rebuild(node);
     }
     long serving = System.nanoTime();
-    if (one.work().collects()) {
-      collectAll(node);
+    if (crashCase.workload().usesGc()) {
+      awaitGcComplete(node);
     }
-    load.find(node);
-    int orphans = verify(node, one, expected, died);
-    try (var store = new Store(node.s3Url())) {
-      load.leaveOne(store);
+    load.detectDamage(node);
+    int orphans = verify(node, crashCase, expected, crashedAt);
+    try (var store = new NodeS3Client(node.s3Url())) {
+      load.cleanUp(store);
     }
     System.out.printf(
-        "%s: killed after %d ms, %d of %d objects unacknowledged, serving %d ms later, verified in %d ms, %d orphans%n",
-        one,
-        (killed - begin) / NANOS_PER_MILLI,
-        unanswered,
+        "%s: killed after %d ms, %d of %d objects unacknowledged, serving %d ms later, verified in"
+            + " %d ms, %d orphans%n",
+        crashCase,
+        (killed - startNanos) / NANOS_PER_MILLI,
+        unacknowledged,
         expected.size(),
         (serving - killed) / NANOS_PER_MILLI,
         (System.nanoTime() - serving) / NANOS_PER_MILLI,
@@ -131,25 +140,29 @@ class CrashPointsIT {
 
   /// Startup also hits some points. When cases are selected explicitly, those crashes are exercised
   /// first.
-  private static void die(RunningNode node, CrashCase one, CrashLoad load) throws Exception {
-    for (int passings = 0; passings < PASSINGS_AT_START_MAX; passings++) {
-      var armed = ALL ? one.after(passings).armed() : one.armed() + ":serving";
-      if (node.restartToDie(armed)) {
+  private static void runUntilCrash(RunningNode node, CrashCase crashCase, CrashWorkload load)
+      throws Exception {
+    for (int skippedHits = 0; skippedHits < MAX_STARTUP_HITS; skippedHits++) {
+      var armed =
+          ALL
+              ? crashCase.skipHits(skippedHits).toPropertyValue()
+              : crashCase.toPropertyValue() + ":serving";
+      if (node.restartWithCrashPoint(armed)) {
         load.run(node);
       }
-      assertThat(node.awaitEnd(TIMEOUT)).as("node reached %s", one).isTrue();
-      assertThat(node.exitCode()).as("exit code at %s", one).isEqualTo(KILLED);
-      if (load.hasBegun()) {
+      assertThat(node.awaitExit(TIMEOUT)).as("node reached %s", crashCase).isTrue();
+      assertThat(node.exitCode()).as("exit code at %s", crashCase).isEqualTo(SIGKILL_EXIT_CODE);
+      if (load.hasStarted()) {
         return;
       }
     }
-    throw new AssertionError("The node always crashed during startup, never in " + one);
+    throw new AssertionError("The node always crashed during startup, never in " + crashCase);
   }
 
   private void loseCatalog(RunningNode node) throws Exception {
     node.killPostgres();
-    new Command(data).succeed("rm", "-r", data.resolve("postgres").toString());
-    TestPostgres.provide(data);
+    new CommandRunner(data).runChecked("rm", "-r", data.resolve("postgres").toString());
+    TestPostgres.installTemplate(data);
   }
 
   private static void rebuild(RunningNode node) throws Exception {
@@ -165,10 +178,10 @@ class CrashPointsIT {
   }
 
   /// GC workloads get a one-second grace period and no scheduled passes.
-  private void setPace(boolean collects) throws IOException {
-    var all = new JsonObject(Files.readString(Path.of("verticles.json")));
-    if (collects) {
-      var verticles = all.getJsonObject("verticles");
+  private void writeVerticleConfig(boolean usesGc) throws IOException {
+    var config = new JsonObject(Files.readString(Path.of("verticles.json")));
+    if (usesGc) {
+      var verticles = config.getJsonObject("verticles");
       verticles
           .getJsonObject("catalog")
           .put("config", new JsonObject().put("graceMillis", 1_000).put("leaseMillis", 5_000));
@@ -181,21 +194,21 @@ class CrashPointsIT {
                   .put("namesPerSecond", 10_000)
                   .put("recordsPerSecond", 10_000));
     }
-    Files.writeString(verticles(), all.encodePrettily());
+    Files.writeString(verticles(), config.encodePrettily());
   }
 
   /// Triggers GC until no garbage or quarantined file remains.
-  private void collectAll(RunningNode node) {
+  private void awaitGcComplete(RunningNode node) {
     await("GC complete")
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(200))
         .ignoreExceptions()
         .untilAsserted(() -> {
           node.rest().post("/api/v1/collection/run", "{}");
-          var rows = new CatalogRows(data);
-          assertThat(rows.read("SELECT count(*) FROM segment WHERE NOT live")).containsOnly("0");
-          assertThat(rows.read("SELECT origin_id FROM remnant")).isEmpty();
-          assertThat(rows.read("SELECT name FROM unreferenced WHERE state <> 'seen'")).isEmpty();
+          var rows = new NodeDatabase(data);
+          assertThat(rows.query("SELECT count(*) FROM segment WHERE NOT live")).containsOnly("0");
+          assertThat(rows.query("SELECT origin_id FROM remnant")).isEmpty();
+          assertThat(rows.query("SELECT name FROM unreferenced WHERE state <> 'seen'")).isEmpty();
           assertThat(quarantined()).isEmpty();
         });
   }
@@ -209,14 +222,15 @@ class CrashPointsIT {
     }
   }
 
-  private int verify(RunningNode node, CrashCase one, Expected expected, Instant died)
+  private int verify(
+      RunningNode node, CrashCase crashCase, ExpectedObjects expected, Instant crashedAt)
       throws Exception {
-    try (var store = new Store(node.s3Url())) {
-      assertThat(expected.wrong(store)).as("objects after %s", one).isEmpty();
+    try (var store = new NodeS3Client(node.s3Url())) {
+      assertThat(expected.findMismatches(store)).as("objects after %s", crashCase).isEmpty();
     }
-    assertThat(node.rest().wrong()).as("deep scan issues after %s", one).isEmpty();
-    var found = Strays.find(data, died, rebuilt);
-    assertThat(found.strays()).as("leaked files after %s", one).isEmpty();
-    return found.orphans();
+    assertThat(node.rest().deepScanIssues()).as("deep scan issues after %s", crashCase).isEmpty();
+    var audit = OriginFileAudit.run(data, crashedAt, rebuilt);
+    assertThat(audit.leakedFiles()).as("leaked files after %s", crashCase).isEmpty();
+    return audit.orphans();
   }
 }

@@ -13,53 +13,54 @@ class DemoIT {
   private static final int FILES = 24;
   private static final int LOST = 10;
 
-  @TempDir private Path work;
+  @TempDir private Path workDir;
 
-  private Path tree() throws Exception {
-    var tree = Files.createDirectories(work.resolve("tree/deep er/ü"));
+  private Path createSourceTree() throws Exception {
+    var tree = Files.createDirectories(workDir.resolve("tree/deep er/ü"));
     for (int i = 0; i < FILES; i++) {
       int size = i % 4 == 0 ? 0 : i % 2 == 0 ? 3_000 * i : 150_000 + 20_000 * i;
       Files.write(
-          (i % 3 == 0 ? tree : work.resolve("tree")).resolve("file " + i), Store.bytes(i, size));
+          (i % 3 == 0 ? tree : workDir.resolve("tree")).resolve("file " + i),
+          NodeS3Client.randomBytes(i, size));
     }
-    return work.resolve("tree");
+    return workDir.resolve("tree");
   }
 
-  private Command.Ended demo(String... words) throws Exception {
-    var all = new java.util.ArrayList<String>();
-    all.add(Path.of("bin/kintsugi").toAbsolutePath().toString());
-    all.add("demo");
-    all.addAll(java.util.List.of(words));
-    return new Command(work)
-        .with("KINTSUGI_NO_BUILD", "1")
-        .with("KINTSUGI_HEAP", "512m")
-        .with("JAVA25_HOME", System.getProperty("java.home"))
-        .run(all.toArray(String[]::new));
+  private CommandRunner.Result demo(String... args) throws Exception {
+    var command = new java.util.ArrayList<String>();
+    command.add(Path.of("bin/kintsugi").toAbsolutePath().toString());
+    command.add("demo");
+    command.addAll(java.util.List.of(args));
+    return new CommandRunner(workDir)
+        .withEnv("KINTSUGI_NO_BUILD", "1")
+        .withEnv("KINTSUGI_HEAP", "512m")
+        .withEnv("JAVA25_HOME", System.getProperty("java.home"))
+        .run(command.toArray(String[]::new));
   }
 
   @Test
-  void everythingBrokenIsMendedAndComesBack() throws Exception {
-    var ended = demo("--seed", "7", "--data", work.resolve("data").toString());
-    assertThat(ended.code()).as(ended.output()).isZero();
-    assertThat(ended.output())
+  void healsAllInjectedDamage() throws Exception {
+    var result = demo("--seed", "7", "--data", workDir.resolve("data").toString());
+    assertThat(result.exitCode()).as(result.output()).isZero();
+    assertThat(result.output())
         .contains("marker blank", "refused for writing", "marker ours")
         .contains("bits flipped in data", "shards swapped", "no issues")
         .contains("All objects are back, byte for byte.");
-    assertThat(work.resolve("data/postgres/data/postmaster.pid")).doesNotExist();
+    assertThat(workDir.resolve("data/postgres/data/postmaster.pid")).doesNotExist();
   }
 
   @Test
-  void beyondParityExactlyTheBrokenOnesAreLost() throws Exception {
-    var ended = demo(tree().toString(), "--beyond", "--seed", "8");
-    assertThat(ended.code()).as(ended.output()).isEqualTo(3);
-    assertThat(ended.output())
+  void losesOnlyObjectsDamagedBeyondParity() throws Exception {
+    var result = demo(createSourceTree().toString(), "--beyond", "--seed", "8");
+    assertThat(result.exitCode()).as(result.output()).isEqualTo(3);
+    assertThat(result.output())
         .contains("Exactly the " + LOST + " objects broken beyond parity are lost");
   }
 
   @Test
-  void aDirectoryInUseIsNotBroken() throws Exception {
-    var ended = demo(tree().toString(), "--data", work.resolve("tree").toString());
-    assertThat(ended.code()).isEqualTo(2);
-    assertThat(ended.output()).contains("is not empty");
+  void rejectsNonEmptyDataDirectory() throws Exception {
+    var result = demo(createSourceTree().toString(), "--data", workDir.resolve("tree").toString());
+    assertThat(result.exitCode()).isEqualTo(2);
+    assertThat(result.output()).contains("is not empty");
   }
 }

@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.driver.S3Servers;
+import io.kintsugi.driver.ExternalS3Server;
 import io.kintsugi.driver.SambaServer;
 import io.kintsugi.driver.SshServer;
 import java.net.URI;
@@ -43,15 +43,15 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 class FederatedWriteIT {
   private static final String BUCKET = "family";
   private static final String TREE = "/api/v1/trees/" + BUCKET;
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
   private static final int PART_BYTES = 5 << 20;
 
   @TempDir private Path temp;
   private Path disk;
-  private Path old;
+  private Path archive;
 
-  private void mount(RunningNode node, String more) throws Exception {
+  private void createTree(RunningNode node, String extraSources) throws Exception {
     for (var id : List.of("disk", "old")) {
       node.rest()
           .post(
@@ -59,10 +59,10 @@ class FederatedWriteIT {
               "{\"id\":\"%s\",\"origin_type\":\"local\",\"role\":\"files\",\"path\":\"%s\"}"
                   .formatted(id, temp.resolve(id)));
     }
-    put(node, more);
+    putTree(node, extraSources);
   }
 
-  private static void put(RunningNode node, String more) throws Exception {
+  private static void putTree(RunningNode node, String extraSources) throws Exception {
     node.rest()
         .put(
             TREE,
@@ -71,10 +71,10 @@ class FederatedWriteIT {
                          {"origin": "old", "path": "pictures", "priority": 20}%s],
              "writes": true, "replication_factor": 2}
             """
-                .formatted(more));
+                .formatted(extraSources));
   }
 
-  private static void registerBox(RunningNode node, SshServer ssh) throws Exception {
+  private static void registerSftp(RunningNode node, SshServer ssh) throws Exception {
     node.rest()
         .post(
             "/api/v1/origins",
@@ -93,16 +93,16 @@ class FederatedWriteIT {
   @BeforeEach
   void makeDirectories() throws Exception {
     disk = Files.createDirectories(temp.resolve("disk"));
-    old = Files.createDirectories(temp.resolve("old/pictures"));
+    archive = Files.createDirectories(temp.resolve("old/pictures"));
   }
 
-  private static void write(Path file, String text, Instant at) throws Exception {
+  private static void write(Path file, String text, Instant modifiedAt) throws Exception {
     Files.createDirectories(Objects.requireNonNull(file.getParent()));
     Files.writeString(file, text);
-    Files.setLastModifiedTime(file, FileTime.from(at));
+    Files.setLastModifiedTime(file, FileTime.from(modifiedAt));
   }
 
-  private static void assertRefused(int status, String code, ThrowingCallable call) {
+  private static void assertS3Error(int status, String code, ThrowingCallable call) {
     assertThatThrownBy(call)
         .isInstanceOfSatisfying(
             S3Exception.class,
@@ -123,50 +123,51 @@ class FederatedWriteIT {
 
   @Test
   @DisplayName("B2, C3, F6: files are written, overwritten, copied and deleted on real origins")
-  void filesAreWrittenAndDeleted() throws Exception {
+  void writesAndDeletesFiles() throws Exception {
     try (var ssh = SshServer.start(Files.createDirectories(temp.resolve("ssh")));
         var node = RunningNode.start(temp.resolve("data"), "--origins", "2");
-        var store = new Store(node.s3Url())) {
-      registerBox(node, ssh);
-      mount(node, ", {\"origin\": \"box\", \"priority\": 5}");
+        var store = new NodeS3Client(node.s3Url())) {
+      registerSftp(node, ssh);
+      createTree(node, ", {\"origin\": \"box\", \"priority\": 5}");
       assertThat(
               node.rest()
-                  .refused(
+                  .expectError(
                       "PUT",
                       "/api/v1/trees/another",
                       "{\"sources\":[{\"origin\":\"disk\",\"path\":\"films\"}],\"mirror\":\"heal\"}",
                       409))
           .contains("\"CONFLICT\"", "\"tree-overlap\"", "\"hint\"", BUCKET);
-      plainFilesStand(store, ssh);
-      whatIsWrongLeavesNothing(store, ssh);
-      partsBecomeOneFile(store, ssh);
-      copiesGoInAndOut(node, store, ssh);
-      byRest(node, ssh);
-      whatIsDoneWhileTheBoxIsAway(node, store, ssh);
-      onAShareAndInABucket(node, store);
+      assertWritesPlainFiles(store, ssh);
+      assertRejectedWritesLeaveNoFiles(store, ssh);
+      assertMultipartUpload(store, ssh);
+      assertCopiesBetweenBuckets(node, store, ssh);
+      assertRestOperations(node, ssh);
+      assertReplayAfterSftpOutage(node, store, ssh);
+      assertWritesToSmbAndS3(node, store);
     }
   }
 
-  private void plainFilesStand(Store store, SshServer ssh) throws Exception {
-    var big = Store.bytes(3, 9_000_000);
+  private void assertWritesPlainFiles(NodeS3Client store, SshServer ssh) throws Exception {
+    var big = NodeS3Client.randomBytes(3, 9_000_000);
     store.put(BUCKET, "films/a.mkv", big);
     assertThat(Files.readAllBytes(ssh.data().resolve("films/a.mkv"))).isEqualTo(big);
     assertThat(Files.readAllBytes(disk.resolve("films/a.mkv"))).isEqualTo(big);
-    assertThat(names(old)).isEmpty();
+    assertThat(names(archive)).isEmpty();
     assertThat(store.get(BUCKET, "films/a.mkv")).isEqualTo(big);
-    write(old.resolve("note"), "an old one", Instant.now().minusSeconds(1000));
+    write(archive.resolve("note"), "an old one", Instant.now().minusSeconds(1000));
     store.put(BUCKET, "note", "new".getBytes(UTF_8));
-    assertThat(old.resolve("note")).hasContent("new");
+    assertThat(archive.resolve("note")).hasContent("new");
     assertThat(ssh.data().resolve("note")).hasContent("new");
     store.put(BUCKET, "empty", new byte[0]);
     assertThat(disk.resolve("empty")).isEmptyFile();
     assertThat(store.get(BUCKET, "empty")).isEmpty();
   }
 
-  private void whatIsWrongLeavesNothing(Store store, SshServer ssh) throws Exception {
+  private void assertRejectedWritesLeaveNoFiles(NodeS3Client store, SshServer ssh)
+      throws Exception {
     var before = names(disk);
-    var beforeOnBox = names(ssh.data());
-    assertRefused(
+    var beforeOnSftp = names(ssh.data());
+    assertS3Error(
         400,
         "BadDigest",
         () ->
@@ -175,7 +176,7 @@ class FederatedWriteIT {
                 .putObject(
                     p -> p.bucket(BUCKET).key("bad").contentMD5("1B2M2Y8AsgTpgAmY7PhCfg=="),
                     RequestBody.fromString("other bytes")));
-    assertRefused(
+    assertS3Error(
         412,
         "PreconditionFailed",
         () ->
@@ -184,46 +185,47 @@ class FederatedWriteIT {
                 .putObject(
                     p -> p.bucket(BUCKET).key("note").ifNoneMatch("*"),
                     RequestBody.fromString("x")));
-    assertRefused(409, "ParentIsFile", () -> store.put(BUCKET, "note/below", new byte[1]));
-    assertRefused(409, "KeyIsFolder", () -> store.put(BUCKET, "films", new byte[1]));
-    assertRefused(400, "InvalidArgument", () -> store.put(BUCKET, "folder/", new byte[0]));
-    assertRefused(400, "InvalidArgument", () -> store.put(BUCKET, "a//b", new byte[1]));
+    assertS3Error(409, "ParentIsFile", () -> store.put(BUCKET, "note/below", new byte[1]));
+    assertS3Error(409, "KeyIsFolder", () -> store.put(BUCKET, "films", new byte[1]));
+    assertS3Error(400, "InvalidArgument", () -> store.put(BUCKET, "folder/", new byte[0]));
+    assertS3Error(400, "InvalidArgument", () -> store.put(BUCKET, "a//b", new byte[1]));
     await("temporary files deleted")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         // Files may be deleted during the walk.
         .ignoreExceptions()
-        .until(() -> names(disk).equals(before) && names(ssh.data()).equals(beforeOnBox));
+        .until(() -> names(disk).equals(before) && names(ssh.data()).equals(beforeOnSftp));
     assertThat(store.get(BUCKET, "note")).asString().isEqualTo("new");
   }
 
-  private void partsBecomeOneFile(Store store, SshServer ssh) throws Exception {
-    var whole = Store.bytes(4, PART_BYTES + 1_000_000);
+  private void assertMultipartUpload(NodeS3Client store, SshServer ssh) throws Exception {
+    var content = NodeS3Client.randomBytes(4, PART_BYTES + 1_000_000);
     var client = store.client();
     var id = client.createMultipartUpload(c -> c.bucket(BUCKET).key("parts")).uploadId();
-    var done = new java.util.ArrayList<CompletedPart>();
+    var parts = new java.util.ArrayList<CompletedPart>();
     for (int i = 0; i < 2; i++) {
       int number = i + 1;
-      var bytes = Arrays.copyOfRange(whole, i * PART_BYTES, i == 0 ? PART_BYTES : whole.length);
+      var bytes = Arrays.copyOfRange(content, i * PART_BYTES, i == 0 ? PART_BYTES : content.length);
       var etag =
           client
               .uploadPart(
                   p -> p.bucket(BUCKET).key("parts").uploadId(id).partNumber(number),
                   RequestBody.fromBytes(bytes))
               .eTag();
-      done.add(CompletedPart.builder().partNumber(number).eTag(etag).build());
+      parts.add(CompletedPart.builder().partNumber(number).eTag(etag).build());
     }
     assertThat(client.listParts(l -> l.bucket(BUCKET).key("parts").uploadId(id)).parts())
         .hasSize(2);
     assertThat(disk.resolve("parts")).doesNotExist();
     client.completeMultipartUpload(
-        c -> c.bucket(BUCKET).key("parts").uploadId(id).multipartUpload(m -> m.parts(done)));
-    assertThat(Files.readAllBytes(disk.resolve("parts"))).isEqualTo(whole);
-    assertThat(Files.readAllBytes(ssh.data().resolve("parts"))).isEqualTo(whole);
+        c -> c.bucket(BUCKET).key("parts").uploadId(id).multipartUpload(m -> m.parts(parts)));
+    assertThat(Files.readAllBytes(disk.resolve("parts"))).isEqualTo(content);
+    assertThat(Files.readAllBytes(ssh.data().resolve("parts"))).isEqualTo(content);
     var other = client.createMultipartUpload(c -> c.bucket(BUCKET).key("parts")).uploadId();
     client.abortMultipartUpload(a -> a.bucket(BUCKET).key("parts").uploadId(other));
   }
 
-  private void copiesGoInAndOut(RunningNode node, Store store, SshServer ssh) throws Exception {
+  private void assertCopiesBetweenBuckets(RunningNode node, NodeS3Client store, SshServer ssh)
+      throws Exception {
     node.rest().put("/api/v1/buckets/shards", "{}");
     var client = store.client();
     client.copyObject(c ->
@@ -272,11 +274,11 @@ class FederatedWriteIT {
     }
   }
 
-  private void byRest(RunningNode node, SshServer ssh) throws Exception {
-    var bytes = Store.bytes(5, 5_000_000);
-    var made = http(node, "PUT", "rest/x", bytes);
-    assertThat(made.statusCode()).as(new String(made.body(), UTF_8)).isEqualTo(201);
-    assertThat(new String(made.body(), UTF_8)).contains("\"copies_written\":2");
+  private void assertRestOperations(RunningNode node, SshServer ssh) throws Exception {
+    var bytes = NodeS3Client.randomBytes(5, 5_000_000);
+    var created = http(node, "PUT", "rest/x", bytes);
+    assertThat(created.statusCode()).as(new String(created.body(), UTF_8)).isEqualTo(201);
+    assertThat(new String(created.body(), UTF_8)).contains("\"copies_written\":2");
     assertThat(Files.readAllBytes(ssh.data().resolve("rest/x"))).isEqualTo(bytes);
     assertThat(http(node, "GET", "rest/x", new byte[0]).body()).isEqualTo(bytes);
     var part = http(node, "GET", "rest/x", new byte[0], "Range", "bytes=4000000-4000009");
@@ -288,13 +290,13 @@ class FederatedWriteIT {
         .hasValue("5000000");
     assertThat(http(node, "PUT", "rest/x", new byte[9], "If-None-Match", "*").statusCode())
         .isEqualTo(412);
-    var gone = http(node, "DELETE", "rest/x", new byte[0]);
-    assertThat(new String(gone.body(), UTF_8)).contains("\"deleted\":true");
+    var deleted = http(node, "DELETE", "rest/x", new byte[0]);
+    assertThat(new String(deleted.body(), UTF_8)).contains("\"deleted\":true");
     assertThat(http(node, "GET", "rest/x", new byte[0]).statusCode()).isEqualTo(404);
     assertThat(disk.resolve("rest/x")).doesNotExist();
   }
 
-  private void whatIsDoneWhileTheBoxIsAway(RunningNode node, Store store, SshServer ssh)
+  private void assertReplayAfterSftpOutage(RunningNode node, NodeS3Client store, SshServer ssh)
       throws Exception {
     for (var key : List.of("over", "deleted", "theirs")) {
       store.put(BUCKET, key, "first".getBytes(UTF_8));
@@ -302,7 +304,7 @@ class FederatedWriteIT {
     }
     ssh.kill();
     await("SFTP outage detected")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(() -> !node.rest().get(TREE + "/files").path("complete").asBoolean());
     store.put(BUCKET, "over", "second".getBytes(UTF_8));
     store.client().deleteObject(d -> d.bucket(BUCKET).key("deleted"));
@@ -312,7 +314,7 @@ class FederatedWriteIT {
     write(ssh.data().resolve("theirs"), "external edit", Instant.now().plusSeconds(100));
     ssh.restart();
     await("SFTP origin recovered")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(() -> {
           // The returning origin must never expose stale files.
           assertThat(store.find(BUCKET, "over")).asString().isEqualTo("second");
@@ -322,7 +324,7 @@ class FederatedWriteIT {
         });
     // A replay that was attempted too early backs off for a minute.
     await("pending writes replayed")
-        .atMost(LIMIT.multipliedBy(3))
+        .atMost(TIMEOUT.multipliedBy(3))
         .until(() -> node.rest().get(TREE + "/pending").path("pending").isEmpty());
     assertThat(ssh.data().resolve("over")).hasContent("second");
     assertThat(ssh.data().resolve("deleted")).doesNotExist();
@@ -330,7 +332,7 @@ class FederatedWriteIT {
     assertThat(store.get(BUCKET, "theirs")).asString().isEqualTo("external edit");
   }
 
-  private static void registerFar(RunningNode node, SambaServer samba, S3Servers s3)
+  private static void registerSmbAndS3(RunningNode node, SambaServer samba, ExternalS3Server s3)
       throws Exception {
     node.rest()
         .post(
@@ -348,44 +350,49 @@ class FederatedWriteIT {
              "path_style": true, "credentials": {"access_key": "%s", "secret_key": "%s"}}
             """
                 .formatted(
-                    s3.endpoint(), S3Servers.BUCKET, S3Servers.ACCESS_KEY, S3Servers.SECRET_KEY));
+                    s3.endpoint(),
+                    ExternalS3Server.BUCKET,
+                    ExternalS3Server.ACCESS_KEY,
+                    ExternalS3Server.SECRET_KEY));
   }
 
-  private void onAShareAndInABucket(RunningNode node, Store store) throws Exception {
+  private void assertWritesToSmbAndS3(RunningNode node, NodeS3Client store) throws Exception {
     try (var samba = SambaServer.start(Files.createDirectories(temp.resolve("smb")));
-        var s3 = S3Servers.proxy(Files.createDirectories(temp.resolve("s3")))) {
+        var s3 = ExternalS3Server.startS3Proxy(Files.createDirectories(temp.resolve("s3")))) {
       var nas = Files.createDirectory(samba.data().resolve("root"));
       // The root must exist before the origin can be added.
-      Files.writeString(s3.bucket().resolve(".kintsugi"), "root");
-      registerFar(node, samba, s3);
-      put(node, ", {\"origin\": \"nas\", \"priority\": 1}, {\"origin\": \"far\", \"priority\": 2}");
-      var film = Store.bytes(6, 9_000_000);
+      Files.writeString(s3.bucketDirectory().resolve(".kintsugi"), "root");
+      registerSmbAndS3(node, samba, s3);
+      putTree(
+          node, ", {\"origin\": \"nas\", \"priority\": 1}, {\"origin\": \"far\", \"priority\": 2}");
+      var film = NodeS3Client.randomBytes(6, 9_000_000);
       for (var key : List.of("far/a.mkv", "late", "gone")) {
         store.put(BUCKET, key, film);
         assertThat(Files.readAllBytes(nas.resolve(key))).isEqualTo(film);
-        assertThat(Files.readAllBytes(s3.bucket().resolve(key))).isEqualTo(film);
+        assertThat(Files.readAllBytes(s3.bucketDirectory().resolve(key))).isEqualTo(film);
         assertThat(disk.resolve(key)).doesNotExist();
       }
       assertThat(store.get(BUCKET, "far/a.mkv")).isEqualTo(film);
-      assertRefused(409, "KeyIsFolder", () -> store.put(BUCKET, "far", new byte[1]));
+      assertS3Error(409, "KeyIsFolder", () -> store.put(BUCKET, "far", new byte[1]));
       store.client().deleteObject(d -> d.bucket(BUCKET).key("far/a.mkv"));
       assertThatThrownBy(() -> store.get(BUCKET, "far/a.mkv"))
           .isInstanceOf(NoSuchKeyException.class);
       assertThat(names(nas)).containsExactly("gone", "late");
       if (LONG) {
-        theShareIsAway(node, store, samba);
+        assertReplayAfterSmbOutage(node, store, samba);
         assertThat(names(nas)).containsExactly("late");
-        assertThat(s3.bucket().resolve("late")).hasContent("second");
-        assertThat(s3.bucket().resolve("gone")).doesNotExist();
+        assertThat(s3.bucketDirectory().resolve("late")).hasContent("second");
+        assertThat(s3.bucketDirectory().resolve("gone")).doesNotExist();
       }
     }
   }
 
-  private void theShareIsAway(RunningNode node, Store store, SambaServer samba) throws Exception {
+  private void assertReplayAfterSmbOutage(RunningNode node, NodeS3Client store, SambaServer samba)
+      throws Exception {
     samba.kill();
     store.client().deleteObject(d -> d.bucket(BUCKET).key("gone"));
     await("write fails over")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .ignoreExceptions()
         .until(() -> {
           store.put(BUCKET, "late", "second".getBytes(UTF_8));
@@ -394,44 +401,43 @@ class FederatedWriteIT {
     samba.restart();
     // A replay that was attempted too early backs off for a minute.
     await("pending writes replayed")
-        .atMost(LIMIT.multipliedBy(3))
+        .atMost(TIMEOUT.multipliedBy(3))
         .until(() -> node.rest().get(TREE + "/pending").path("pending").isEmpty());
-    var brought = samba.data().resolve("root/late");
-    assertThat(brought).hasContent("second");
-    assertThat(Files.getLastModifiedTime(brought).toMillis())
+    var replayed = samba.data().resolve("root/late");
+    assertThat(replayed).hasContent("second");
+    assertThat(Files.getLastModifiedTime(replayed).toMillis())
         .as("modification time of the source replica")
         .isEqualTo(Files.getLastModifiedTime(disk.resolve("late")).toMillis());
   }
 
   @Test
-  @DisplayName(
-      "T5: a crash during PUT or DELETE leaves either the old or the new file")
-  void killedInTheMiddleItIsOldOrNew() throws Exception {
+  @DisplayName("T5: a crash during PUT or DELETE leaves either the old or the new file")
+  void crashLeavesOldOrNewFile() throws Exception {
     var data = temp.resolve("data");
-    var first = Store.bytes(1, 400_000);
-    var second = Store.bytes(2, 500_000);
+    var first = NodeS3Client.randomBytes(1, 400_000);
+    var second = NodeS3Client.randomBytes(2, 500_000);
     try (var node = RunningNode.start(data, "--origins", "2")) {
-      mount(node, "");
+      createTree(node, "");
       for (var point : List.of("tree.sealed", "tree.noted", "tree.published", "tree.buried")) {
-        try (var store = new Store(node.s3Url())) {
+        try (var store = new NodeS3Client(node.s3Url())) {
           await("origins are healthy")
-              .atMost(LIMIT)
+              .atMost(TIMEOUT)
               .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
           store.put(BUCKET, point, first);
         }
         node.killJvm();
-        assertThat(node.restartToDie(point + ":1")).isTrue();
-        die(node, point, second);
+        assertThat(node.restartWithCrashPoint(point + ":1")).isTrue();
+        triggerCrash(node, point, second);
         node.restart();
-        survived(node, point, first, second);
+        assertConsistentAfterCrash(node, point, first, second);
       }
     }
   }
 
-  private static void die(RunningNode node, String point, byte[] second) throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  private static void triggerCrash(RunningNode node, String point, byte[] second) throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       await("origins are healthy")
-          .atMost(LIMIT)
+          .atMost(TIMEOUT)
           .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
       assertThatThrownBy(
               () -> {
@@ -443,10 +449,10 @@ class FederatedWriteIT {
               })
           .isInstanceOf(SdkException.class);
     }
-    await("node exited").atMost(LIMIT).until(() -> !node.isAlive());
+    await("node exited").atMost(TIMEOUT).until(() -> !node.isAlive());
   }
 
-  private static boolean isFree(Store store, String key, byte[] bytes) {
+  private static boolean tryPut(NodeS3Client store, String key, byte[] bytes) {
     try {
       store.put(BUCKET, key, bytes);
       return true;
@@ -456,11 +462,11 @@ class FederatedWriteIT {
     }
   }
 
-  private void survived(RunningNode node, String point, byte[] first, byte[] second)
-      throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  private void assertConsistentAfterCrash(
+      RunningNode node, String point, byte[] first, byte[] second) throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       await("origins are healthy")
-          .atMost(LIMIT)
+          .atMost(TIMEOUT)
           .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
       var found = store.find(BUCKET, point);
       switch (point) {
@@ -468,7 +474,7 @@ class FederatedWriteIT {
         case "tree.published" -> assertThat(found).as("a replica was published").isEqualTo(second);
         default -> assertThat(found).isEqualTo(first);
       }
-      for (var directory : List.of(disk, old)) {
+      for (var directory : List.of(disk, archive)) {
         var file = directory.resolve(point);
         assertThat(Files.readAllBytes(file))
             .satisfiesAnyOf(
@@ -480,8 +486,8 @@ class FederatedWriteIT {
         assertThat(store.get(BUCKET, point)).as("repeated read").isEqualTo(found);
       }
       await("key is writable before the crashed writer's lease expires")
-          .atMost(LIMIT)
-          .until(() -> isFree(store, point, first));
+          .atMost(TIMEOUT)
+          .until(() -> tryPut(store, point, first));
     }
   }
 }

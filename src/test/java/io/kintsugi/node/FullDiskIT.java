@@ -30,18 +30,18 @@ class FullDiskIT {
   private static final int SMALL_BYTES = 2_000_000;
 
   /// More writes than the disks can hold.
-  private static final int TRIES = 100;
+  private static final int MAX_ATTEMPTS = 100;
 
   /// Too small for a shard but enough for the journal, which deletes need.
   private static final int JOURNAL_BYTES = 64 * 1024;
 
   private static final int PARITY = 2;
 
-  private static final int TURNS = Boolean.getBoolean("kintsugi.long") ? 150 : 40;
+  private static final int READS_PER_PHASE = Boolean.getBoolean("kintsugi.long") ? 150 : 40;
 
   private static final int INSUFFICIENT_STORAGE = 507;
   private static final String BUCKET = "full";
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   @TempDir private static Path data;
   private static SmallDisks disks;
@@ -51,7 +51,7 @@ class FullDiskIT {
   static void startNode() throws Exception {
     disks = SmallDisks.mount(data.resolve("origins"), DISKS, DISK_BYTES);
     node = disks.startNode(data, DISKS, RESERVE_BYTES);
-    try (var store = new Store(node.s3Url())) {
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket(BUCKET);
     }
   }
@@ -89,74 +89,78 @@ class FullDiskIT {
     return full;
   }
 
-  private static int slowPut(String key, SlowPut.Event event) throws Exception {
-    return SlowPut.put(node.s3Url(), BUCKET, key, Store.bytes(key.hashCode(), LARGE_BYTES), event);
+  private static int slowPut(String key, SlowPut.Action action) throws Exception {
+    return SlowPut.put(
+        node.s3Url(), BUCKET, key, NodeS3Client.randomBytes(key.hashCode(), LARGE_BYTES), action);
   }
 
-  private static void put(Store store, String key) {
-    store.put(BUCKET, key, Store.bytes(key.hashCode(), SMALL_BYTES));
+  private static void put(NodeS3Client store, String key) {
+    store.put(BUCKET, key, NodeS3Client.randomBytes(key.hashCode(), SMALL_BYTES));
   }
 
-  private static S3Exception refused(Store store, String key) {
-    var refusal = catchThrowableOfType(S3Exception.class, () -> put(store, key));
-    assertThat(refusal).as("error for PUT %s", key).isNotNull();
-    assertThat(refusal.statusCode()).as(refusal.getMessage()).isEqualTo(INSUFFICIENT_STORAGE);
-    assertThat(refusal.awsErrorDetails().errorCode()).isEqualTo("InsufficientStorage");
-    return refusal;
+  private static S3Exception assertPutRejected(NodeS3Client store, String key) {
+    var rejection = catchThrowableOfType(S3Exception.class, () -> put(store, key));
+    assertThat(rejection).as("error for PUT %s", key).isNotNull();
+    assertThat(rejection.statusCode()).as(rejection.getMessage()).isEqualTo(INSUFFICIENT_STORAGE);
+    assertThat(rejection.awsErrorDetails().errorCode()).isEqualTo("InsufficientStorage");
+    return rejection;
   }
 
   /// A write may skip a slow origin, whose shard is healed shortly afterwards.
-  private static void awaitShards(Disk shards, String key, int count) {
+  private static void awaitShards(NodeShardFiles shards, String key, int count) {
     await("all shards of " + key)
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .untilAsserted(() -> assertThat(shards.shards(BUCKET, key)).hasSize(count));
   }
 
-  private static void assertWhole(Store store, String key, int bytes) {
-    assertThat(store.get(BUCKET, key)).as(key).isEqualTo(Store.bytes(key.hashCode(), bytes));
+  private static void assertIntact(NodeS3Client store, String key, int bytes) {
+    assertThat(store.get(BUCKET, key))
+        .as(key)
+        .isEqualTo(NodeS3Client.randomBytes(key.hashCode(), bytes));
   }
 
   @Test
   @DisplayName("A7: startup fails with a clear error when the data disk is full")
-  void noStartWithoutRoom() throws Exception {
+  void startupFailsWhenDataDiskIsFull() throws Exception {
     disks.fill(DISKS, JOURNAL_BYTES);
     try {
-      var own = disks.place(DISKS).resolve("node").toString();
-      var ended = RunningNode.refused(data, disks.through(data), "--data", own);
-      assertThat(ended.code()).isEqualTo(1);
-      assertThat(ended.lines())
-          .anyMatch(line -> line.contains("data directory " + own + " is full"));
+      var dataDir = disks.mountPoint(DISKS).resolve("node").toString();
+      var result =
+          RunningNode.runExpectingFailure(data, disks.commandPrefix(data), "--data", dataDir);
+      assertThat(result.exitCode()).isEqualTo(1);
+      assertThat(result.lines())
+          .anyMatch(line -> line.contains("data directory " + dataDir + " is full"));
     } finally {
       disks.free(DISKS);
     }
   }
 
   @Test
-  void aDiskThatFillsUpInMidPutCostsOneShardUntilThereIsRoomAgain() throws Exception {
-    var shards = new Disk(disks.inside(data));
-    try (var store = new Store(node.s3Url())) {
+  void diskFillingDuringPutLosesOneShardUntilSpaceIsFreed() throws Exception {
+    var shards = new NodeShardFiles(disks.hostPath(data));
+    try (var store = new NodeS3Client(node.s3Url())) {
       long before = disks.shardBytes(3);
       int status =
           slowPut(
               "slow",
               () -> {
-                disks.awaitMoreThan(3, before + 300_000);
+                disks.awaitShardBytesAbove(3, before + 300_000);
                 disks.fill(3, 0);
               });
       assertThat(status).isEqualTo(200);
       assertThat(shards.shards(BUCKET, "slow"))
           .hasSize(DISKS - 1)
-          .noneMatch(shard -> shard.startsWith(disks.inside(3)));
-      assertWhole(store, "slow", LARGE_BYTES);
+          .noneMatch(shard -> shard.startsWith(disks.hostPath(3)));
+      assertIntact(store, "slow", LARGE_BYTES);
       assertFull(origin(3));
-      var open = "SELECT count(*) FROM heal_task WHERE state = 'open'";
-      assertThat(new CatalogRows(data).read(open)).containsExactly("1");
+      var openTasksQuery = "SELECT count(*) FROM heal_task WHERE state = 'open'";
+      assertThat(new NodeDatabase(data).query(openTasksQuery)).containsExactly("1");
 
       for (var key : new String[] {"beside-1", "beside-2", "beside-3"}) {
         put(store, key);
         awaitShards(shards, key, DISKS - 1);
         assertThat(shards.shards(BUCKET, key))
-            .noneMatch(shard -> shard.startsWith(disks.inside(3)));
+            .noneMatch(shard -> shard.startsWith(disks.hostPath(3)));
       }
 
       disks.free(3);
@@ -164,7 +168,7 @@ class FullDiskIT {
       put(store, "after");
       awaitShards(shards, "after", DISKS);
       assertThat(shards.shards(BUCKET, "after"))
-          .anyMatch(shard -> shard.startsWith(disks.inside(3)));
+          .anyMatch(shard -> shard.startsWith(disks.hostPath(3)));
       var heal =
           node.rest()
               .post("/admin/heal/request", "{\"bucket\":\"full\",\"object\":\"slow\"}")
@@ -173,56 +177,57 @@ class FullDiskIT {
       assertThat(node.rest().awaitHeal(heal).path("status").asText()).isEqualTo("Completed");
       assertThat(shards.shards(BUCKET, "slow")).hasSize(DISKS);
       await("nothing else to heal")
-          .atMost(LIMIT)
-          .untilAsserted(() -> assertThat(new CatalogRows(data).read(open)).containsExactly("0"));
+          .atMost(TIMEOUT)
+          .untilAsserted(
+              () -> assertThat(new NodeDatabase(data).query(openTasksQuery)).containsExactly("0"));
     }
-    assertThat(node.rest().wrong()).isEmpty();
+    assertThat(node.rest().deepScanIssues()).isEmpty();
   }
 
   @Test
   @DisplayName("C2: a full disk is reported and skipped without client errors")
-  void aFullDiskCostsClientsNothing() throws Exception {
-    try (var store = new Store(node.s3Url());
-        var clients = new Traffic(node, BUCKET, 10, 150_000, 20_000)) {
+  void fullDiskCausesNoClientErrors() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url());
+        var clients = new ClientTraffic(node, BUCKET, 10, 150_000, 20_000)) {
       clients.prepare(store, 6);
-      clients.begin(1, 2);
-      clients.await(TURNS, TURNS / 10);
-      clients.seen("baseline");
+      clients.start(1, 2);
+      clients.await(READS_PER_PHASE, READS_PER_PHASE / 10);
+      clients.endPhase("baseline");
       disks.fill(5, 0);
-      clients.await(TURNS, TURNS / 10);
-      clients.seen("a full disk");
+      clients.await(READS_PER_PHASE, READS_PER_PHASE / 10);
+      clients.endPhase("a full disk");
       // A write may be acknowledged before its last shard fails.
-      await("origin reported as full").atMost(LIMIT).untilAsserted(() -> assertFull(origin(5)));
+      await("origin reported as full").atMost(TIMEOUT).untilAsserted(() -> assertFull(origin(5)));
       disks.free(5);
       assertThat(check(5).path("writable").asBoolean()).isTrue();
-      clients.await(TURNS, TURNS / 10);
-      clients.seen("space freed");
-      clients.end(store);
+      clients.await(READS_PER_PHASE, READS_PER_PHASE / 10);
+      clients.endPhase("space freed");
+      clients.stopAndVerify(store);
     }
-    assertThat(node.rest().wrong()).isEmpty();
+    assertThat(node.rest().deepScanIssues()).isEmpty();
   }
 
   @Test
-  void withAllDisksFullWritesAreRefusedAndNothingAcknowledgedIsLost() throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  void rejectsWritesAndKeepsDataWhenAllDisksAreFull() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       for (int disk = 1; disk <= DISKS; disk++) {
         disks.fill(disk, RESERVE_BYTES + 2_500_000);
         check(disk);
       }
-      var kept = putUntilRefused(store);
-      assertThat(kept).hasSizeBetween(3, TRIES - 1);
+      var stored = putUntilRefused(store);
+      assertThat(stored).hasSizeBetween(3, MAX_ATTEMPTS - 1);
       for (int disk = 1; disk <= DISKS; disk++) {
         disks.fill(disk, JOURNAL_BYTES);
         assertFull(check(disk));
       }
-      refused(store, "refused");
+      assertPutRejected(store, "refused");
       assertThat(store.find(BUCKET, "refused")).isNull();
-      kept.forEach((key, bytes) -> assertWhole(store, key, bytes));
+      stored.forEach((key, bytes) -> assertIntact(store, key, bytes));
       // A delete must be journaled before it is acknowledged; the journal reserves space for that.
       for (int i = 0; i < 50; i++) {
         store.client().deleteObject(b -> b.bucket(BUCKET).key("kept-0"));
       }
-      kept.remove("kept-0");
+      stored.remove("kept-0");
 
       for (int disk = 1; disk <= DISKS; disk++) {
         disks.free(disk);
@@ -233,30 +238,30 @@ class FullDiskIT {
       assertThat(store.find(BUCKET, "broken-off")).isNull();
       // Once the quorum is unreachable, the remaining shard writes are cancelled.
       assertThat(fullDisks()).hasSizeGreaterThanOrEqualTo(PARITY);
-      kept.forEach((key, bytes) -> assertWhole(store, key, bytes));
+      stored.forEach((key, bytes) -> assertIntact(store, key, bytes));
 
       for (int disk = 1; disk <= DISKS; disk++) {
         disks.free(disk);
         check(disk);
       }
       put(store, "again");
-      kept.put("again", SMALL_BYTES);
-      kept.forEach((key, bytes) -> assertWhole(store, key, bytes));
+      stored.put("again", SMALL_BYTES);
+      stored.forEach((key, bytes) -> assertIntact(store, key, bytes));
     }
-    assertThat(node.rest().wrong()).isEmpty();
+    assertThat(node.rest().deepScanIssues()).isEmpty();
   }
 
-  private static Map<String, Integer> putUntilRefused(Store store) {
-    var kept = new LinkedHashMap<String, Integer>();
-    for (int i = 0; i < TRIES; i++) {
+  private static Map<String, Integer> putUntilRefused(NodeS3Client store) {
+    var stored = new LinkedHashMap<String, Integer>();
+    for (int i = 0; i < MAX_ATTEMPTS; i++) {
       var key = "kept-" + i;
       try {
         put(store, key);
-        kept.put(key, SMALL_BYTES);
+        stored.put(key, SMALL_BYTES);
       } catch (S3Exception e) {
         assertThat(e.statusCode()).as(e.getMessage()).isEqualTo(INSUFFICIENT_STORAGE);
         assertThat(store.find(BUCKET, key)).isNull();
-        return kept;
+        return stored;
       }
     }
     throw new AssertionError("The disks never filled up");
@@ -264,7 +269,7 @@ class FullDiskIT {
 
   private static void fillAll() throws Exception {
     for (int disk = 1; disk <= DISKS; disk++) {
-      disks.awaitMoreThan(disk, 300_000);
+      disks.awaitShardBytesAbove(disk, 300_000);
     }
     for (int disk = 1; disk <= DISKS; disk++) {
       disks.fill(disk, 0);

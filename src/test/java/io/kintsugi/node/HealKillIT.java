@@ -25,39 +25,39 @@ class HealKillIT {
   private static final int OBJECTS = 10;
   private static final int OBJECT_BYTES = 12_000_000;
   private static final int LOST_SHARDS = 2;
-  private static final String BEGIN = "{\"auto_heal_enabled\":true}";
+  private static final String ENABLE_AUTO_HEAL = "{\"auto_heal_enabled\":true}";
   private static final String BUCKET = "healed";
   private static final long NANOS_PER_MILLI = 1_000_000;
 
   /// Shorter than a task lease.
-  private static final Duration WHOLE_LIMIT = Duration.ofSeconds(45);
+  private static final Duration HEAL_TIMEOUT = Duration.ofSeconds(45);
 
-  private interface Kill {
-    void now() throws Exception;
+  private interface KillAction {
+    void run() throws Exception;
   }
 
   @TempDir private Path data;
 
   @Test
-  void healsThatWereKilledAreTakenUpAtOnceAndEverythingIsWhole() throws Exception {
+  void interruptedHealsResumeImmediately() throws Exception {
     try (var node = RunningNode.start(data)) {
-      fill(node);
-      var disk = new Disk(data);
+      putObjects(node);
+      var disk = new NodeShardFiles(data);
       damage(node, disk, 1);
-      node.rest().put("/admin/policy/heal", BEGIN);
+      node.rest().put("/admin/policy/heal", ENABLE_AUTO_HEAL);
       for (int kill = 0; kill < KILLS; kill++) {
-        killAmidHeals(node, node::killJvm, disk);
+        killDuringHeal(node, node::killJvm, disk);
         node.restart();
-        killAmidHeals(node, node::killJvmAndPostgres, disk);
+        killDuringHeal(node, node::killJvmAndPostgres, disk);
         node.restart();
       }
       long restarted = System.nanoTime();
       node.rest().put("/admin/policy/heal", "{\"max_concurrent_heals\":8}");
-      node.rest().awaitWhole(WHOLE_LIMIT);
+      node.rest().awaitFullRedundancy(HEAL_TIMEOUT);
       System.out.printf(
           "%d kills during heals: healed %d ms after the last restart%n",
           2 * KILLS, (System.nanoTime() - restarted) / NANOS_PER_MILLI);
-      assertWhole(node);
+      assertIntact(node);
     }
   }
 
@@ -66,25 +66,25 @@ class HealKillIT {
   @ValueSource(
       strings = {"heal.proven:3", "move.open:1", "settle.open:1", "move.made:1", "heal.moved:1"})
   @DisplayName("T6: a crash during a batched heal commit loses no task")
-  void healsThatEndTogetherSurviveADeath(String point) throws Exception {
+  void batchedHealsSurviveCrash(String point) throws Exception {
     try (var node = RunningNode.start(data)) {
-      fill(node);
-      damage(node, new Disk(data), 8);
+      putObjects(node);
+      damage(node, new NodeShardFiles(data), 8);
       node.killJvm();
-      assertThat(node.restartToDie(point)).isTrue();
-      node.rest().put("/admin/policy/heal", BEGIN);
-      assertThat(node.awaitEnd(WHOLE_LIMIT)).isTrue();
+      assertThat(node.restartWithCrashPoint(point)).isTrue();
+      node.rest().put("/admin/policy/heal", ENABLE_AUTO_HEAL);
+      assertThat(node.awaitExit(HEAL_TIMEOUT)).isTrue();
       node.restart();
-      node.rest().awaitWhole(WHOLE_LIMIT);
-      assertWhole(node);
+      node.rest().awaitFullRedundancy(HEAL_TIMEOUT);
+      assertIntact(node);
     }
   }
 
-  private static void assertWhole(RunningNode node) throws Exception {
-    assertThat(node.rest().wrong()).as("deep scan issues").isEmpty();
-    try (var store = new Store(node.s3Url())) {
+  private static void assertIntact(RunningNode node) throws Exception {
+    assertThat(node.rest().deepScanIssues()).as("deep scan issues").isEmpty();
+    try (var store = new NodeS3Client(node.s3Url())) {
       for (int i = 0; i < OBJECTS; i++) {
-        assertThat(store.get(BUCKET, key(i))).isEqualTo(Store.bytes(i, OBJECT_BYTES));
+        assertThat(store.get(BUCKET, key(i))).isEqualTo(NodeS3Client.randomBytes(i, OBJECT_BYTES));
       }
     }
   }
@@ -93,22 +93,23 @@ class HealKillIT {
     return "object-" + number;
   }
 
-  private static void fill(RunningNode node) throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  private static void putObjects(RunningNode node) throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket(BUCKET);
       for (int i = 0; i < OBJECTS; i++) {
-        store.put(BUCKET, key(i), Store.bytes(i, OBJECT_BYTES));
+        store.put(BUCKET, key(i), NodeS3Client.randomBytes(i, OBJECT_BYTES));
       }
     }
-    node.rest().awaitWhole();
+    node.rest().awaitFullRedundancy();
   }
 
   /// Deletes shards of every object and scans, with automatic healing disabled.
-  private static void damage(RunningNode node, Disk disk, int atOnce) throws Exception {
+  private static void damage(RunningNode node, NodeShardFiles disk, int concurrency)
+      throws Exception {
     var rest = node.rest();
     rest.put(
         "/admin/policy/heal",
-        "{\"auto_heal_enabled\":false,\"max_concurrent_heals\":" + atOnce + "}");
+        "{\"auto_heal_enabled\":false,\"max_concurrent_heals\":" + concurrency + "}");
     for (int i = 0; i < OBJECTS; i++) {
       var shards = disk.shards(BUCKET, key(i));
       for (int lost = 0; lost < LOST_SHARDS; lost++) {
@@ -118,41 +119,46 @@ class HealKillIT {
     assertThat(rest.awaitScan(rest.startScan("Quick")).path("issues")).hasSize(OBJECTS);
   }
 
-  private static boolean isHalfWritten(Disk disk, Map<Path, Long> before, long wholeBytes)
+  private static boolean isHalfWritten(NodeShardFiles disk, Map<Path, Long> before, long shardBytes)
       throws IOException {
     return disk.sizes().entrySet().stream()
-        .anyMatch(file -> !before.containsKey(file.getKey()) && file.getValue() < wholeBytes / 2);
+        .anyMatch(file -> !before.containsKey(file.getKey()) && file.getValue() < shardBytes / 2);
   }
 
   /// Suspends the node during the check, and leaves it suspended if a shard is half written.
-  private static boolean isCaught(
-      RunningNode node, Disk disk, Map<Path, Long> before, long wholeBytes) throws Exception {
+  private static boolean freezeIfHalfWritten(
+      RunningNode node, NodeShardFiles disk, Map<Path, Long> before, long shardBytes)
+      throws Exception {
     node.freeze();
-    boolean caught = false;
+    boolean halfWritten = false;
     try {
-      caught = isHalfWritten(disk, before, wholeBytes);
+      halfWritten = isHalfWritten(disk, before, shardBytes);
     } finally {
-      if (!caught) {
+      if (!halfWritten) {
         node.thaw();
       }
     }
-    return caught;
+    return halfWritten;
   }
 
   /// Kills the node while a rebuilt shard is half written.
-  private static void killAmidHeals(RunningNode node, Kill kill, Disk disk) throws Exception {
+  private static void killDuringHeal(RunningNode node, KillAction kill, NodeShardFiles disk)
+      throws Exception {
     var before = disk.sizes();
-    long wholeBytes = Collections.max(before.values());
+    long shardBytes = Collections.max(before.values());
     await("heal in progress")
         .atMost(Duration.ofSeconds(30))
         .pollDelay(Duration.ZERO)
         .pollInterval(Duration.ofMillis(1))
         .ignoreExceptions()
         .until(() ->
-            isHalfWritten(disk, before, wholeBytes) && isCaught(node, disk, before, wholeBytes));
-    kill.now();
-    var left = disk.sizes();
-    left.keySet().removeAll(before.keySet());
-    assertThat(left.values()).as("sizes of new shards").anyMatch(bytes -> bytes < wholeBytes - 8192);
+            isHalfWritten(disk, before, shardBytes)
+                && freezeIfHalfWritten(node, disk, before, shardBytes));
+    kill.run();
+    var newFiles = disk.sizes();
+    newFiles.keySet().removeAll(before.keySet());
+    assertThat(newFiles.values())
+        .as("sizes of new shards")
+        .anyMatch(bytes -> bytes < shardBytes - 8192);
   }
 }

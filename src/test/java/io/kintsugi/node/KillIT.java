@@ -32,25 +32,25 @@ class KillIT {
   @TempDir private static Path data;
   private static RunningNode node;
 
-  private interface Kill {
-    void now(RunningNode node) throws Exception;
+  private interface KillAction {
+    void run(RunningNode node) throws Exception;
   }
 
   /// Attempted writes by key. An object's content is derived from its key.
-  private record Written(String bucket, Map<String, Boolean> acknowledged) {
+  private record WriteLog(String bucket, Map<String, Boolean> acknowledged) {
     long acknowledgedCount() {
       return acknowledged.values().stream().filter(Boolean::booleanValue).count();
     }
   }
 
   @Test
-  void nothingAcknowledgedIsLostWhenTheJvmIsKilled() throws Exception {
-    rounds("jvm", RunningNode::killJvm);
+  void acknowledgedWritesSurviveJvmKill() throws Exception {
+    runRounds("jvm", RunningNode::killJvm);
   }
 
   @Test
-  void nothingAcknowledgedIsLostWhenTheJvmAndPostgresAreKilled() throws Exception {
-    rounds("jvm-and-postgres", RunningNode::killJvmAndPostgres);
+  void acknowledgedWritesSurviveJvmAndPostgresKill() throws Exception {
+    runRounds("jvm-and-postgres", RunningNode::killJvmAndPostgres);
   }
 
   @BeforeAll
@@ -63,34 +63,36 @@ class KillIT {
     node.close();
   }
 
-  private static void rounds(String bucket, Kill kill) throws Exception {
-    var written = new Written(bucket, new ConcurrentHashMap<>());
-    try (var store = new Store(node.s3Url())) {
+  private static void runRounds(String bucket, KillAction kill) throws Exception {
+    var written = new WriteLog(bucket, new ConcurrentHashMap<>());
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket(bucket);
     }
     for (int round = 0; round < ROUNDS; round++) {
-      long begin = System.nanoTime();
-      killAmidWrites(kill, written, round);
+      long startNanos = System.nanoTime();
+      killDuringWrites(kill, written, round);
       long killed = System.nanoTime();
       node.restart();
       long serving = System.nanoTime();
       verify(written);
       System.out.printf(
-          "%s round %d: %d of %d writes acknowledged, killed after %d ms, serving %d ms later, verified in %d ms%n",
+          "%s round %d: %d of %d writes acknowledged, killed after %d ms, serving %d ms later,"
+              + " verified in %d ms%n",
           bucket,
           round + 1,
           written.acknowledgedCount(),
           written.acknowledged().size(),
-          (killed - begin) / NANOS_PER_MILLI,
+          (killed - startNanos) / NANOS_PER_MILLI,
           (serving - killed) / NANOS_PER_MILLI,
           (System.nanoTime() - serving) / NANOS_PER_MILLI);
     }
   }
 
-  private static void killAmidWrites(Kill kill, Written written, int round) throws Exception {
+  private static void killDuringWrites(KillAction kill, WriteLog written, int round)
+      throws Exception {
     var stop = new AtomicBoolean();
     long before = written.acknowledgedCount();
-    try (var store = new Store(node.s3Url());
+    try (var store = new NodeS3Client(node.s3Url());
         var writers = Executors.newFixedThreadPool(WRITERS)) {
       for (int writer = 0; writer < WRITERS; writer++) {
         var prefix = "round-" + round + "/writer-" + writer + "/";
@@ -101,7 +103,7 @@ class KillIT {
           .pollDelay(Duration.ofMillis(20))
           .pollInterval(Duration.ofMillis(20))
           .until(() -> written.acknowledgedCount() - before >= ACKNOWLEDGED_BEFORE_KILL);
-      kill.now(node);
+      kill.run(node);
       stop.set(true);
       writers.shutdown();
       assertThat(writers.awaitTermination(60, TimeUnit.SECONDS)).isTrue();
@@ -109,7 +111,8 @@ class KillIT {
     assertThat(written.acknowledged()).as("some writes were in flight").containsValue(false);
   }
 
-  private static void write(Store store, String prefix, AtomicBoolean stop, Written written) {
+  private static void write(
+      NodeS3Client store, String prefix, AtomicBoolean stop, WriteLog written) {
     for (int i = 0; !stop.get(); i++) {
       var key = prefix + i;
       written.acknowledged().put(key, false);
@@ -125,22 +128,22 @@ class KillIT {
 
   private static byte[] content(String key) {
     var random = new Random(key.hashCode());
-    return Store.bytes(key.hashCode(), SIZES[random.nextInt(SIZES.length)]);
+    return NodeS3Client.randomBytes(key.hashCode(), SIZES[random.nextInt(SIZES.length)]);
   }
 
-  private static void verify(Written written) throws Exception {
-    var wrong = new ArrayList<String>();
-    try (var store = new Store(node.s3Url())) {
+  private static void verify(WriteLog written) throws Exception {
+    var errors = new ArrayList<String>();
+    try (var store = new NodeS3Client(node.s3Url())) {
       written
           .acknowledged()
           .forEach((key, acknowledged) -> {
             var found = store.find(written.bucket(), key);
             if (found == null ? acknowledged : !java.util.Arrays.equals(found, content(key))) {
-              wrong.add(key + (found == null ? " is missing" : " is corrupt"));
+              errors.add(key + (found == null ? " is missing" : " is corrupt"));
             }
           });
     }
-    assertThat(wrong).isEmpty();
-    assertThat(node.rest().wrong()).as("deep scan issues").isEmpty();
+    assertThat(errors).isEmpty();
+    assertThat(node.rest().deepScanIssues()).as("deep scan issues").isEmpty();
   }
 }

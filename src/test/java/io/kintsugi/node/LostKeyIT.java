@@ -13,19 +13,20 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(NodeLogs.class)
 class LostKeyIT {
   @Test
-  void noOtherKeyIsMadeWhileTheCatalogKnowsWhatIsSealedWithIt(@TempDir Path data) throws Exception {
+  void doesNotGenerateKeyWhenCatalogHasOrigins(@TempDir Path data) throws Exception {
     try (var node = RunningNode.start(data, "--origins", "1")) {
       node.terminate();
       var key = data.resolve("cluster.key");
       Files.move(key, data.resolve("kept.key"));
       // Simulates unmounted or remote origins.
       Files.move(data.resolve("origins"), data.resolve("away"));
-      TestPostgres.withdraw(data);
+      TestPostgres.unlinkBinaries(data);
 
-      var ended = RunningNode.refused(data, "--data", data.toString(), "--origins", "1");
+      var result =
+          RunningNode.runExpectingFailure(data, "--data", data.toString(), "--origins", "1");
 
-      assertThat(ended.code()).as(String.join("\n", ended.lines())).isEqualTo(1);
-      assertThat(ended.lines().getLast()).contains("cluster key").contains("Restore it");
+      assertThat(result.exitCode()).as(String.join("\n", result.lines())).isEqualTo(1);
+      assertThat(result.lines().getLast()).contains("cluster key").contains("Restore it");
       assertThat(key).doesNotExist();
     }
   }

@@ -23,7 +23,7 @@ class MountIT {
   private static final String TREE = "family";
   private static final int MIB = 1 << 20;
   private static final int FILM_MIB = 64;
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   /// Reads a file in 1 MiB blocks and pauses after a quarter of it until the file `go` exists.
   private static final String SLOW_READER =
@@ -42,21 +42,21 @@ class MountIT {
       """;
 
   @TempDir private static Path temp;
-  private static Path far;
+  private static Path localDir;
   private static byte[] film;
-  private static SshServer box;
+  private static SshServer sftpServer;
   private static RunningNode node;
 
   @BeforeAll
   static void start() throws Exception {
-    film = Store.bytes(12, FILM_MIB * MIB);
-    far = temp.resolve("far");
-    Files.createDirectories(far.resolve("deep"));
-    Files.write(far.resolve("film.mkv"), film);
-    Files.writeString(far.resolve("deep/notes.txt"), "notes");
-    box = SshServer.start(Files.createDirectories(temp.resolve("ssh")));
-    Files.write(box.data().resolve("film.mkv"), film);
-    Files.writeString(box.data().resolve("box-only.txt"), "box");
+    film = NodeS3Client.randomBytes(12, FILM_MIB * MIB);
+    localDir = temp.resolve("far");
+    Files.createDirectories(localDir.resolve("deep"));
+    Files.write(localDir.resolve("film.mkv"), film);
+    Files.writeString(localDir.resolve("deep/notes.txt"), "notes");
+    sftpServer = SshServer.start(Files.createDirectories(temp.resolve("ssh")));
+    Files.write(sftpServer.data().resolve("film.mkv"), film);
+    Files.writeString(sftpServer.data().resolve("box-only.txt"), "box");
     var data = Files.createDirectories(temp.resolve("data"));
     var toml =
         """
@@ -76,12 +76,12 @@ class MountIT {
         known_hosts = "%s"
         """
             .formatted(
-                far,
-                box.port(),
+                localDir,
+                sftpServer.port(),
                 SshServer.USER,
-                box.data(),
-                box.file("user"),
-                box.file("known_hosts"));
+                sftpServer.data(),
+                sftpServer.file("user"),
+                sftpServer.file("known_hosts"));
     var file = Files.writeString(data.resolve("kintsugi.toml"), toml);
     node = RunningNode.start(data, "--config", file.toString(), "--origins", "2");
     node.rest()
@@ -95,33 +95,33 @@ class MountIT {
   @AfterAll
   static void stop() {
     node.close();
-    box.close();
+    sftpServer.close();
   }
 
-  private static Command command() {
-    return new Command(temp);
+  private static CommandRunner command() {
+    return new CommandRunner(temp);
   }
 
-  private static void awaitSame() {
+  private static void awaitMatchingReplicas() {
     await("both copies of the film are known to be the same")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(() -> {
           var found = node.rest().get("/api/v1/trees/" + TREE + "/file?key=film.mkv");
           return found.toString().contains("\"chosen\"") && found.toString().contains("\"same\"");
         });
   }
 
-  private static String listed(MountedBucket bucket) throws Exception {
-    return command().succeed("ls", "-R", bucket.directory().toString());
+  private static String listRecursively(MountedBucket bucket) throws Exception {
+    return command().runChecked("ls", "-R", bucket.directory().toString());
   }
 
   @Test
   @DisplayName("B12: a read from a mounted tree continues when the preferred origin fails")
-  void theBestOriginDies() throws Exception {
-    awaitSame();
+  void readContinuesWhenPreferredOriginFails() throws Exception {
+    awaitMatchingReplicas();
     try (var bucket = MountedBucket.mount(node, TREE, "--refresh", "1s")) {
-      assertThat(bucket.visibleWords()).contains("rclone mount").doesNotContain("secret");
-      assertThat(listed(bucket)).contains("film.mkv", "box-only.txt", "deep", "notes.txt");
+      assertThat(bucket.childCommandLines()).contains("rclone mount").doesNotContain("secret");
+      assertThat(listRecursively(bucket)).contains("film.mkv", "box-only.txt", "deep", "notes.txt");
       var touched = command().run("touch", bucket.directory().resolve("new").toString());
       assertThat(touched.output()).contains("Read-only file system");
 
@@ -137,111 +137,118 @@ class MountIT {
               .redirectOutput(read.toFile())
               .redirectError(temp.resolve("reader.log").toFile())
               .start();
-      await("a quarter is read").atMost(LIMIT).until(() -> Files.exists(temp.resolve("waits")));
-      box.kill();
+      await("a quarter is read").atMost(TIMEOUT).until(() -> Files.exists(temp.resolve("waits")));
+      sftpServer.kill();
       Files.createFile(temp.resolve("go"));
-      assertThat(reader.waitFor(LIMIT.toSeconds(), TimeUnit.SECONDS)).as("reader finished").isTrue();
+      assertThat(reader.waitFor(TIMEOUT.toSeconds(), TimeUnit.SECONDS))
+          .as("reader finished")
+          .isTrue();
       assertThat(reader.exitValue()).as(Files.readString(temp.resolve("reader.log"))).isZero();
       assertThat(Files.readAllBytes(read)).isEqualTo(film);
       await("failover logged")
-          .atMost(LIMIT)
-          .until(
-              () -> node.tail().contains("read goes on elsewhere from=box to=far path=film.mkv"));
+          .atMost(TIMEOUT)
+          .until(() ->
+              node.logTail().contains("read goes on elsewhere from=box to=far path=film.mkv"));
 
       // Listings must not block on the unreachable origin.
       await("SFTP-only file is no longer listed")
-          .atMost(LIMIT)
-          .until(() -> !listed(bucket).contains("box-only.txt"));
-      assertThat(listed(bucket)).contains("film.mkv", "notes.txt");
-      box.restart();
-      await("SFTP origin recovered").atMost(LIMIT).until(() -> listed(bucket).contains("box-only.txt"));
+          .atMost(TIMEOUT)
+          .until(() -> !listRecursively(bucket).contains("box-only.txt"));
+      assertThat(listRecursively(bucket)).contains("film.mkv", "notes.txt");
+      sftpServer.restart();
+      await("SFTP origin recovered")
+          .atMost(TIMEOUT)
+          .until(() -> listRecursively(bucket).contains("box-only.txt"));
 
       bucket.terminate();
-      bucket.awaitEnd(LIMIT);
+      bucket.awaitExit(TIMEOUT);
       assertThat(bucket.isMounted()).isFalse();
-      await("child processes exited").atMost(LIMIT).until(bucket::isAlone);
+      await("child processes exited").atMost(TIMEOUT).until(bucket::childrenExited);
     }
   }
 
   @Test
   @DisplayName("B12: a regular bucket can be mounted for writing and unmounted")
-  void anOrdinaryBucket() throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  void writesToRegularBucketAndUnmounts() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket("plain");
       store.put("plain", "old/report.txt", "a report".getBytes(UTF_8));
       try (var bucket = MountedBucket.mount(node, "plain", "--writes")) {
         var directory = bucket.directory();
-        assertThat(command().succeed("cat", directory.resolve("old/report.txt").toString()))
+        assertThat(command().runChecked("cat", directory.resolve("old/report.txt").toString()))
             .isEqualTo("a report");
-        var source = Files.write(temp.resolve("source"), Store.bytes(3, 3 * MIB));
-        command().succeed("cp", source.toString(), directory.resolve("copy").toString());
+        var source = Files.write(temp.resolve("source"), NodeS3Client.randomBytes(3, 3 * MIB));
+        command().runChecked("cp", source.toString(), directory.resolve("copy").toString());
         await("file uploaded")
-            .atMost(LIMIT)
-            .untilAsserted(
-                () -> assertThat(store.find("plain", "copy")).isEqualTo(Store.bytes(3, 3 * MIB)));
-        command().succeed("rm", directory.resolve("old/report.txt").toString());
+            .atMost(TIMEOUT)
+            .untilAsserted(() ->
+                assertThat(store.find("plain", "copy"))
+                    .isEqualTo(NodeS3Client.randomBytes(3, 3 * MIB)));
+        command().runChecked("rm", directory.resolve("old/report.txt").toString());
         assertThat(store.find("plain", "old/report.txt")).isNull();
         // Closed files must be uploaded before the unmount completes.
-        command().succeed("cp", source.toString(), directory.resolve("last").toString());
-        var said = command().succeed(MountedBucket.command("unmount", directory.toString()));
-        assertThat(said).contains("unmounted " + directory);
-        assertThat(bucket.awaitEnd(LIMIT)).as(bucket.said()).isZero();
+        command().runChecked("cp", source.toString(), directory.resolve("last").toString());
+        var output = command().runChecked(MountedBucket.command("unmount", directory.toString()));
+        assertThat(output).contains("unmounted " + directory);
+        assertThat(bucket.awaitExit(TIMEOUT)).as(bucket.output()).isZero();
         assertThat(bucket.isMounted()).isFalse();
-        await("child processes exited").atMost(LIMIT).until(bucket::isAlone);
-        assertThat(store.get("plain", "last")).isEqualTo(Store.bytes(3, 3 * MIB));
+        await("child processes exited").atMost(TIMEOUT).until(bucket::childrenExited);
+        assertThat(store.get("plain", "last")).isEqualTo(NodeS3Client.randomBytes(3, 3 * MIB));
       }
     }
   }
 
   @Test
   @DisplayName("B12: killing the mount command removes the mount")
-  void aMountWhoseCommandIsKilledGoesAwayWithIt() throws Exception {
+  void killingCommandRemovesMount() throws Exception {
     try (var bucket = MountedBucket.mount(node, TREE)) {
-      assertThat(listed(bucket)).contains("film.mkv");
+      assertThat(listRecursively(bucket)).contains("film.mkv");
       bucket.kill();
       await("unmounted and child processes exited")
-          .atMost(LIMIT)
-          .until(() -> !bucket.isMounted() && bucket.isAlone());
+          .atMost(TIMEOUT)
+          .until(() -> !bucket.isMounted() && bucket.childrenExited());
     }
   }
 
   @Test
   @DisplayName("B12: killing the mount command removes a busy mount")
-  void aMountInUseWhoseCommandIsKilledGoesAwayToo() throws Exception {
+  void killingCommandRemovesBusyMount() throws Exception {
     try (var bucket = MountedBucket.mount(node, TREE)) {
-      var visitor = bucket.visit();
+      var busyProcess = bucket.startBusyProcess();
       try {
-        assertThat(visitor.getInputStream().read()).as("process entered the mount").isEqualTo('i');
+        assertThat(busyProcess.getInputStream().read())
+            .as("process entered the mount")
+            .isEqualTo('i');
         bucket.kill();
         await("unmounted and child processes exited")
-            .atMost(LIMIT)
-            .until(() -> !bucket.isMounted() && bucket.isAlone());
+            .atMost(TIMEOUT)
+            .until(() -> !bucket.isMounted() && bucket.childrenExited());
       } finally {
-        visitor.destroyForcibly().waitFor();
+        busyProcess.destroyForcibly().waitFor();
       }
     }
   }
 
   @Test
   @DisplayName("B12: mount errors state the cause and a fix")
-  void whatIsWrongIsSaid() throws Exception {
+  void reportsMountErrors() throws Exception {
     var empty = Files.createDirectory(temp.resolve("empty")).toString();
-    var bare =
+    var withoutRclone =
         command()
-            .with("PATH", "/no/such/folder")
+            .withEnv("PATH", "/no/such/folder")
             .run(MountedBucket.command("mount", TREE, empty, "--url", node.httpUrl()));
-    assertThat(bare.code()).isEqualTo(1);
-    assertThat(bare.output()).contains("apt-get install rclone fuse3");
+    assertThat(withoutRclone.exitCode()).isEqualTo(1);
+    assertThat(withoutRclone.output()).contains("apt-get install rclone fuse3");
     var unknown =
         command().run(MountedBucket.command("mount", "nothing", empty, "--url", node.httpUrl()));
-    assertThat(unknown.code()).isEqualTo(1);
+    assertThat(unknown.exitCode()).isEqualTo(1);
     assertThat(unknown.output()).contains("there is no bucket nothing", "kintsugi trees");
-    var stranger =
+    var wrongSecret =
         command()
-            .with("KINTSUGI_S3_SECRET_KEY", "another")
+            .withEnv("KINTSUGI_S3_SECRET_KEY", "another")
             .run(MountedBucket.command("mount", TREE, empty, "--url", node.httpUrl()));
-    assertThat(stranger.code()).isEqualTo(1);
-    assertThat(stranger.output()).contains("refuses these keys").doesNotContain("another");
+    assertThat(wrongSecret.exitCode()).isEqualTo(1);
+    assertThat(wrongSecret.output()).contains("refuses these keys").doesNotContain("another");
     var writer =
         command()
             .run(MountedBucket.command("mount", TREE, empty, "--writes", "--url", node.httpUrl()));

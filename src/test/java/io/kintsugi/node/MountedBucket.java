@@ -18,26 +18,26 @@ import java.util.concurrent.TimeUnit;
 /// The mount point is in a private temporary directory and is only accessed by other processes,
 /// because a hung FUSE mount would block the test JVM forever.
 final class MountedBucket implements AutoCloseable {
-  private static final long LIMIT_SECONDS = 60;
-  private static final int LOOK_MILLIS = 50;
+  private static final long TIMEOUT_SECONDS = 60;
+  private static final int POLL_MILLIS = 50;
 
-  private final Path folder;
+  private final Path workDir;
   private final Path directory;
   private final Process process;
   private List<ProcessHandle> children = List.of();
 
-  private MountedBucket(RunningNode node, String bucket, String... more) throws Exception {
-    folder = Files.createTempDirectory("kintsugi-mounted");
-    directory = Files.createDirectory(folder.resolve("a bucket"));
-    var words = new ArrayList<>(List.of("mount", bucket, directory.toString()));
-    words.addAll(List.of("--url", node.httpUrl()));
-    words.addAll(Arrays.asList(more));
-    var builder = new ProcessBuilder(command(words.toArray(String[]::new)));
+  private MountedBucket(RunningNode node, String bucket, String... extraArgs) throws Exception {
+    workDir = Files.createTempDirectory("kintsugi-mounted");
+    directory = Files.createDirectory(workDir.resolve("a bucket"));
+    var args = new ArrayList<>(List.of("mount", bucket, directory.toString()));
+    args.addAll(List.of("--url", node.httpUrl()));
+    args.addAll(Arrays.asList(extraArgs));
+    var builder = new ProcessBuilder(command(args.toArray(String[]::new)));
     // The caller's settings must not affect the command or rclone.
     builder.environment().keySet().removeIf(name -> name.startsWith("KINTSUGI_"));
     builder.environment().put("AWS_CA_BUNDLE", "/no/such/file");
     builder.environment().put("RCLONE_READ_ONLY", "no boolean");
-    builder.directory(folder.toFile());
+    builder.directory(workDir.toFile());
     process = builder.redirectErrorStream(true).redirectOutput(log().toFile()).start();
     try {
       awaitMounted();
@@ -47,26 +47,27 @@ final class MountedBucket implements AutoCloseable {
     }
   }
 
-  static MountedBucket mount(RunningNode node, String bucket, String... more) throws Exception {
-    return new MountedBucket(node, bucket, more);
+  static MountedBucket mount(RunningNode node, String bucket, String... extraArgs)
+      throws Exception {
+    return new MountedBucket(node, bucket, extraArgs);
   }
 
   /// Returns the command that runs the CLI in a new JVM.
-  static String[] command(String... words) {
+  static String[] command(String... args) {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
     command.addAll(List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx128m"));
     command.addAll(List.of("-cp", System.getProperty("java.class.path")));
     command.add("io.kintsugi.cli.KintsugiCli");
-    command.addAll(Arrays.asList(words));
+    command.addAll(Arrays.asList(args));
     return command.toArray(String[]::new);
   }
 
   private Path log() {
-    return folder.resolve("log");
+    return workDir.resolve("log");
   }
 
-  String said() throws IOException {
+  String output() throws IOException {
     return Files.readString(log(), UTF_8);
   }
 
@@ -81,26 +82,27 @@ final class MountedBucket implements AutoCloseable {
   }
 
   private void awaitMounted() throws Exception {
-    long end = System.nanoTime() + TimeUnit.SECONDS.toNanos(LIMIT_SECONDS);
-    while (!said().contains("mounted ")) {
-      if (process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS) || System.nanoTime() > end) {
-        throw new AssertionError("Mount failed: " + said());
+    long deadlineNanos = System.nanoTime() + TimeUnit.SECONDS.toNanos(TIMEOUT_SECONDS);
+    while (!output().contains("mounted ")) {
+      if (process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)
+          || System.nanoTime() > deadlineNanos) {
+        throw new AssertionError("Mount failed: " + output());
       }
     }
     children = process.descendants().toList();
   }
 
   /// Returns the child processes' arguments, which any local user can read.
-  String visibleWords() throws IOException {
-    var words = new StringBuilder();
+  String childCommandLines() throws IOException {
+    var args = new StringBuilder();
     for (var child : children) {
       try {
-        words.append(Files.readString(Path.of("/proc/" + child.pid() + "/cmdline")));
+        args.append(Files.readString(Path.of("/proc/" + child.pid() + "/cmdline")));
       } catch (NoSuchFileException e) {
         // The mount helper has already exited.
       }
     }
-    return words.toString().replace('\0', ' ');
+    return args.toString().replace('\0', ' ');
   }
 
   /// Sends SIGTERM.
@@ -113,21 +115,21 @@ final class MountedBucket implements AutoCloseable {
     process.destroyForcibly();
   }
 
-  int awaitEnd(Duration limit) throws InterruptedException {
-    if (!process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS)) {
+  int awaitExit(Duration timeout) throws InterruptedException {
+    if (!process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS)) {
       throw new AssertionError("The mount command did not exit");
     }
     return process.exitValue();
   }
 
   /// A zombie counts as alive but has no command line.
-  boolean isAlone() {
+  boolean childrenExited() {
     return children.stream()
         .noneMatch(child -> child.isAlive() && child.info().commandLine().isPresent());
   }
 
   /// Starts a process whose working directory is in the mount, which prevents a normal unmount.
-  Process visit() throws IOException {
+  Process startBusyProcess() throws IOException {
     return new ProcessBuilder(
             "sh", "-c", "cd \"$0\" && echo in && exec sleep 600", directory.toString())
         .start();
@@ -137,7 +139,7 @@ final class MountedBucket implements AutoCloseable {
   public void close() {
     try {
       process.destroy();
-      if (!process.waitFor(LIMIT_SECONDS, TimeUnit.SECONDS)) {
+      if (!process.waitFor(TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
         process.destroyForcibly().waitFor();
       }
       children.forEach(ProcessHandle::destroyForcibly);
@@ -146,7 +148,7 @@ final class MountedBucket implements AutoCloseable {
       }
       Files.deleteIfExists(directory);
       Files.deleteIfExists(log());
-      Files.deleteIfExists(folder);
+      Files.deleteIfExists(workDir);
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     } catch (InterruptedException e) {

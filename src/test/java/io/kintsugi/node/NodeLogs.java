@@ -11,6 +11,6 @@ final class NodeLogs implements AfterTestExecutionCallback {
         .getExecutionException()
         .ifPresent(_ ->
             System.err.println(
-                context.getDisplayName() + " failed; node log:\n" + RunningNode.tails()));
+                context.getDisplayName() + " failed; node log:\n" + RunningNode.allLogTails()));
   }
 }

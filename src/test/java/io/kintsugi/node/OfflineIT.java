@@ -24,7 +24,7 @@ import software.amazon.awssdk.services.s3.model.S3Object;
 @ExtendWith(NodeLogs.class)
 class OfflineIT {
   private static final int DISKS = 8;
-  private static final Duration LIMIT = Duration.ofSeconds(60);
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
   private static final String BUCKET = "offline";
   private static final String TREE = "/api/v1/trees/" + BUCKET;
 
@@ -38,9 +38,9 @@ class OfflineIT {
 
   @Test
   @DisplayName("test_serve_cached_offline")
-  void whatWasReadIsServedWhileEveryOriginIsAway() throws Exception {
+  void servesCachedObjectsDuringOutage() throws Exception {
     try (var node = RunningNode.start(data, "--cache", "all")) {
-      try (var store = new Store(node.s3Url())) {
+      try (var store = new NodeS3Client(node.s3Url())) {
         store.createBucket(BUCKET);
         store.put(BUCKET, "large", content(1, 3_000_000));
         store.put(BUCKET, "small", content(2, 3_000));
@@ -51,10 +51,10 @@ class OfflineIT {
       assertThat(awaitCopies(node, 2)).isEqualTo(2);
     }
     try (var node = RunningNode.start(data, "--cache", "all");
-        var store = new Store(node.s3Url())) {
-      var away = new Away(node);
+        var store = new NodeS3Client(node.s3Url())) {
+      var outages = new OutageSimulator(node);
       for (int i = 1; i <= DISKS; i++) {
-        away.takeAway("disk-" + i);
+        outages.takeOffline("disk-" + i);
       }
       assertThat(store.get(BUCKET, "large")).isEqualTo(content(1, 3_000_000));
       assertThat(store.get(BUCKET, "small")).isEqualTo(content(2, 3_000));
@@ -74,16 +74,16 @@ class OfflineIT {
       assertThat(node.rest().get("/api/v1/cache").path("hits").asInt()).isGreaterThanOrEqualTo(3);
 
       for (int i = 1; i <= DISKS; i++) {
-        away.bringBack("disk-" + i);
+        outages.bringOnline("disk-" + i);
       }
-      away.awaitWell();
+      outages.awaitHealthy();
       assertThat(store.get(BUCKET, "unread")).isEqualTo(content(3, 3_000));
-      var sound = store.client().getObjectAsBytes(b -> b.bucket(BUCKET).key("large")).response();
-      assertThat(sound.sdkHttpResponse().firstMatchingHeader("x-kintsugi-served-from")).isEmpty();
+      var online = store.client().getObjectAsBytes(b -> b.bucket(BUCKET).key("large")).response();
+      assertThat(online.sdkHttpResponse().firstMatchingHeader("x-kintsugi-served-from")).isEmpty();
     }
   }
 
-  private static RunningNode node(Path data, int metadataMegabytes) throws Exception {
+  private static RunningNode startNode(Path data, int metadataMegabytes) throws Exception {
     var file = data.resolve("kintsugi.toml");
     Files.writeString(
         file,
@@ -103,14 +103,14 @@ class OfflineIT {
 
   @Test
   @DisplayName("B7, B11: a federated bucket can be listed and read while all origins are down")
-  void federatedBucketsAreRemembered(@TempDir Path directories) throws Exception {
+  void servesCachedFederatedBucketDuringOutage(@TempDir Path directories) throws Exception {
     var nas = Files.createDirectories(directories.resolve("nas"));
-    var away = directories.resolve("away");
+    var offlineDir = directories.resolve("away");
     Files.createDirectories(nas.resolve("photos"));
     Files.write(nas.resolve("photos/a.jpg"), content(1, 500_000));
     Files.writeString(nas.resolve("unread.txt"), "never read");
-    try (var node = node(data, 10);
-        var store = new Store(node.s3Url())) {
+    try (var node = startNode(data, 10);
+        var store = new NodeS3Client(node.s3Url())) {
       node.rest()
           .post(
               "/api/v1/origins",
@@ -121,7 +121,7 @@ class OfflineIT {
       assertThat(node.rest().get(TREE + "/files").path("as_of").isNull()).isTrue();
       awaitCopies(node, 1);
 
-      Files.move(nas, away);
+      Files.move(nas, offlineDir);
       node.rest().post("/api/v1/origins/nas/check", "");
       assertServedByS3(store);
       assertServedByRest(node);
@@ -129,32 +129,32 @@ class OfflineIT {
           .isInstanceOfSatisfying(
               S3Exception.class, e -> assertThat(e.statusCode()).isEqualTo(503));
 
-      Files.move(away, nas);
+      Files.move(offlineDir, nas);
       awaitComplete(node);
-      var now = store.client().listObjectsV2(l -> l.bucket(BUCKET));
-      assertThat(header(now, "x-kintsugi-as-of")).isEmpty();
+      var listing = store.client().listObjectsV2(l -> l.bucket(BUCKET));
+      assertThat(header(listing, "x-kintsugi-as-of")).isEmpty();
       assertThat(store.get(BUCKET, "unread.txt")).asString().isEqualTo("never read");
     }
-    try (var node = node(data, 0)) {
+    try (var node = startNode(data, 0)) {
       awaitComplete(node);
       assertThat(node.rest().get(TREE + "/files").path("files")).hasSize(2);
-      Files.move(nas, away);
+      Files.move(nas, offlineDir);
       node.rest().post("/api/v1/origins/nas/check", "");
-      assertThat(node.rest().refused("GET", TREE + "/files", 503)).contains("nas");
+      assertThat(node.rest().expectError("GET", TREE + "/files", 503)).contains("nas");
     }
   }
 
   /// Probes the origin, because it is only used again after a successful check.
   private static void awaitComplete(RunningNode node) {
     await("listing is complete")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(() -> {
           node.rest().post("/api/v1/origins/nas/check", "");
           return node.rest().get(TREE + "/files").path("complete").asBoolean();
         });
   }
 
-  private static void assertServedByS3(Store store) {
+  private static void assertServedByS3(NodeS3Client store) {
     var page = store.client().listObjectsV2(l -> l.bucket(BUCKET));
     assertThat(page.contents())
         .extracting(S3Object::key)
@@ -164,10 +164,10 @@ class OfflineIT {
     assertThat(header(page, "x-kintsugi-as-of")).isNotEmpty();
     var head = store.client().headObject(h -> h.bucket(BUCKET).key("photos/a.jpg"));
     assertThat(header(head, "x-kintsugi-as-of")).isNotEmpty();
-    var got = store.client().getObjectAsBytes(g -> g.bucket(BUCKET).key("photos/a.jpg"));
-    assertThat(got.asByteArray()).isEqualTo(content(1, 500_000));
-    assertThat(header(got.response(), "x-kintsugi-served-from")).isEqualTo("cache");
-    assertThat(header(got.response(), "x-kintsugi-cached-at")).isNotEmpty();
+    var actual = store.client().getObjectAsBytes(g -> g.bucket(BUCKET).key("photos/a.jpg"));
+    assertThat(actual.asByteArray()).isEqualTo(content(1, 500_000));
+    assertThat(header(actual.response(), "x-kintsugi-served-from")).isEqualTo("cache");
+    assertThat(header(actual.response(), "x-kintsugi-cached-at")).isNotEmpty();
   }
 
   private static void assertServedByRest(RunningNode node) throws Exception {
@@ -179,17 +179,17 @@ class OfflineIT {
     assertThat(file.path("as_of").isTextual()).isTrue();
     try (var client = HttpClient.newHttpClient()) {
       var uri = URI.create(node.httpUrl() + TREE + "/content?key=photos/a.jpg");
-      var got = client.send(HttpRequest.newBuilder(uri).build(), BodyHandlers.ofByteArray());
-      assertThat(got.body()).isEqualTo(content(1, 500_000));
-      assertThat(got.headers().firstValue("X-Kintsugi-Served-From")).contains("cache");
-      assertThat(got.headers().firstValue("X-Kintsugi-Cached-At")).isPresent();
+      var actual = client.send(HttpRequest.newBuilder(uri).build(), BodyHandlers.ofByteArray());
+      assertThat(actual.body()).isEqualTo(content(1, 500_000));
+      assertThat(actual.headers().firstValue("X-Kintsugi-Served-From")).contains("cache");
+      assertThat(actual.headers().firstValue("X-Kintsugi-Cached-At")).isPresent();
     }
   }
 
   /// A cache entry is completed shortly after the client's read.
   private static int awaitCopies(RunningNode node, int expected) throws Exception {
     await()
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .until(() -> node.rest().get("/api/v1/cache").path("copies").asInt() >= expected);
     return node.rest().get("/api/v1/cache").path("copies").asInt();
   }

@@ -23,13 +23,13 @@ class OutageIT {
 
   @TempDir private static Path data;
   private static RunningNode node;
-  private static Away away;
+  private static OutageSimulator outages;
 
   @BeforeAll
   static void startNode() throws Exception {
     node = RunningNode.start(data);
-    away = new Away(node);
-    try (var store = new Store(node.s3Url())) {
+    outages = new OutageSimulator(node);
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket(BUCKET);
       store.createBucket(STRICT);
     }
@@ -43,80 +43,82 @@ class OutageIT {
     node.close();
   }
 
-  private static void assertThere(Store store, String key) {
-    assertThat(store.get(BUCKET, key)).as(key).isEqualTo(Store.bytes(key.hashCode(), BYTES));
+  private static void assertReadable(NodeS3Client store, String key) {
+    assertThat(store.get(BUCKET, key))
+        .as(key)
+        .isEqualTo(NodeS3Client.randomBytes(key.hashCode(), BYTES));
   }
 
-  private static void put(Store store, String key) {
-    store.put(BUCKET, key, Store.bytes(key.hashCode(), BYTES));
+  private static void put(NodeS3Client store, String key) {
+    store.put(BUCKET, key, NodeS3Client.randomBytes(key.hashCode(), BYTES));
   }
 
-  private static String layouts(String like) throws Exception {
+  private static String layouts(String keyPattern) throws Exception {
     return String.join(
         " ",
-        new CatalogRows(data)
-            .read(
+        new NodeDatabase(data)
+            .query(
                 "SELECT DISTINCT s.k || '+' || s.m FROM segment s"
                     + " JOIN version v ON v.version_id = s.owner_id"
                     + " WHERE s.live AND v.key LIKE '"
-                    + like
+                    + keyPattern
                     + "' ORDER BY 1"));
   }
 
-  private static S3Exception refused(Runnable request) {
-    var refusal = catchThrowableOfType(S3Exception.class, request::run);
-    assertThat(refusal).isNotNull();
-    return refusal;
+  private static S3Exception expectS3Error(Runnable request) {
+    var rejection = catchThrowableOfType(S3Exception.class, request::run);
+    assertThat(rejection).isNotNull();
+    return rejection;
   }
 
   @Test
   @DisplayName("T9: outages lead to narrower stripes and no data loss")
-  void whatIsWrittenInAnOutageIsLaidAnewAfterwards() throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  void restripesObjectsWrittenDuringOutage() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       put(store, "before");
       put(store, "overwritten");
       put(store, "deleted");
-      node.rest().awaitWhole();
-      int files = new Disk(data).sizes().size();
-      away.takeAway("disk-2");
-      away.takeAway("disk-7");
-      assertThere(store, "before");
+      node.rest().awaitFullRedundancy();
+      int files = new NodeShardFiles(data).sizes().size();
+      outages.takeOffline("disk-2");
+      outages.takeOffline("disk-7");
+      assertReadable(store, "before");
       put(store, "during-two");
       assertThat(layouts("during-two")).isEqualTo("4+2");
-      assertThere(store, "during-two");
-      var later = Store.bytes(77, BYTES);
-      store.put(BUCKET, "overwritten", later);
+      assertReadable(store, "during-two");
+      var newContent = NodeS3Client.randomBytes(77, BYTES);
+      store.put(BUCKET, "overwritten", newContent);
       store.client().deleteObject(b -> b.bucket(BUCKET).key("deleted"));
 
-      away.takeAway("disk-4");
-      assertThat(refused(() -> store.get(BUCKET, "before")).statusCode()).isEqualTo(503);
+      outages.takeOffline("disk-4");
+      assertThat(expectS3Error(() -> store.get(BUCKET, "before")).statusCode()).isEqualTo(503);
       put(store, "during-three");
       assertThat(layouts("during-three")).isEqualTo("3+2");
-      assertThere(store, "during-three");
-      var body = Store.bytes(1, BYTES);
-      assertThat(refused(() -> store.put(STRICT, "k", body)).statusCode()).isEqualTo(503);
+      assertReadable(store, "during-three");
+      var body = NodeS3Client.randomBytes(1, BYTES);
+      assertThat(expectS3Error(() -> store.put(STRICT, "k", body)).statusCode()).isEqualTo(503);
 
-      away.bringBack("disk-2");
-      away.bringBack("disk-4");
-      away.bringBack("disk-7");
-      assertThere(store, "before");
-      assertThat(new Disk(data).sizes()).hasSizeGreaterThanOrEqualTo(files);
+      outages.bringOnline("disk-2");
+      outages.bringOnline("disk-4");
+      outages.bringOnline("disk-7");
+      assertReadable(store, "before");
+      assertThat(new NodeShardFiles(data).sizes()).hasSizeGreaterThanOrEqualTo(files);
       await("the full layout")
-          .atMost(Away.LIMIT)
+          .atMost(OutageSimulator.TIMEOUT)
           .untilAsserted(() -> assertThat(layouts("during-%")).isEqualTo("6+2"));
-      assertThat(store.get(BUCKET, "overwritten")).as("T12").isEqualTo(later);
+      assertThat(store.get(BUCKET, "overwritten")).as("T12").isEqualTo(newContent);
       assertThat(store.find(BUCKET, "deleted")).as("T12").isNull();
       for (var key : new String[] {"before", "during-two", "during-three"}) {
-        assertThere(store, key);
+        assertReadable(store, key);
       }
-      away.awaitZero("SELECT count(*) FROM heal_task WHERE state = 'open'");
-      assertThat(node.rest().wrong()).isEmpty();
-      assertThat(away.count("SELECT count(*) FROM location WHERE state = 'missed'")).isZero();
+      outages.awaitZero("SELECT count(*) FROM heal_task WHERE state = 'open'");
+      assertThat(node.rest().deepScanIssues()).isEmpty();
+      assertThat(outages.count("SELECT count(*) FROM location WHERE state = 'missed'")).isZero();
 
       put(store, "during-two");
       store.client().deleteObject(b -> b.bucket(BUCKET).key("during-three"));
       assertThat(store.find(BUCKET, "during-three")).isNull();
-      assertThere(store, "during-two");
+      assertReadable(store, "during-two");
     }
   }
 }

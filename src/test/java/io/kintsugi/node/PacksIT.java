@@ -30,7 +30,7 @@ class PacksIT {
   private static final String BUCKET = "small";
   private static final int OBJECTS = 300;
   private static final int WRITERS = 16;
-  private static final int PACKED_MAX = 131_072;
+  private static final int MAX_PACKED_BYTES = 131_072;
   private static final int FLIP_EVERY = 4096;
 
   @TempDir private static Path data;
@@ -39,7 +39,7 @@ class PacksIT {
   @BeforeAll
   static void startNode() throws Exception {
     node = RunningNode.start(data);
-    try (var store = new Store(node.s3Url());
+    try (var store = new NodeS3Client(node.s3Url());
         var writers = Executors.newFixedThreadPool(WRITERS)) {
       store.createBucket(BUCKET);
       var puts = new ArrayList<Callable<Boolean>>();
@@ -54,7 +54,7 @@ class PacksIT {
         assertThat(put.get()).isTrue();
       }
     }
-    node.rest().awaitWhole();
+    node.rest().awaitFullRedundancy();
   }
 
   @AfterAll
@@ -67,12 +67,12 @@ class PacksIT {
   }
 
   private static byte[] content(int number) {
-    int bytes = number % 10 == 0 ? 0 : number % 7 == 0 ? PACKED_MAX : 37 * number;
-    return Store.bytes(number, bytes);
+    int bytes = number % 10 == 0 ? 0 : number % 7 == 0 ? MAX_PACKED_BYTES : 37 * number;
+    return NodeS3Client.randomBytes(number, bytes);
   }
 
-  private static void assertAllThere() {
-    try (var store = new Store(node.s3Url())) {
+  private static void assertAllReadable() {
+    try (var store = new NodeS3Client(node.s3Url())) {
       for (int i = 0; i < OBJECTS; i++) {
         assertThat(store.get(BUCKET, key(i))).as(key(i)).isEqualTo(content(i));
       }
@@ -90,26 +90,26 @@ class PacksIT {
     }
   }
 
-  private static long rows(Path pack) throws Exception {
+  private static long countLiveRecords(Path pack) throws Exception {
     var origin = data.resolve("origins").relativize(pack).getName(0);
     var rows =
-        new CatalogRows(data)
-            .read(
+        new NodeDatabase(data)
+            .query(
                 "SELECT count(*) FROM location JOIN segment USING (write_id) WHERE live"
                     + " AND origin_id = '%s' AND container = 'packs/%s'"
                         .formatted(origin, pack.getFileName()));
     return Long.parseLong(rows.getFirst());
   }
 
-  private static void autoHeal(boolean on) throws Exception {
-    node.rest().put("/admin/policy/heal", "{\"auto_heal_enabled\":" + on + "}");
+  private static void setAutoHeal(boolean enabled) throws Exception {
+    node.rest().put("/admin/policy/heal", "{\"auto_heal_enabled\":" + enabled + "}");
   }
 
-  private static JsonNode scanned(String mode) throws Exception {
+  private static JsonNode runScan(String mode) throws Exception {
     return node.rest().awaitScan(node.rest().startScan(mode));
   }
 
-  private static long missing(JsonNode scan) {
+  private static long countPackIssues(JsonNode scan) {
     long count = 0;
     for (var issue : scan.path("issues")) {
       assertThat(issue.path("description").asText()).contains("packs/");
@@ -118,27 +118,27 @@ class PacksIT {
     return count;
   }
 
-  private static void healAndProve() throws Exception {
-    autoHeal(true);
-    node.rest().awaitWhole();
-    assertThat(node.rest().wrong()).isEmpty();
-    assertAllThere();
+  private static void healAndVerify() throws Exception {
+    setAutoHeal(true);
+    node.rest().awaitFullRedundancy();
+    assertThat(node.rest().deepScanIssues()).isEmpty();
+    assertAllReadable();
   }
 
   @Test
   @Order(1)
   @DisplayName("Small objects share pack files and round-trip")
-  void smallObjectsShareFiles() throws Exception {
-    assertThat(new Disk(data).sizes()).isEmpty();
+  void smallObjectsSharePacks() throws Exception {
+    assertThat(new NodeShardFiles(data).sizes()).isEmpty();
     assertThat(packs()).isNotEmpty().hasSizeLessThan(50);
     long rows = 0;
     for (var pack : packs()) {
-      rows += rows(pack);
+      rows += countLiveRecords(pack);
     }
     assertThat(rows).isEqualTo(3L * OBJECTS);
-    assertAllThere();
+    assertAllReadable();
     for (var mode : List.of("Quick", "Normal", "Deep")) {
-      var scan = scanned(mode);
+      var scan = runScan(mode);
       assertThat(scan.path("complete").asBoolean()).isTrue();
       assertThat(scan.at("/progress/objects_scanned").asInt()).isEqualTo(OBJECTS);
       assertThat(scan.path("issues")).isEmpty();
@@ -148,65 +148,65 @@ class PacksIT {
   @Test
   @Order(2)
   @DisplayName("A3: a quick scan detects a deleted pack, which is then healed")
-  void aDeletedPackIsMended() throws Exception {
-    autoHeal(false);
+  void healsDeletedPack() throws Exception {
+    setAutoHeal(false);
     var pack = packs().getFirst();
-    long rows = rows(pack);
+    long rows = countLiveRecords(pack);
     assertThat(rows).isPositive();
     Files.delete(pack);
-    var scan = scanned("Quick");
+    var scan = runScan("Quick");
     assertThat(scan.path("complete").asBoolean()).isTrue();
     assertThat(scan.at("/progress/issues_detected").asLong()).isEqualTo(rows);
-    assertAllThere();
-    healAndProve();
+    assertAllReadable();
+    healAndVerify();
   }
 
   @Test
   @Order(3)
-  void aPackThatWasCutOffIsMended() throws Exception {
-    autoHeal(false);
+  void healsTruncatedPack() throws Exception {
+    setAutoHeal(false);
     var pack = packs().getLast();
     try (var file = FileChannel.open(pack, StandardOpenOption.WRITE)) {
       file.truncate(file.size() / 2);
     }
-    var scan = scanned("Quick");
-    assertThat(missing(scan)).isPositive();
-    assertAllThere();
-    healAndProve();
+    var scan = runScan("Quick");
+    assertThat(countPackIssues(scan)).isPositive();
+    assertAllReadable();
+    healAndVerify();
   }
 
   @Test
   @Order(4)
-  void bitsFlippedAllOverAPackAreMended() throws Exception {
-    autoHeal(false);
+  void healsBitFlipsInPack() throws Exception {
+    setAutoHeal(false);
     var pack = packs().get(packs().size() / 2);
     try (var file = FileChannel.open(pack, StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      var one = ByteBuffer.allocate(1);
-      for (long at = 200; at < file.size(); at += FLIP_EVERY) {
-        file.read(one.clear(), at);
-        one.put(0, (byte) (one.get(0) ^ 4));
-        file.write(one.rewind(), at);
+      var buffer = ByteBuffer.allocate(1);
+      for (long offset = 200; offset < file.size(); offset += FLIP_EVERY) {
+        file.read(buffer.clear(), offset);
+        buffer.put(0, (byte) (buffer.get(0) ^ 4));
+        file.write(buffer.rewind(), offset);
       }
     }
-    assertThat(scanned("Quick").path("issues")).isEmpty();
-    assertThat(missing(scanned("Deep"))).isPositive();
-    assertAllThere();
-    healAndProve();
+    assertThat(runScan("Quick").path("issues")).isEmpty();
+    assertThat(countPackIssues(runScan("Deep"))).isPositive();
+    assertAllReadable();
+    healAndVerify();
   }
 
   @Test
   @Order(5)
   @DisplayName("Acknowledged objects survive a crash that leaves torn pack tails")
-  void aKillLeavesPacksWithWhichTheNextLifeLives() throws Exception {
+  void toleratesTornPackTailsAfterCrash() throws Exception {
     for (var pack : packs()) {
       try (var file = FileChannel.open(pack, StandardOpenOption.APPEND)) {
-        file.write(ByteBuffer.wrap(Store.bytes(1, 1_000)));
+        file.write(ByteBuffer.wrap(NodeS3Client.randomBytes(1, 1_000)));
       }
     }
     node.killJvm();
     node.restart();
     var before = packs();
-    try (var store = new Store(node.s3Url())) {
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.put(BUCKET, "after", content(1));
       assertThat(store.get(BUCKET, "after")).isEqualTo(content(1));
       store.client().deleteObject(request -> request.bucket(BUCKET).key("after"));
@@ -214,7 +214,7 @@ class PacksIT {
     assertThat(packs())
         .as("a restarted node never appends to old packs")
         .hasSizeGreaterThan(before.size());
-    assertThat(node.rest().wrong()).isEmpty();
-    assertAllThere();
+    assertThat(node.rest().deepScanIssues()).isEmpty();
+    assertAllReadable();
   }
 }

@@ -35,21 +35,21 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 @ExtendWith(NodeLogs.class)
 @TestMethodOrder(MethodOrderer.OrderAnnotation.class)
 class PoolIT {
-  private static final Duration LIMIT = Duration.ofSeconds(60);
-  private static final byte[] NOTHING = {};
+  private static final Duration TIMEOUT = Duration.ofSeconds(60);
+  private static final byte[] EMPTY_BODY = {};
   private static final int DISKS = 5;
   private static final int LARGE = 400_000;
   private static final int SMALL = 9_000;
 
   @TempDir private static Path data;
   private static RunningNode node;
-  private static Store store;
-  private static Rest rest;
+  private static NodeS3Client store;
+  private static NodeRestClient rest;
 
   @BeforeAll
   static void startNode() {
     node = RunningNode.start(data, "--origins", Integer.toString(DISKS));
-    store = new Store(node.s3Url());
+    store = new NodeS3Client(node.s3Url());
     rest = node.rest();
   }
 
@@ -59,16 +59,16 @@ class PoolIT {
     node.close();
   }
 
-  private static void bucket(String name, String strategy, int k, int m) throws Exception {
+  private static void createBucket(String name, String strategy, int k, int m) throws Exception {
     rest.put(
         "/api/v1/buckets/" + name,
         "{\"strategy\":\"%s\",\"layout\":{\"k\":%d,\"m\":%d}}".formatted(strategy, k, m));
   }
 
   /// Returns the origin of each shard, ordered by shard index.
-  private static List<String> places(String bucket, String key) throws Exception {
-    return new CatalogRows(data)
-        .read(
+  private static List<String> shardOrigins(String bucket, String key) throws Exception {
+    return new NodeDatabase(data)
+        .query(
             "SELECT l.origin_id FROM location l JOIN segment s USING (write_id)"
                 + " JOIN version v ON v.version_id = s.owner_id JOIN bucket b USING (bucket_id)"
                 + " WHERE s.live AND l.state = 'landed' AND b.name = '%s' AND v.key = '%s'"
@@ -76,7 +76,7 @@ class PoolIT {
                 + " ORDER BY l.shard_index");
   }
 
-  private static void change(String origin, String body) throws Exception {
+  private static void patchOrigin(String origin, String body) throws Exception {
     rest.patch("/api/v1/origins/" + origin, body);
   }
 
@@ -94,18 +94,18 @@ class PoolIT {
   @Test
   @Order(1)
   @DisplayName("test_pool_stats")
-  void thePoolIsCounted() throws Exception {
+  void reportsPoolStatistics() throws Exception {
     var before = rest.get("/api/v1/pool/stats");
     assertThat(before.path("total_backends").asInt()).isEqualTo(DISKS);
     assertThat(before.path("healthy_backends").asInt()).isEqualTo(DISKS);
-    change("disk-1", "{\"capacity\":1000000000,\"cost_per_gb\":0.023}");
+    patchOrigin("disk-1", "{\"capacity\":1000000000,\"cost_per_gb\":0.023}");
     var stats = rest.get("/api/v1/origins/disk-1/stats");
     assertThat(stats.path("capacity").asLong()).isEqualTo(1_000_000_000);
     var pool = rest.get("/api/v1/pool/stats");
     assertThat(pool.path("avg_cost_per_gb").asDouble()).isEqualTo(0.023 / DISKS);
     long measured = before.path("total_capacity").asLong();
     assertThat(pool.path("total_capacity").asLong()).isLessThan(measured);
-    change("disk-1", "{\"capacity\":0,\"cost_per_gb\":0}");
+    patchOrigin("disk-1", "{\"capacity\":0,\"cost_per_gb\":0}");
     assertDefaults(rest.get("/api/v1/pool"));
   }
 
@@ -129,55 +129,56 @@ class PoolIT {
   @Test
   @Order(2)
   @DisplayName("test_pool_basic")
-  void aBlockIsThereAndIsWhatItWas() throws Exception {
+  void blockRoundTrips() throws Exception {
     var bytes = "test data".getBytes(StandardCharsets.UTF_8);
-    var cid = Cid.of(ByteBuffer.wrap(bytes)).text();
-    assertThat(call("HEAD", cid, NOTHING).statusCode()).isEqualTo(404);
+    var cid = Cid.of(ByteBuffer.wrap(bytes)).toBase32();
+    assertThat(call("HEAD", cid, EMPTY_BODY).statusCode()).isEqualTo(404);
     assertThat(call("PUT", cid, bytes).statusCode()).isEqualTo(201);
-    assertThat(call("HEAD", cid, NOTHING).statusCode()).isEqualTo(200);
-    assertThat(call("GET", cid, NOTHING).body()).isEqualTo(bytes);
+    assertThat(call("HEAD", cid, EMPTY_BODY).statusCode()).isEqualTo(200);
+    assertThat(call("GET", cid, EMPTY_BODY).body()).isEqualTo(bytes);
     assertThat(rest.get("/api/v1/pool/stats").path("total_writes").asLong()).isPositive();
   }
 
   @Test
   @Order(3)
   @DisplayName("test_pool_replicated")
-  void everyDiskHasACopy() throws Exception {
-    bucket("everywhere", "Replicated", 3, 2);
+  void replicatedStrategyWritesToEveryOrigin() throws Exception {
+    createBucket("everywhere", "Replicated", 3, 2);
     var all = new String[] {"disk-1", "disk-2", "disk-3", "disk-4", "disk-5"};
     for (int size : new int[] {SMALL, LARGE}) {
-      store.put("everywhere", "k" + size, Store.bytes(size, size));
+      store.put("everywhere", "k" + size, NodeS3Client.randomBytes(size, size));
       // A slow disk receives its replica shortly afterwards.
       await("a replica on every origin")
-          .atMost(LIMIT)
-          .untilAsserted(
-              () -> assertThat(places("everywhere", "k" + size)).containsExactlyInAnyOrder(all));
+          .atMost(TIMEOUT)
+          .untilAsserted(() ->
+              assertThat(shardOrigins("everywhere", "k" + size)).containsExactlyInAnyOrder(all));
     }
-    var away = new Away(node);
+    var outages = new OutageSimulator(node);
     for (int disk = 2; disk <= DISKS; disk++) {
-      away.takeAway("disk-" + disk);
+      outages.takeOffline("disk-" + disk);
     }
     for (int size : new int[] {SMALL, LARGE}) {
-      assertThat(store.get("everywhere", "k" + size)).isEqualTo(Store.bytes(size, size));
+      assertThat(store.get("everywhere", "k" + size))
+          .isEqualTo(NodeS3Client.randomBytes(size, size));
     }
     rest.patch("/api/v1/pool", "{\"replication_factor\":3}");
-    away.bringBack("disk-2");
+    outages.bringOnline("disk-2");
     for (int size : new int[] {SMALL, LARGE}) {
-      assertThat(refused("everywhere", size)).contains("3 copies must be flushed");
+      assertThat(expectPutRejected("everywhere", size)).contains("3 copies must be flushed");
     }
-    away.bringBack("disk-3");
-    store.put("everywhere", "three", Store.bytes(3, LARGE));
-    assertThat(places("everywhere", "three"))
+    outages.bringOnline("disk-3");
+    store.put("everywhere", "three", NodeS3Client.randomBytes(3, LARGE));
+    assertThat(shardOrigins("everywhere", "three"))
         .containsExactlyInAnyOrder("disk-1", "disk-2", "disk-3");
-    away.bringBack("disk-4");
-    away.bringBack("disk-5");
+    outages.bringOnline("disk-4");
+    outages.bringOnline("disk-5");
     rest.patch("/api/v1/pool", "{\"replication_factor\":1}");
-    assertThat(rest.wrong()).isEmpty();
+    assertThat(rest.deepScanIssues()).isEmpty();
   }
 
-  private static String refused(String bucket, int size) {
+  private static String expectPutRejected(String bucket, int size) {
     try {
-      store.put(bucket, "refused", Store.bytes(size, size));
+      store.put(bucket, "refused", NodeS3Client.randomBytes(size, size));
     } catch (S3Exception e) {
       assertThat(e.statusCode()).isEqualTo(503);
       return String.valueOf(e.getMessage());
@@ -188,8 +189,8 @@ class PoolIT {
   @Test
   @Order(4)
   @DisplayName("C1: ConsistentHash placement is stable and only moves keys to a new origin")
-  void theKeySaysWhere() throws Exception {
-    bucket("by-key", "ConsistentHash", 1, 1);
+  void consistentHashPlacementIsStable() throws Exception {
+    createBucket("by-key", "ConsistentHash", 1, 1);
     int keys = 30;
     var before = new ArrayList<List<String>>();
     for (int i = 0; i < keys; i++) {
@@ -199,16 +200,16 @@ class PoolIT {
     for (int i = 0; i < keys; i++) {
       assertThat(put("by-key", i)).isEqualTo(before.get(i));
     }
-    var made =
+    var created =
         rest.post(
             "/api/v1/origins",
             "{\"id\":\"disk-6\",\"origin_type\":\"local\",\"path\":\"%s\"}"
                 .formatted(data.resolve("origins/disk-6")));
-    assertThat(made.path("id").asText()).isEqualTo("disk-6");
+    assertThat(created.path("id").asText()).isEqualTo("disk-6");
     int moved = 0;
     for (int i = 0; i < keys; i++) {
-      var now = put("by-key", i);
-      var stayed = new ArrayList<>(now);
+      var current = put("by-key", i);
+      var stayed = new ArrayList<>(current);
       if (stayed.remove("disk-6")) {
         moved++;
       }
@@ -219,26 +220,26 @@ class PoolIT {
 
   private static List<String> put(String bucket, int number) throws Exception {
     int size = number % 2 == 0 ? SMALL : LARGE;
-    store.put(bucket, "key-" + number, Store.bytes(number, size));
-    return places(bucket, "key-" + number);
+    store.put(bucket, "key-" + number, NodeS3Client.randomBytes(number, size));
+    return shardOrigins(bucket, "key-" + number);
   }
 
   @Test
   @Order(5)
   @DisplayName("test_route_by_priority")
-  void readsGoToTheFirst() throws Exception {
-    bucket("first", "RoundRobin", 1, 1);
-    change("disk-1", "{\"priority\":1}");
-    change("disk-2", "{\"priority\":2}");
-    store.put("first", "k", Store.bytes(1, LARGE));
-    assertThat(places("first", "k")).containsExactlyInAnyOrder("disk-1", "disk-2");
+  void readsPreferHighestPriority() throws Exception {
+    createBucket("first", "RoundRobin", 1, 1);
+    patchOrigin("disk-1", "{\"priority\":1}");
+    patchOrigin("disk-2", "{\"priority\":2}");
+    store.put("first", "k", NodeS3Client.randomBytes(1, LARGE));
+    assertThat(shardOrigins("first", "k")).containsExactlyInAnyOrder("disk-1", "disk-2");
     awaitReadsFrom("disk-1", "disk-2");
   }
 
   @Test
   @Order(6)
   @DisplayName("test_select_skips_unhealthy")
-  void readsGoPastWhatIsIll() throws Exception {
+  void readsSkipUnhealthyOrigin() throws Exception {
     rest.post("/api/v1/origins/disk-1/health", "{\"state\":\"unhealthy\",\"for\":\"10m\"}");
     awaitReadsFrom("disk-2", "disk-1");
     rest.post("/api/v1/origins/disk-1/health", "{\"state\":\"measured\"}");
@@ -247,15 +248,15 @@ class PoolIT {
   /// Origin state reaches the read path asynchronously.
   private static void awaitReadsFrom(String origin, String other) {
     await("reads from " + origin)
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .untilAsserted(() -> {
-          long here = reads(origin);
-          long there = reads(other);
+          long originReads = reads(origin);
+          long otherReads = reads(other);
           for (int i = 0; i < 5; i++) {
-            assertThat(store.get("first", "k")).isEqualTo(Store.bytes(1, LARGE));
+            assertThat(store.get("first", "k")).isEqualTo(NodeS3Client.randomBytes(1, LARGE));
           }
-          assertThat(reads(origin) - here).isGreaterThanOrEqualTo(5);
-          assertThat(reads(other) - there).isZero();
+          assertThat(reads(origin) - originReads).isGreaterThanOrEqualTo(5);
+          assertThat(reads(other) - otherReads).isZero();
         });
   }
 
@@ -266,61 +267,63 @@ class PoolIT {
   @Test
   @Order(7)
   @DisplayName("test_failover_to_backup")
-  void theBackupIsReadWhenTheFirstIsGone() throws Exception {
-    var away = new Away(node);
-    Files.move(away.place("disk-1"), data.resolve("disk-1.away"));
-    assertThat(store.get("first", "k")).isEqualTo(Store.bytes(1, LARGE));
-    away.bringBack("disk-1");
-    assertThat(store.get("first", "k")).isEqualTo(Store.bytes(1, LARGE));
+  void readsFailOverToBackup() throws Exception {
+    var outages = new OutageSimulator(node);
+    Files.move(outages.originDir("disk-1"), data.resolve("disk-1.away"));
+    assertThat(store.get("first", "k")).isEqualTo(NodeS3Client.randomBytes(1, LARGE));
+    outages.bringOnline("disk-1");
+    assertThat(store.get("first", "k")).isEqualTo(NodeS3Client.randomBytes(1, LARGE));
   }
 
-  private static final String[] EARLIER = {"k" + SMALL, "k" + LARGE, "three"};
+  private static final String[] REPLICATED_KEYS = {"k" + SMALL, "k" + LARGE, "three"};
 
   @Test
   @Order(8)
   @DisplayName("C1: existing replicated objects are copied to a new origin")
-  void whatWasWrittenBeforeIsEverywhere() throws Exception {
+  void replicatesExistingObjectsToNewOrigin() throws Exception {
     // Otherwise origins that were down are not used for five minutes.
     rest.put("/admin/policy/heal", "{\"rebuild_after\":\"1s\"}");
-    for (var key : EARLIER) {
+    for (var key : REPLICATED_KEYS) {
       await(key + " on all disks")
-          .atMost(LIMIT)
+          .atMost(TIMEOUT)
           .pollInterval(Duration.ofMillis(100))
-          .untilAsserted(() -> assertThat(places("everywhere", key)).hasSize(DISKS + 1));
+          .untilAsserted(() -> assertThat(shardOrigins("everywhere", key)).hasSize(DISKS + 1));
     }
-    assertWhole();
+    assertIntact();
   }
 
-  private static void assertWhole() {
-    assertThat(store.get("everywhere", "k" + SMALL)).isEqualTo(Store.bytes(SMALL, SMALL));
-    assertThat(store.get("everywhere", "k" + LARGE)).isEqualTo(Store.bytes(LARGE, LARGE));
-    assertThat(store.get("everywhere", "three")).isEqualTo(Store.bytes(3, LARGE));
+  private static void assertIntact() {
+    assertThat(store.get("everywhere", "k" + SMALL))
+        .isEqualTo(NodeS3Client.randomBytes(SMALL, SMALL));
+    assertThat(store.get("everywhere", "k" + LARGE))
+        .isEqualTo(NodeS3Client.randomBytes(LARGE, LARGE));
+    assertThat(store.get("everywhere", "three")).isEqualTo(NodeS3Client.randomBytes(3, LARGE));
   }
 
   @Test
   @Order(9)
   @DisplayName("C6, C3: a drain drops surplus replicas but never goes below replication_factor")
-  void whatAllOthersHaveIsGivenUp() throws Exception {
+  void drainRespectsReplicationFactor() throws Exception {
     rest.patch("/api/v1/pool", "{\"replication_factor\":6}");
     rest.post("/api/v1/origins/disk-6/drain", "{\"action\":\"start\"}");
     await("only replicated segments remain")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(100))
         .untilAsserted(() -> {
-          var left = rest.get("/api/v1/origins/disk-6/drain");
-          assertThat(left.path("segments_left").asInt()).isEqualTo(EARLIER.length);
+          var drain = rest.get("/api/v1/origins/disk-6/drain");
+          assertThat(drain.path("segments_left").asInt()).isEqualTo(REPLICATED_KEYS.length);
         });
     rest.patch("/api/v1/pool", "{\"replication_factor\":5}");
     await("disk-6 is empty")
-        .atMost(LIMIT)
+        .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(100))
         .until(() ->
             rest.get("/api/v1/origins/disk-6/drain").path("state").asText().equals("drained"));
-    for (var key : EARLIER) {
-      assertThat(places("everywhere", key)).hasSize(DISKS).doesNotContain("disk-6");
+    for (var key : REPLICATED_KEYS) {
+      assertThat(shardOrigins("everywhere", key)).hasSize(DISKS).doesNotContain("disk-6");
     }
     assertThat(rest.delete("/api/v1/origins/disk-6").path("segments_lost").asLong()).isZero();
-    assertWhole();
-    assertThat(rest.wrong()).isEmpty();
+    assertIntact();
+    assertThat(rest.deepScanIssues()).isEmpty();
   }
 }

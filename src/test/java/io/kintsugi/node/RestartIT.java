@@ -32,7 +32,7 @@ class RestartIT {
   private static final int OBJECTS = 200;
 
   private static final int OBJECT_BYTES = 140_000;
-  private static final int BROKEN_EACH = 5;
+  private static final int DAMAGE_INTERVAL = 5;
   private static final int SCANNED_BEFORE_KILL = 25;
   private static final int WRITERS = 8;
   private static final String BUCKET = "cursor";
@@ -42,14 +42,14 @@ class RestartIT {
 
   @TempDir private static Path data;
   private static RunningNode node;
-  private static String firstWords;
+  private static String startupLog;
 
-  @TempDir private Path elsewhere;
+  @TempDir private Path scratchDir;
 
   @BeforeAll
   static void startNode() {
     node = RunningNode.start(data);
-    firstWords = node.tail();
+    startupLog = node.logTail();
   }
 
   @AfterAll
@@ -58,17 +58,17 @@ class RestartIT {
   }
 
   @Test
-  void aFirstStartHasNothingToComplainOf() {
-    assertThat(firstWords.lines())
+  void firstStartLogsNoWarnings() {
+    assertThat(startupLog.lines())
         .anyMatch(line -> line.contains(" INFO "))
         .filteredOn(line -> !PAUSE.matcher(line).find())
         .noneMatch(line -> line.contains(" WARN ") || line.contains(" ERROR "));
   }
 
   @Test
-  void sigtermStopsWithinSecondsAndNothingIsLost() throws Exception {
-    var body = Store.bytes(1, 2_000_000);
-    try (var store = new Store(node.s3Url())) {
+  void sigtermStopsQuicklyAndKeepsData() throws Exception {
+    var body = NodeS3Client.randomBytes(1, 2_000_000);
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket("kept");
       store.put("kept", "object", body);
     }
@@ -78,27 +78,27 @@ class RestartIT {
     assertThat(data.resolve("postgres/data/postmaster.pid")).doesNotExist();
 
     node.restart();
-    try (var store = new Store(node.s3Url())) {
+    try (var store = new NodeS3Client(node.s3Url())) {
       assertThat(store.get("kept", "object")).isEqualTo(body);
     }
     assertThat(node.rest().get("/admin/policy/scan").path("bandwidth_limit_mbps").asInt())
         .isEqualTo(77);
-    assertThat(node.rest().wrong()).isEmpty();
+    assertThat(node.rest().deepScanIssues()).isEmpty();
   }
 
   /// A7: damages an already scanned partition while the node is down. The resumed scan must not
   /// report that damage or update the partition's verification time.
   @Test
-  void aKilledNodeGoesOnInTheMiddleOfItsScanAndWithItsHeals() throws Exception {
+  void scanAndHealsResumeAfterCrash() throws Exception {
     putObjects();
     var rest = node.rest();
-    rest.awaitWhole();
+    rest.awaitFullRedundancy();
     rest.put("/admin/policy/heal", "{\"auto_heal_enabled\":false}");
-    var objects = new TreeMap<>(new Disk(data).shards(BUCKET));
+    var objects = new TreeMap<>(new NodeShardFiles(data).shards(BUCKET));
     assertThat(objects).hasSize(OBJECTS);
     var broken = new TreeMap<String, Integer>();
-    for (int i = 0; i < OBJECTS; i += BROKEN_EACH) {
-      breakOne(objects, "object-" + i, broken);
+    for (int i = 0; i < OBJECTS; i += DAMAGE_INTERVAL) {
+      deleteShard(objects, "object-" + i, broken);
     }
     // Scan one partition at a time, slowly.
     rest.put("/admin/policy/scan", "{\"concurrent_scanners\":1,\"bandwidth_limit_mbps\":3}");
@@ -106,46 +106,52 @@ class RestartIT {
     await("scan finished a partition")
         .atMost(Duration.ofSeconds(60))
         .pollInterval(Duration.ofMillis(50))
-        .until(() -> saved(id).at("/figures/objects").asInt() >= SCANNED_BEFORE_KILL);
+        .until(() -> readCheckpoint(id).at("/figures/objects").asInt() >= SCANNED_BEFORE_KILL);
     assertThat(scanned(rest.scan(id))).isBetween(1L, OBJECTS - 1L);
     node.killJvm();
 
-    var passed = saved(id).path("leaf").asText();
-    var before = verifiedUpTo(passed);
+    var checkpointPartition = readCheckpoint(id).path("leaf").asText();
+    var before = verifiedUpTo(checkpointPartition);
     assertThat(before).isNotEmpty();
-    breakOne(objects, inLeaf(objects, leaf -> leaf.compareTo(passed) > 0), broken);
+    deleteShard(
+        objects,
+        findKeyInPartition(objects, partition -> partition.compareTo(checkpointPartition) > 0),
+        broken);
     // Not expected in the results, because this partition was already scanned.
-    breakOne(objects, inLeaf(objects, leaf -> leaf.compareTo(passed) <= 0), new TreeMap<>());
+    deleteShard(
+        objects,
+        findKeyInPartition(objects, partition -> partition.compareTo(checkpointPartition) <= 0),
+        new TreeMap<>());
     node.restart();
 
-    var again = node.rest();
-    assertThat(scanned(again.scan(id))).isBetween(1L, OBJECTS - 1L);
-    again.put("/admin/policy/scan", "{\"concurrent_scanners\":4,\"bandwidth_limit_mbps\":0}");
-    var end = again.awaitScan(id);
-    assertThat(end.path("status").asText()).isEqualTo("Completed");
-    assertThat(scanned(end)).isEqualTo(OBJECTS);
-    assertThat(verifiedUpTo(passed))
-        .as("partitions up to %s are not scanned again", passed)
+    var restarted = node.rest();
+    assertThat(scanned(restarted.scan(id))).isBetween(1L, OBJECTS - 1L);
+    restarted.put("/admin/policy/scan", "{\"concurrent_scanners\":4,\"bandwidth_limit_mbps\":0}");
+    var finalStatus = restarted.awaitScan(id);
+    assertThat(finalStatus.path("status").asText()).isEqualTo("Completed");
+    assertThat(scanned(finalStatus)).isEqualTo(OBJECTS);
+    assertThat(verifiedUpTo(checkpointPartition))
+        .as("partitions up to %s are not scanned again", checkpointPartition)
         .isEqualTo(before);
-    assertThat(missing(id)).isEqualTo(broken);
+    assertThat(missingShardCounts(id)).isEqualTo(broken);
 
-    again.put("/admin/policy/heal", "{\"auto_heal_enabled\":true}");
-    again.awaitScan(startScan(again));
-    assertThat(again.wrong()).isEmpty();
-    assertThat(new Disk(data).shards(BUCKET).values())
+    restarted.put("/admin/policy/heal", "{\"auto_heal_enabled\":true}");
+    restarted.awaitScan(startScan(restarted));
+    assertThat(restarted.deepScanIssues()).isEmpty();
+    assertThat(new NodeShardFiles(data).shards(BUCKET).values())
         .hasSize(OBJECTS)
         .allSatisfy(shards -> assertThat(shards).hasSize(8));
   }
 
   private static void putObjects() throws Exception {
-    try (var store = new Store(node.s3Url());
+    try (var store = new NodeS3Client(node.s3Url());
         var writers = Executors.newFixedThreadPool(WRITERS)) {
       store.createBucket(BUCKET);
       var puts = new ArrayList<Callable<Boolean>>();
       for (int i = 0; i < OBJECTS; i++) {
         int number = i;
         puts.add(() -> {
-          store.put(BUCKET, "object-" + number, Store.bytes(number, OBJECT_BYTES));
+          store.put(BUCKET, "object-" + number, NodeS3Client.randomBytes(number, OBJECT_BYTES));
           return true;
         });
       }
@@ -155,7 +161,7 @@ class RestartIT {
     }
   }
 
-  private static String startScan(Rest rest) throws Exception {
+  private static String startScan(NodeRestClient rest) throws Exception {
     var body =
         """
         {"strategy": {"type": "Full", "mode": "Deep", "scope": {"buckets": ["cursor"]}}}\
@@ -167,126 +173,128 @@ class RestartIT {
     return scan.at("/progress/objects_scanned").asLong();
   }
 
-  private static JsonNode saved(String scanId) throws Exception {
+  private static JsonNode readCheckpoint(String scanId) throws Exception {
     var number = scanId.substring("scan-".length());
     var state =
-        new CatalogRows(data)
-            .read("SELECT coalesce(state, '{}') FROM scan WHERE scan_id = " + number)
+        new NodeDatabase(data)
+            .query("SELECT coalesce(state, '{}') FROM scan WHERE scan_id = " + number)
             .getFirst();
     return new ObjectMapper().readTree(state);
   }
 
   /// Returns the deep verification times, per origin, of the partitions up to the given one.
-  private static List<String> verifiedUpTo(String leaf) throws Exception {
-    return new CatalogRows(data)
-        .read(
+  private static List<String> verifiedUpTo(String partition) throws Exception {
+    return new NodeDatabase(data)
+        .query(
             "SELECT leaf || ' ' || origin_id || ' ' || at FROM coverage WHERE depth = 'deep'"
                 + " AND leaf <= "
-                + Integer.parseInt(leaf, 16)
+                + Integer.parseInt(partition, 16)
                 + " ORDER BY leaf, origin_id");
   }
 
   /// Deletes one shard of an object and counts it in `broken`.
-  private static void breakOne(
+  private static void deleteShard(
       Map<String, List<Path>> objects, String key, Map<String, Integer> broken) throws Exception {
     Files.delete(objects.getOrDefault(key, List.of()).removeFirst());
     broken.merge(key, 1, Integer::sum);
   }
 
-  private static String inLeaf(Map<String, List<Path>> objects, Predicate<String> isMeant) {
+  private static String findKeyInPartition(
+      Map<String, List<Path>> objects, Predicate<String> filter) {
     return objects.entrySet().stream()
-        .filter(object -> isMeant.test(Disk.leaf(object.getValue().getFirst())))
+        .filter(object -> filter.test(NodeShardFiles.partition(object.getValue().getFirst())))
         .map(Map.Entry::getKey)
         .findFirst()
         .orElseThrow();
   }
 
   /// Returns the number of missing shards that the scan reported per object.
-  private static Map<String, Integer> missing(String scanId) throws Exception {
+  private static Map<String, Integer> missingShardCounts(String scanId) throws Exception {
     var number = scanId.substring("scan-".length());
     var missing = new TreeMap<String, Integer>();
     for (var row :
-        new CatalogRows(data)
-            .read(
+        new NodeDatabase(data)
+            .query(
                 "SELECT object || ' ' || substring(description FROM '[0-9]+') FROM scan_issue"
                     + " WHERE description LIKE 'Missing%' AND scan_id = "
                     + number)) {
-      var words = row.split(" ", -1);
-      missing.merge(words[0], Integer.parseInt(words[1]), Integer::sum);
+      var fields = row.split(" ", -1);
+      missing.merge(fields[0], Integer.parseInt(fields[1]), Integer::sum);
     }
     return missing;
   }
 
   @Test
-  void whatAKilledNodeHadBegunCanBeCommittedNoMoreOnceTheNextOneWrites() throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  void restartClosesPreviousWriteSessions() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket("lives");
-      store.put("lives", "before", Store.bytes(1, 300_000));
+      store.put("lives", "before", NodeS3Client.randomBytes(1, 300_000));
     }
     node.killJvm();
     node.restart();
-    try (var store = new Store(node.s3Url())) {
-      store.put("lives", "after", Store.bytes(2, 300_000));
-      assertThat(store.get("lives", "before")).isEqualTo(Store.bytes(1, 300_000));
+    try (var store = new NodeS3Client(node.s3Url())) {
+      store.put("lives", "after", NodeS3Client.randomBytes(2, 300_000));
+      assertThat(store.get("lives", "before")).isEqualTo(NodeS3Client.randomBytes(1, 300_000));
     }
     assertThat(
-            new CatalogRows(data)
-                .read(
+            new NodeDatabase(data)
+                .query(
                     "SELECT count(DISTINCT life) FROM write_session"
                         + " WHERE closed IS NULL AND holder LIKE '%/object'"))
         .containsExactly("1");
   }
 
   @Test
-  void aWrongFlagIsRefusedInOneLine() throws Exception {
-    var ended = RunningNode.refused(elsewhere, "--data", data.toString(), "--no-such-flag");
-    assertThat(ended.code()).isEqualTo(2);
-    assertOneLine(ended, "--no-such-flag");
+  void reportsUnknownFlag() throws Exception {
+    var result =
+        RunningNode.runExpectingFailure(scratchDir, "--data", data.toString(), "--no-such-flag");
+    assertThat(result.exitCode()).isEqualTo(2);
+    assertOneLine(result, "--no-such-flag");
   }
 
   @Test
-  void anUnknownKeyOfTheConfigurationIsRefusedInOneLine() throws Exception {
-    Files.writeString(elsewhere.resolve("kintsugi.toml"), "[server]\nhttp_prot = 1\n");
-    var ended = RunningNode.refused(elsewhere, "--data", data.toString());
-    assertThat(ended.code()).isEqualTo(1);
-    assertOneLine(ended, "http_prot");
+  void reportsUnknownConfigKey() throws Exception {
+    Files.writeString(scratchDir.resolve("kintsugi.toml"), "[server]\nhttp_prot = 1\n");
+    var result = RunningNode.runExpectingFailure(scratchDir, "--data", data.toString());
+    assertThat(result.exitCode()).isEqualTo(1);
+    assertOneLine(result, "http_prot");
   }
 
   @Test
-  void aPortThatIsTakenIsRefusedInOneLine() throws Exception {
-    var fresh = elsewhere.resolve("data");
-    TestPostgres.provide(fresh);
+  void reportsPortInUse() throws Exception {
+    var fresh = scratchDir.resolve("data");
+    TestPostgres.installTemplate(fresh);
     try (var taken = new ServerSocket(0, 1, InetAddress.ofLiteral("127.0.0.1"))) {
       var port = Integer.toString(taken.getLocalPort());
-      var ended =
-          RunningNode.refused(
-              elsewhere, "--data", fresh.toString(), "--http-port", port, "--s3-port", "0");
-      assertThat(ended.code()).isEqualTo(1);
-      assertOneLine(ended, port);
+      var result =
+          RunningNode.runExpectingFailure(
+              scratchDir, "--data", fresh.toString(), "--http-port", port, "--s3-port", "0");
+      assertThat(result.exitCode()).isEqualTo(1);
+      assertOneLine(result, port);
       assertThat(fresh.resolve("postgres/data/postmaster.pid")).doesNotExist();
     } finally {
-      TestPostgres.withdraw(fresh);
+      TestPostgres.unlinkBinaries(fresh);
     }
   }
 
   @Test
-  void aSecondNodeOnTheSameDataIsRefusedInOneLine() throws Exception {
-    var ended =
-        RunningNode.refused(
-            elsewhere, "--data", data.toString(), "--http-port", "0", "--s3-port", "0");
-    assertThat(ended.code()).isEqualTo(1);
-    assertOneLine(ended, data.getFileName().toString());
+  void reportsDataDirectoryInUse() throws Exception {
+    var result =
+        RunningNode.runExpectingFailure(
+            scratchDir, "--data", data.toString(), "--http-port", "0", "--s3-port", "0");
+    assertThat(result.exitCode()).isEqualTo(1);
+    assertOneLine(result, data.getFileName().toString());
     assertThat(node.rest().get("/status/health").path("version").asText()).isNotEmpty();
   }
 
   /// Asserts a single error line and no stack trace. Log lines are ignored.
-  private static void assertOneLine(RunningNode.Ended ended, String naming) {
-    var said = ended.lines().stream().filter(line -> line.startsWith("kintsugi: ")).toList();
-    assertThat(said)
-        .as(String.join("\n", ended.lines()))
+  private static void assertOneLine(RunningNode.ExitResult result, String expectedText) {
+    var errorLines = result.lines().stream().filter(line -> line.startsWith("kintsugi: ")).toList();
+    assertThat(errorLines)
+        .as(String.join("\n", result.lines()))
         .singleElement()
         .asString()
-        .contains(naming);
-    assertThat(ended.lines()).noneMatch(line -> line.startsWith("\tat "));
+        .contains(expectedText);
+    assertThat(result.lines()).noneMatch(line -> line.startsWith("\tat "));
   }
 }

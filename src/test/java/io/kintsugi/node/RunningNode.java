@@ -32,8 +32,8 @@ public final class RunningNode implements AutoCloseable {
   private static final Pattern READY = Pattern.compile("ready http=(\\S+) s3=(\\S+)");
   private static final long START_SECONDS = 180;
   private static final int LOG_LINES = 200;
-  private static final List<String> QUICK = List.of("-XX:TieredStopAtLevel=1");
-  private static final List<String> PRODUCT =
+  private static final List<String> FAST_START_OPTIONS = List.of("-XX:TieredStopAtLevel=1");
+  private static final List<String> PRODUCTION_OPTIONS =
       List.of(
           "--add-modules=jdk.incubator.vector",
           "@" + Path.of("bin/compiler.options").toAbsolutePath());
@@ -42,10 +42,10 @@ public final class RunningNode implements AutoCloseable {
   /// logs are printed.
   private static final List<RunningNode> STARTED = new CopyOnWriteArrayList<>();
 
-  record Ended(int code, List<String> lines) {}
+  record ExitResult(int exitCode, List<String> lines) {}
 
   private final Path data;
-  private final List<String> through;
+  private final List<String> commandPrefix;
   private final List<String> flags;
   private final List<String> log = Collections.synchronizedList(new ArrayList<>());
   private CompletableFuture<String[]> ready = new CompletableFuture<>();
@@ -53,9 +53,10 @@ public final class RunningNode implements AutoCloseable {
   private String httpUrl = "";
   private String s3Url = "";
 
-  private RunningNode(Path data, List<String> through, List<String> flags, String... options) {
+  private RunningNode(
+      Path data, List<String> commandPrefix, List<String> flags, String... options) {
     this.data = data;
-    this.through = through;
+    this.commandPrefix = commandPrefix;
     this.flags = flags;
     this.process = launch(options);
   }
@@ -66,47 +67,48 @@ public final class RunningNode implements AutoCloseable {
   }
 
   /// Starts a node through a wrapper command, such as `nsenter`.
-  static RunningNode start(Path data, List<String> through, String... flags) {
+  static RunningNode start(Path data, List<String> commandPrefix, String... flags) {
     var all = new ArrayList<>(List.of("--data", data.toString()));
     all.addAll(List.of(flags));
     if (!all.contains("--http-port")) {
       all.addAll(List.of("--http-port", "0", "--s3-port", "0"));
     }
-    provide(data);
-    return served(new RunningNode(data, through, all));
+    installDatabase(data);
+    return registerAndAwait(new RunningNode(data, commandPrefix, all));
   }
 
   /// The option does not apply to restarts.
-  static RunningNode startWith(String option, Path data) {
-    provide(data);
+  static RunningNode startWithJvmOption(String option, Path data) {
+    installDatabase(data);
     var flags = List.of("--data", data.toString(), "--http-port", "0", "--s3-port", "0");
-    return served(new RunningNode(data, List.of(), flags, option));
+    return registerAndAwait(new RunningNode(data, List.of(), flags, option));
   }
 
-  private static void provide(Path data) {
+  private static void installDatabase(Path data) {
     if (Files.notExists(data.resolve("postgres"))) {
-      TestPostgres.provide(data);
+      TestPostgres.installTemplate(data);
     }
   }
 
-  private static RunningNode served(RunningNode node) {
-    STARTED.removeIf(ended -> !ended.isAlive());
+  private static RunningNode registerAndAwait(RunningNode node) {
+    STARTED.removeIf(previous -> !previous.isAlive());
     STARTED.add(node);
     node.awaitReady();
     return node;
   }
 
   /// Runs a node whose startup is expected to fail.
-  static Ended refused(Path workDirectory, String... flags) throws Exception {
-    return refused(workDirectory, List.of(), flags);
+  static ExitResult runExpectingFailure(Path workDirectory, String... flags) throws Exception {
+    return runExpectingFailure(workDirectory, List.of(), flags);
   }
 
-  static Ended refused(Path workDirectory, List<String> through, String... flags) throws Exception {
-    var words = new ArrayList<>(through);
-    words.addAll(command(List.of(flags)));
-    var builder = new ProcessBuilder(words).redirectErrorStream(true);
+  static ExitResult runExpectingFailure(
+      Path workDirectory, List<String> commandPrefix, String... flags) throws Exception {
+    var args = new ArrayList<>(commandPrefix);
+    args.addAll(command(List.of(flags)));
+    var builder = new ProcessBuilder(args).redirectErrorStream(true);
     builder.directory(workDirectory.toFile());
-    clean(builder);
+    isolateEnvironment(builder);
     var process = builder.start();
     var lines = new ArrayList<String>();
     try (var in = process.inputReader(StandardCharsets.UTF_8)) {
@@ -116,13 +118,16 @@ public final class RunningNode implements AutoCloseable {
       process.destroyForcibly();
       throw new AssertionError("Expected startup to fail, but the node is running: " + lines);
     }
-    return new Ended(process.exitValue(), lines);
+    return new ExitResult(process.exitValue(), lines);
   }
 
   private static List<String> command(List<String> flags, String... options) {
     var command = new ArrayList<String>();
     command.add(Path.of(System.getProperty("java.home"), "bin", "java").toString());
-    command.addAll(System.getProperty("kintsugi.node", "").equals("product") ? PRODUCT : QUICK);
+    command.addAll(
+        System.getProperty("kintsugi.node", "").equals("product")
+            ? PRODUCTION_OPTIONS
+            : FAST_START_OPTIONS);
     command.addAll(List.of(options));
     command.addAll(
         List.of(
@@ -130,7 +135,7 @@ public final class RunningNode implements AutoCloseable {
             "-ea:" + BlockBufferPool.class.getName(),
             "--enable-native-access=ALL-UNNAMED",
             "--sun-misc-unsafe-memory-access=allow"));
-    command.addAll(NodeClasses.words());
+    command.addAll(NodeClassPath.jvmArgs());
     command.add("io.kintsugi.Main");
     if (!flags.contains("--verticles")) {
       command.addAll(List.of("--verticles", Path.of("verticles.json").toAbsolutePath().toString()));
@@ -140,7 +145,7 @@ public final class RunningNode implements AutoCloseable {
   }
 
   /// Removes inherited settings and ties the node's lifetime to this JVM.
-  private static void clean(ProcessBuilder builder) {
+  private static void isolateEnvironment(ProcessBuilder builder) {
     builder.environment().keySet().removeIf(name -> name.startsWith("KINTSUGI_"));
     builder.environment().put("KINTSUGI_PARENT", Long.toString(ProcessHandle.current().pid()));
   }
@@ -148,36 +153,36 @@ public final class RunningNode implements AutoCloseable {
   private Process launch(String... options) {
     try {
       Files.createDirectories(data);
-      var words = new ArrayList<>(through);
-      words.addAll(command(flags, options));
-      var builder = new ProcessBuilder(words).redirectErrorStream(true);
+      var args = new ArrayList<>(commandPrefix);
+      args.addAll(command(flags, options));
+      var builder = new ProcessBuilder(args).redirectErrorStream(true);
       builder.directory(data.toFile());
-      clean(builder);
+      isolateEnvironment(builder);
       var started = builder.start();
       ready = new CompletableFuture<>();
-      var served = ready;
-      Thread.ofPlatform().daemon().start(() -> collect(started, served));
+      var readyFuture = ready;
+      Thread.ofPlatform().daemon().start(() -> readOutput(started, readyFuture));
       return started;
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
   }
 
-  private void collect(Process from, CompletableFuture<String[]> served) {
+  private void readOutput(Process child, CompletableFuture<String[]> readyFuture) {
     try (var in =
-        new BufferedReader(new InputStreamReader(from.getInputStream(), StandardCharsets.UTF_8))) {
+        new BufferedReader(new InputStreamReader(child.getInputStream(), StandardCharsets.UTF_8))) {
       for (var line = in.readLine(); line != null; line = in.readLine()) {
         log.add(line);
         var match = READY.matcher(line);
         if (match.find()) {
-          served.complete(new String[] {match.group(1), match.group(2)});
+          readyFuture.complete(new String[] {match.group(1), match.group(2)});
         }
       }
     } catch (IOException e) {
       // Expected when the process is killed.
       log.add("(log ended: " + e.getMessage() + ")");
     }
-    served.completeExceptionally(new IOException("The node exited before it was ready"));
+    readyFuture.completeExceptionally(new IOException("The node exited before it was ready"));
   }
 
   private void awaitReady() {
@@ -187,7 +192,7 @@ public final class RunningNode implements AutoCloseable {
       s3Url = urls[1];
     } catch (ExecutionException | TimeoutException | InterruptedException e) {
       close();
-      throw new AssertionError("The node did not become ready:\n" + tail(), e);
+      throw new AssertionError("The node did not become ready:\n" + logTail(), e);
     }
   }
 
@@ -203,8 +208,8 @@ public final class RunningNode implements AutoCloseable {
     return s3Url;
   }
 
-  Rest rest() {
-    return new Rest(httpUrl);
+  NodeRestClient rest() {
+    return new NodeRestClient(httpUrl);
   }
 
   void killJvm() throws InterruptedException {
@@ -252,13 +257,13 @@ public final class RunningNode implements AutoCloseable {
 
   /// Sends SIGTERM and returns how long the shutdown took.
   Duration terminate() throws InterruptedException {
-    long begin = System.nanoTime();
+    long startNanos = System.nanoTime();
     // `Process.destroy` would also close the output pipe, which the node still writes to.
     process.toHandle().destroy();
     if (!process.waitFor(START_SECONDS, TimeUnit.SECONDS)) {
-      throw new AssertionError("The node did not stop:\n" + tail());
+      throw new AssertionError("The node did not stop:\n" + logTail());
     }
-    return Duration.ofNanos(System.nanoTime() - begin);
+    return Duration.ofNanos(System.nanoTime() - startNanos);
   }
 
   int exitCode() {
@@ -277,7 +282,7 @@ public final class RunningNode implements AutoCloseable {
   }
 
   /// Restarts with a crash point armed. Returns false if the node crashed during startup.
-  boolean restartToDie(String point) throws Exception {
+  boolean restartWithCrashPoint(String point) throws Exception {
     process = launch("-D" + CrashPoint.PROPERTY + "=" + point);
     try {
       var urls = ready.get(START_SECONDS, TimeUnit.SECONDS);
@@ -292,10 +297,10 @@ public final class RunningNode implements AutoCloseable {
   /// Returns the files under `directory` that the node has open.
   List<Path> openFiles(Path directory) throws IOException {
     var open = new ArrayList<Path>();
-    try (var links = Files.list(Path.of("/proc/" + process.pid() + "/fd"))) {
-      for (var link : (Iterable<Path>) links::iterator) {
+    try (var descriptors = Files.list(Path.of("/proc/" + process.pid() + "/fd"))) {
+      for (var descriptor : (Iterable<Path>) descriptors::iterator) {
         // The descriptor may have been closed since the listing.
-        var target = Files.exists(link) ? Files.readSymbolicLink(link) : link;
+        var target = Files.exists(descriptor) ? Files.readSymbolicLink(descriptor) : descriptor;
         if (target.startsWith(directory)) {
           open.add(target);
         }
@@ -307,18 +312,18 @@ public final class RunningNode implements AutoCloseable {
   }
 
   int descriptors() throws IOException {
-    try (var links = Files.list(Path.of("/proc/" + process.pid() + "/fd"))) {
-      return (int) links.count();
+    try (var descriptors = Files.list(Path.of("/proc/" + process.pid() + "/fd"))) {
+      return (int) descriptors.count();
     }
   }
 
   private String jcmd(String request) throws Exception {
     var jcmd = Path.of(System.getProperty("java.home"), "bin", "jcmd").toString();
-    return new Command(data).succeed(jcmd, Long.toString(process.pid()), request);
+    return new CommandRunner(data).runChecked(jcmd, Long.toString(process.pid()), request);
   }
 
   /// Returns the live instance counts of Kintsugi classes, each terminated by a semicolon.
-  String held() throws Exception {
+  String classHistogram() throws Exception {
     return jcmd("GC.class_histogram")
         .lines()
         .filter(line -> line.contains("io.kintsugi."))
@@ -329,10 +334,10 @@ public final class RunningNode implements AutoCloseable {
   /// Returns the used heap after a full GC.
   long heapBytes() throws Exception {
     jcmd("GC.run");
-    var said = jcmd("GC.heap_info");
-    var used = Pattern.compile("used ([0-9]+)K").matcher(said);
+    var output = jcmd("GC.heap_info");
+    var used = Pattern.compile("used ([0-9]+)K").matcher(output);
     if (!used.find()) {
-      throw new AssertionError("Cannot parse heap usage from: " + said);
+      throw new AssertionError("Cannot parse heap usage from: " + output);
     }
     return Long.parseLong(used.group(1)) * 1024;
   }
@@ -342,23 +347,23 @@ public final class RunningNode implements AutoCloseable {
   }
 
   /// Returns false if the process is still running after the timeout.
-  boolean awaitEnd(Duration limit) throws InterruptedException {
-    return process.waitFor(limit.toMillis(), TimeUnit.MILLISECONDS);
+  boolean awaitExit(Duration timeout) throws InterruptedException {
+    return process.waitFor(timeout.toMillis(), TimeUnit.MILLISECONDS);
   }
 
   /// Sends SIGTERM without waiting.
-  void askToStop() {
+  void requestStop() {
     process.destroy();
   }
 
-  String tail() {
+  String logTail() {
     synchronized (log) {
       return String.join("\n", log.subList(Math.max(0, log.size() - LOG_LINES), log.size()));
     }
   }
 
-  static String tails() {
-    return String.join("\n\n", STARTED.stream().map(RunningNode::tail).toList());
+  static String allLogTails() {
+    return String.join("\n\n", STARTED.stream().map(RunningNode::logTail).toList());
   }
 
   /// Stops the node and its PostgreSQL, forcibly if necessary.
@@ -372,7 +377,7 @@ public final class RunningNode implements AutoCloseable {
       if (Files.exists(data.resolve("postgres/data/postmaster.pid"))) {
         postgres().destroy();
       }
-      TestPostgres.withdraw(data);
+      TestPostgres.unlinkBinaries(data);
     } catch (IOException | AssertionError e) {
       log.add("(PostgreSQL had ended: " + e.getMessage() + ")");
     } catch (InterruptedException e) {

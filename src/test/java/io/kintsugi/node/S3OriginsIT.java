@@ -3,7 +3,7 @@ package io.kintsugi.node;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.driver.S3Servers;
+import io.kintsugi.driver.ExternalS3Server;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -25,15 +25,15 @@ class S3OriginsIT {
   private static final int OBJECTS = 6;
 
   @TempDir private static Path temp;
-  private static S3Servers server;
+  private static ExternalS3Server server;
   private static RunningNode node;
 
   @BeforeAll
   static void start() throws Exception {
-    server = S3Servers.proxy(Files.createDirectories(temp.resolve("server")));
+    server = ExternalS3Server.startS3Proxy(Files.createDirectories(temp.resolve("server")));
     var data = Files.createDirectories(temp.resolve("data"));
-    var key = Files.writeString(temp.resolve("access"), S3Servers.ACCESS_KEY + "\n");
-    var secret = Files.writeString(temp.resolve("secret"), S3Servers.SECRET_KEY + "\n");
+    var key = Files.writeString(temp.resolve("access"), ExternalS3Server.ACCESS_KEY + "\n");
+    var secret = Files.writeString(temp.resolve("secret"), ExternalS3Server.SECRET_KEY + "\n");
     var toml =
         new StringBuilder(
             "[health]\nunhealthy_threshold = 2\n[health.per_origin_thresholds]\nlocal = 4\n\n");
@@ -56,7 +56,7 @@ class S3OriginsIT {
           secret_key_file = "%s"
 
           """
-              .formatted(i, server.endpoint(), S3Servers.BUCKET, i, key, secret));
+              .formatted(i, server.endpoint(), ExternalS3Server.BUCKET, i, key, secret));
     }
     var file = Files.writeString(temp.resolve("kintsugi.toml"), toml);
     node = RunningNode.start(data, "--config", file.toString());
@@ -69,7 +69,7 @@ class S3OriginsIT {
   }
 
   private static List<Path> shardsOnS3() throws Exception {
-    try (var files = Files.walk(server.bucket())) {
+    try (var files = Files.walk(server.bucketDirectory())) {
       return files
           .filter(path -> path.getFileName().toString().matches("[0-9a-f]{32}\\.[0-9]{2}\\..*"))
           .toList();
@@ -77,61 +77,71 @@ class S3OriginsIT {
   }
 
   @Test
-  void howOftenAnOriginOfAKindMayFailIsConfigured() throws Exception {
-    for (var fall : Map.of("disk-1", 4, "cloud-1", 2).entrySet()) {
-      var health = node.rest().get("/api/v1/origins/" + fall.getKey() + "/health");
-      assertThat(health.path("fall").asInt()).as(health.toString()).isEqualTo(fall.getValue());
+  void appliesFailureThresholdPerOriginKind() throws Exception {
+    for (var threshold : Map.of("disk-1", 4, "cloud-1", 2).entrySet()) {
+      var health = node.rest().get("/api/v1/origins/" + threshold.getKey() + "/health");
+      assertThat(health.path("fall").asInt()).as(health.toString()).isEqualTo(threshold.getValue());
     }
   }
 
   @Test
-  void whatLiesInBucketsIsStoredReadScannedAndHealed() throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  void storesScansAndHealsShardsOnS3() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket(BUCKET);
       for (int i = 0; i < OBJECTS; i++) {
-        store.put(BUCKET, "large-" + i, Store.bytes(i, LARGE_BYTES));
-        store.put(BUCKET, "small-" + i, Store.bytes(100 + i, SMALL_BYTES));
+        store.put(BUCKET, "large-" + i, NodeS3Client.randomBytes(i, LARGE_BYTES));
+        store.put(BUCKET, "small-" + i, NodeS3Client.randomBytes(100 + i, SMALL_BYTES));
       }
-      node.rest().awaitWhole();
+      node.rest().awaitFullRedundancy();
       assertThat(shardsOnS3()).hasSizeGreaterThanOrEqualTo(2 * OBJECTS);
-      assertAllThere(store);
-      assertThat(node.rest().wrong()).isEmpty();
+      assertAllReadable(store);
+      assertThat(node.rest().deepScanIssues()).isEmpty();
 
       var lost = shardsOnS3().stream().limit(3).toList();
       for (var shard : lost) {
         Files.delete(shard);
       }
-      assertThat(node.rest().wrong()).as("found").isNotEmpty();
+      assertThat(node.rest().deepScanIssues()).as("found").isNotEmpty();
       await("healed")
           .atMost(Duration.ofSeconds(60))
-          .untilAsserted(() -> assertThat(node.rest().wrong()).isEmpty());
+          .untilAsserted(() -> assertThat(node.rest().deepScanIssues()).isEmpty());
       assertThat(shardsOnS3()).hasSizeGreaterThanOrEqualTo(2 * OBJECTS);
-      assertAllThere(store);
+      assertAllReadable(store);
     }
-    assertThat(node.tail()).doesNotContain("Signature=", S3Servers.SECRET_KEY + "/");
+    assertThat(node.logTail()).doesNotContain("Signature=", ExternalS3Server.SECRET_KEY + "/");
   }
 
   @Test
   @DisplayName("B1: an unused prefix can be added as an origin at runtime")
-  void aNewPrefixIsTakenIn() throws Exception {
-    var made = node.rest().post("/api/v1/origins", cloud("cloud-3", S3Servers.BUCKET));
-    assertThat(made.path("marker").asText()).as(made.toString()).isEqualTo("ours");
-    var nowhere = cloud("cloud-4", "nowhere");
-    assertThat(node.rest().refused("POST", "/api/v1/origins", nowhere, 503)).contains("cloud-4");
+  void addsOriginWithNewPrefix() throws Exception {
+    var created =
+        node.rest().post("/api/v1/origins", s3Definition("cloud-3", ExternalS3Server.BUCKET));
+    assertThat(created.path("marker").asText()).as(created.toString()).isEqualTo("ours");
+    var missingBucket = s3Definition("cloud-4", "nowhere");
+    assertThat(node.rest().expectError("POST", "/api/v1/origins", missingBucket, 503))
+        .contains("cloud-4");
   }
 
-  private static String cloud(String id, String bucket) {
+  private static String s3Definition(String id, String bucket) {
     return """
     {"id": "%s", "origin_type": "s3", "endpoint": "%s", "bucket": "%s", "prefix": "%s",
      "path_style": true, "credentials": {"access_key": "%s", "secret_key": "%s"}}
     """
-        .formatted(id, server.endpoint(), bucket, id, S3Servers.ACCESS_KEY, S3Servers.SECRET_KEY);
+        .formatted(
+            id,
+            server.endpoint(),
+            bucket,
+            id,
+            ExternalS3Server.ACCESS_KEY,
+            ExternalS3Server.SECRET_KEY);
   }
 
-  private static void assertAllThere(Store store) {
+  private static void assertAllReadable(NodeS3Client store) {
     for (int i = 0; i < OBJECTS; i++) {
-      assertThat(store.get(BUCKET, "large-" + i)).isEqualTo(Store.bytes(i, LARGE_BYTES));
-      assertThat(store.get(BUCKET, "small-" + i)).isEqualTo(Store.bytes(100 + i, SMALL_BYTES));
+      assertThat(store.get(BUCKET, "large-" + i))
+          .isEqualTo(NodeS3Client.randomBytes(i, LARGE_BYTES));
+      assertThat(store.get(BUCKET, "small-" + i))
+          .isEqualTo(NodeS3Client.randomBytes(100 + i, SMALL_BYTES));
     }
   }
 }

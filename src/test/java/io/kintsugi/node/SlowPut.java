@@ -7,28 +7,28 @@ import java.util.Arrays;
 
 /// Sends a PUT body in two halves and runs an action between them.
 final class SlowPut {
-  private static final int LIMIT_MILLIS = 60_000;
+  private static final int TIMEOUT_MILLIS = 60_000;
 
-  interface Event {
-    void happen() throws Exception;
+  interface Action {
+    void run() throws Exception;
   }
 
   private SlowPut() {}
 
   /// Returns the HTTP status code.
-  static int put(String s3Url, String bucket, String key, byte[] body, Event event)
+  static int put(String s3Url, String bucket, String key, byte[] body, Action midwayAction)
       throws Exception {
     var connection =
-        (HttpURLConnection) HalfPut.presigned(s3Url, bucket, key).toURL().openConnection();
+        (HttpURLConnection) RawPutRequest.presignUrl(s3Url, bucket, key).toURL().openConnection();
     connection.setRequestMethod("PUT");
     connection.setDoOutput(true);
-    connection.setReadTimeout(LIMIT_MILLIS);
+    connection.setReadTimeout(TIMEOUT_MILLIS);
     connection.setFixedLengthStreamingMode(body.length);
     int half = body.length / 2;
     try (var out = connection.getOutputStream()) {
       out.write(body, 0, half);
       out.flush();
-      event.happen();
+      midwayAction.run();
       send(out, Arrays.copyOfRange(body, half, body.length));
     } catch (IOException e) {
       // The node may respond and close the connection before the body is complete.

@@ -25,61 +25,62 @@ public final class SmallDisks implements AutoCloseable {
           + " echo mounted; exec cat";
 
   /// Users other than root also need a user namespace.
-  private static final List<List<String>> WAYS = List.of(List.of("-m"), List.of("-r", "-m"));
+  private static final List<List<String>> UNSHARE_OPTIONS =
+      List.of(List.of("-m"), List.of("-r", "-m"));
 
   private final Path directory;
   private final Process holder;
-  private final boolean asAnotherUser;
+  private final boolean inUserNamespace;
 
-  private SmallDisks(Path directory, Process holder, boolean asAnotherUser) {
+  private SmallDisks(Path directory, Process holder, boolean inUserNamespace) {
     this.directory = directory;
     this.holder = holder;
-    this.asAnotherUser = asAnotherUser;
+    this.inUserNamespace = inUserNamespace;
   }
 
   /// Mounts `disk-1` to `disk-<count>` in a directory.
   public static SmallDisks mount(Path directory, int count, long bytesEach) throws IOException {
-    var places = new ArrayList<String>();
+    var mountPoints = new ArrayList<String>();
     for (int disk = 1; disk <= count; disk++) {
-      places.add(Files.createDirectories(directory.resolve("disk-" + disk)).toString());
+      mountPoints.add(Files.createDirectories(directory.resolve("disk-" + disk)).toString());
     }
-    var refusals = new ArrayList<String>();
-    for (var way : WAYS) {
+    var errors = new ArrayList<String>();
+    for (var options : UNSHARE_OPTIONS) {
       var command = new ArrayList<>(List.of("unshare"));
-      command.addAll(way);
+      command.addAll(options);
       command.addAll(List.of("--propagation", "private", "sh", "-c", MOUNT, "" + bytesEach));
-      command.addAll(places);
+      command.addAll(mountPoints);
       var holder = new ProcessBuilder(command).redirectErrorStream(true).start();
-      var said = holder.inputReader(StandardCharsets.UTF_8).readLine();
-      if ("mounted".equals(said)) {
-        return new SmallDisks(directory, holder, way.contains("-r"));
+      var output = holder.inputReader(StandardCharsets.UTF_8).readLine();
+      if ("mounted".equals(output)) {
+        return new SmallDisks(directory, holder, options.contains("-r"));
       }
       holder.destroyForcibly();
-      refusals.add(String.join(" ", command.subList(0, 3)) + ": " + said);
+      errors.add(String.join(" ", command.subList(0, 3)) + ": " + output);
     }
     throw new AssertionError(
-        "Cannot mount tmpfs; run as root or enable user namespaces: " + refusals);
+        "Cannot mount tmpfs; run as root or enable user namespaces: " + errors);
   }
 
   /// Returns the arguments that run a command inside the namespace.
-  List<String> through(Path workDirectory) {
-    var words = new ArrayList<>(List.of("nsenter", "-t", "" + holder.pid(), "-m"));
-    if (asAnotherUser) {
-      words.addAll(List.of("-U", "--preserve-credentials"));
+  List<String> commandPrefix(Path workDirectory) {
+    var args = new ArrayList<>(List.of("nsenter", "-t", "" + holder.pid(), "-m"));
+    if (inUserNamespace) {
+      args.addAll(List.of("-U", "--preserve-credentials"));
     }
-    words.addAll(List.of("sh", "-c", "cd \"$0\" && exec \"$@\"", workDirectory.toString()));
-    return words;
+    args.addAll(List.of("sh", "-c", "cd \"$0\" && exec \"$@\"", workDirectory.toString()));
+    return args;
   }
 
   /// Replaces a disk with a new, empty file system.
   public void swap(int disk) throws IOException, InterruptedException {
-    var words = through(directory);
-    words.addAll(
-        List.of("sh", "-c", "umount \"$0\" && mount -t tmpfs tmpfs \"$0\"", "" + place(disk)));
-    var swapping = new ProcessBuilder(words).redirectErrorStream(true).start();
-    var said = new String(swapping.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-    if (swapping.waitFor() != 0) {
-      throw new AssertionError("Cannot replace the disk: " + said);
+    var args = commandPrefix(directory);
+    args.addAll(
+        List.of("sh", "-c", "umount \"$0\" && mount -t tmpfs tmpfs \"$0\"", "" + mountPoint(disk)));
+    var process = new ProcessBuilder(args).redirectErrorStream(true).start();
+    var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    if (process.waitFor() != 0) {
+      throw new AssertionError("Cannot replace the disk: " + output);
     }
   }
 
@@ -89,33 +90,33 @@ public final class SmallDisks implements AutoCloseable {
     for (int disk = 1; disk <= count; disk++) {
       toml.append(
           "[[origins]]\nid = \"disk-%d\"\npath = \"%s\"\nreserve_bytes = %d\n"
-              .formatted(disk, place(disk), reserveBytes));
+              .formatted(disk, mountPoint(disk), reserveBytes));
     }
     Files.writeString(data.resolve("kintsugi.toml"), toml);
-    return RunningNode.start(data, through(data));
+    return RunningNode.start(data, commandPrefix(data));
   }
 
   /// Returns a disk's path inside the namespace.
-  Path place(int disk) {
+  Path mountPoint(int disk) {
     return directory.resolve("disk-" + disk);
   }
 
   /// Translates a path inside the namespace to one that this process can access.
-  Path inside(Path path) {
+  Path hostPath(Path path) {
     return Path.of("/proc/" + holder.pid() + "/root" + path);
   }
 
-  public Path inside(int disk) {
-    return inside(place(disk));
+  public Path hostPath(int disk) {
+    return hostPath(mountPoint(disk));
   }
 
   /// Fills a disk until only `leaveBytes` are free.
   void fill(int disk, long leaveBytes) throws IOException {
-    var filler = inside(disk).resolve(FILLER);
+    var filler = hostPath(disk).resolve(FILLER);
     try (var file =
         FileChannel.open(filler, StandardOpenOption.CREATE, StandardOpenOption.APPEND)) {
       for (int bytes = CHUNK_BYTES; bytes >= PAGE_BYTES; bytes /= 2) {
-        append(file, bytes);
+        appendUntilFull(file, bytes);
       }
     }
     try (var file = FileChannel.open(filler, StandardOpenOption.WRITE)) {
@@ -123,7 +124,7 @@ public final class SmallDisks implements AutoCloseable {
     }
   }
 
-  private static void append(FileChannel file, int bytes) throws IOException {
+  private static void appendUntilFull(FileChannel file, int bytes) throws IOException {
     try {
       while (file.write(ByteBuffer.allocate(bytes)) > 0) {}
     } catch (IOException e) {
@@ -135,12 +136,12 @@ public final class SmallDisks implements AutoCloseable {
 
   /// Undoes [#fill].
   void free(int disk) throws IOException {
-    Files.deleteIfExists(inside(disk).resolve(FILLER));
+    Files.deleteIfExists(hostPath(disk).resolve(FILLER));
   }
 
   /// Returns the total size of a disk's shard files, including partial ones.
   long shardBytes(int disk) throws IOException {
-    try (var paths = Files.walk(inside(disk).resolve("objects"))) {
+    try (var paths = Files.walk(hostPath(disk).resolve("objects"))) {
       long bytes = 0;
       for (var path : paths.filter(Files::isRegularFile).toList()) {
         bytes += Files.size(path);
@@ -149,7 +150,7 @@ public final class SmallDisks implements AutoCloseable {
     }
   }
 
-  void awaitMoreThan(int disk, long bytes) {
+  void awaitShardBytesAbove(int disk, long bytes) {
     await("shards on disk-" + disk)
         .atMost(Duration.ofSeconds(60))
         .pollInterval(Duration.ofMillis(10))

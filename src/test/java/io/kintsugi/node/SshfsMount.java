@@ -18,23 +18,23 @@ import java.util.concurrent.TimeUnit;
 /// mount hangs.
 public final class SshfsMount implements AutoCloseable {
   private static final String SERVER = "/usr/lib/openssh/sftp-server";
-  private static final int PIECE_BYTES = 64 * 1024;
+  private static final int CHUNK_BYTES = 64 * 1024;
   private static final int POLL_MILLIS = 20;
-  private static final int POLLS_MAX = 500;
+  private static final int MAX_POLLS = 500;
 
   private final Path directory;
   private final Path path;
   private final Process server;
   private final Process client;
-  private final DelayQueue<Piece> responses = new DelayQueue<>();
+  private final DelayQueue<DelayedChunk> responses = new DelayQueue<>();
   private volatile long delayMillis;
 
   /// Server output to deliver later. An empty chunk marks the end of the stream.
-  private static final class Piece implements Delayed {
+  private static final class DelayedChunk implements Delayed {
     private final byte[] bytes;
     private final long dueNanos;
 
-    Piece(byte[] bytes, long dueNanos) {
+    DelayedChunk(byte[] bytes, long dueNanos) {
       this.bytes = bytes;
       this.dueNanos = dueNanos;
     }
@@ -50,7 +50,7 @@ public final class SshfsMount implements AutoCloseable {
 
     @Override
     public int compareTo(Delayed other) {
-      return Long.compare(dueNanos, ((Piece) other).dueNanos);
+      return Long.compare(dueNanos, ((DelayedChunk) other).dueNanos);
     }
   }
 
@@ -69,9 +69,9 @@ public final class SshfsMount implements AutoCloseable {
                 path.toString())
             .redirectError(log("client"))
             .start();
-    Thread.ofPlatform().daemon().name("sshfs-asks").start(this::ask);
-    Thread.ofPlatform().daemon().name("sshfs-takes").start(this::take);
-    Thread.ofPlatform().daemon().name("sshfs-answers").start(this::answer);
+    Thread.ofPlatform().daemon().name("sshfs-asks").start(this::forwardRequests);
+    Thread.ofPlatform().daemon().name("sshfs-takes").start(this::queueResponses);
+    Thread.ofPlatform().daemon().name("sshfs-answers").start(this::forwardResponses);
     awaitMount();
   }
 
@@ -89,7 +89,7 @@ public final class SshfsMount implements AutoCloseable {
   }
 
   /// Delays every subsequent response.
-  public void slow(long millis) {
+  public void setDelay(long millis) {
     delayMillis = millis;
   }
 
@@ -112,14 +112,14 @@ public final class SshfsMount implements AutoCloseable {
   }
 
   private void awaitMount() throws IOException, InterruptedException {
-    for (int i = 0; i < POLLS_MAX && !isMounted(); i++) {
+    for (int i = 0; i < MAX_POLLS && !isMounted(); i++) {
       if (client.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
         throw new IOException("sshfs: " + Files.readString(directory.resolve("client.log")));
       }
     }
   }
 
-  private void ask() {
+  private void forwardRequests() {
     try (var from = client.getInputStream();
         var to = server.getOutputStream()) {
       pump(from, to);
@@ -129,32 +129,32 @@ public final class SshfsMount implements AutoCloseable {
   }
 
   private static void pump(InputStream from, OutputStream to) throws IOException {
-    var bytes = new byte[PIECE_BYTES];
+    var bytes = new byte[CHUNK_BYTES];
     for (int read = from.read(bytes); read >= 0; read = from.read(bytes)) {
       to.write(bytes, 0, read);
       to.flush();
     }
   }
 
-  private void take() {
-    var bytes = new byte[PIECE_BYTES];
-    long last = 0;
+  private void queueResponses() {
+    var bytes = new byte[CHUNK_BYTES];
+    long dueNanos = 0;
     try (var from = server.getInputStream()) {
       for (int read = from.read(bytes); read >= 0; read = from.read(bytes)) {
         // Preserve the order when the delay is reduced.
-        last = Math.max(last + 1, System.nanoTime() + delayMillis * 1_000_000);
-        responses.add(new Piece(Arrays.copyOf(bytes, read), last));
+        dueNanos = Math.max(dueNanos + 1, System.nanoTime() + delayMillis * 1_000_000);
+        responses.add(new DelayedChunk(Arrays.copyOf(bytes, read), dueNanos));
       }
     } catch (IOException e) {
       client.destroy();
     }
-    responses.add(new Piece(new byte[0], last + 1));
+    responses.add(new DelayedChunk(new byte[0], dueNanos + 1));
   }
 
-  private void answer() {
+  private void forwardResponses() {
     try (var to = client.getOutputStream()) {
-      for (var piece = responses.take(); piece.bytes().length > 0; piece = responses.take()) {
-        to.write(piece.bytes());
+      for (var chunk = responses.take(); chunk.bytes().length > 0; chunk = responses.take()) {
+        to.write(chunk.bytes());
         to.flush();
       }
     } catch (IOException e) {

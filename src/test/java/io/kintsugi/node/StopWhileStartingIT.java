@@ -17,7 +17,7 @@ class StopWhileStartingIT {
 
   @Test
   @Timeout(120)
-  void aStartThatHangsIsCalledOffAndLeavesNoPostgresBehind(@TempDir Path data) throws Exception {
+  void sigtermCancelsStartupAndStopsPostgres(@TempDir Path data) throws Exception {
     try (var node = RunningNode.start(data)) {
       node.killJvm();
       var address =
@@ -27,7 +27,7 @@ class StopWhileStartingIT {
           var sql = connection.createStatement()) {
         sql.execute("BEGIN; LOCK flyway_schema_history");
         node.beginRestart();
-        while (!isWaitedFor(sql)) {
+        while (!hasLockWaiter(sql)) {
           Thread.sleep(50);
         }
 
@@ -38,7 +38,7 @@ class StopWhileStartingIT {
     }
   }
 
-  private static boolean isWaitedFor(Statement sql) throws SQLException {
+  private static boolean hasLockWaiter(Statement sql) throws SQLException {
     try (var rows = sql.executeQuery("SELECT FROM pg_locks WHERE NOT granted")) {
       return rows.next();
     }

@@ -71,8 +71,8 @@ class StoredDataCompatibilityIT {
 
   @BeforeEach
   void extractFixture() throws Exception {
-    new Command(data)
-        .succeed("tar", "--no-same-owner", "-xzf", FIXTURE.resolve("data.tar.gz").toString());
+    new CommandRunner(data)
+        .runChecked("tar", "--no-same-owner", "-xzf", FIXTURE.resolve("data.tar.gz").toString());
   }
 
   @Test
@@ -89,7 +89,7 @@ class StoredDataCompatibilityIT {
   @Test
   void rebuildsCatalogFromOriginsAlone() throws Exception {
     var original = restoreDump();
-    SchemaMigrator.apply(original);
+    SchemaMigrator.migrate(original);
     var rebuilt = TestPostgres.freshCatalog();
     try (var node = startNode(rebuilt)) {
       var rest = node.rest();
@@ -153,7 +153,7 @@ class StoredDataCompatibilityIT {
   private static void assertReadableAndWritable(RunningNode node) throws Exception {
     assertResponses(node, "rest-journaled.json");
     awaitOriginsHealthy(node.rest());
-    try (var store = new Store(node.s3Url())) {
+    try (var store = new NodeS3Client(node.s3Url())) {
       var inventory = new ArrayList<String>();
       for (var bucket : store.client().listBuckets().buckets()) {
         if (bucket.name().startsWith("tree")) {
@@ -165,9 +165,9 @@ class StoredDataCompatibilityIT {
       }
       assertThat(inventory)
           .containsExactlyInAnyOrderElementsOf(Files.readAllLines(FIXTURE.resolve("objects.tsv")));
-      assertThat(node.rest().wrong()).as("issues found by a deep scan").isEmpty();
+      assertThat(node.rest().deepScanIssues()).as("issues found by a deep scan").isEmpty();
 
-      var content = Store.bytes(1, 200_000);
+      var content = NodeS3Client.randomBytes(1, 200_000);
       for (var bucket : List.of("plain-before", "tree-before")) {
         store.put(bucket, "new", content);
         assertThat(store.get(bucket, "new")).isEqualTo(content);
@@ -175,7 +175,7 @@ class StoredDataCompatibilityIT {
     }
   }
 
-  private static void awaitOriginsHealthy(Rest rest) {
+  private static void awaitOriginsHealthy(NodeRestClient rest) {
     for (var id :
         List.of("disk-before", "disk-after", "files-before", "files-after", "spare-before")) {
       await(id + " healthy")

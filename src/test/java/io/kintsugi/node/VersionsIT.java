@@ -28,7 +28,7 @@ class VersionsIT {
   @TempDir private static Path data;
   private static RunningNode node;
 
-  @TempDir private Path work;
+  @TempDir private Path workDir;
 
   @BeforeAll
   static void startNode() {
@@ -40,20 +40,20 @@ class VersionsIT {
     node.close();
   }
 
-  private static void createBucket(Store store, String bucket) throws Exception {
+  private static void createBucket(NodeS3Client store, String bucket) throws Exception {
     store.createBucket(bucket);
-    var told = node.rest().put("/api/v1/buckets/" + bucket, "{\"versioning\":\"Enabled\"}");
-    assertThat(told.path("versioning").asText()).isEqualTo("Enabled");
+    var response = node.rest().put("/api/v1/buckets/" + bucket, "{\"versioning\":\"Enabled\"}");
+    assertThat(response.path("versioning").asText()).isEqualTo("Enabled");
   }
 
-  private static String put(Store store, String bucket, byte[] body) {
+  private static String put(NodeS3Client store, String bucket, byte[] body) {
     return store
         .client()
         .putObject(b -> b.bucket(bucket).key("k"), RequestBody.fromBytes(body))
         .versionId();
   }
 
-  private static byte[] get(Store store, String bucket, String version) {
+  private static byte[] get(NodeS3Client store, String bucket, String version) {
     return store
         .client()
         .getObjectAsBytes(b -> b.bucket(bucket).key("k").versionId(version))
@@ -61,19 +61,19 @@ class VersionsIT {
   }
 
   @Test
-  void aBrokenShardOfAnOldVersionIsFoundAndMendedLikeAnyOther() throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  void healsNoncurrentVersions() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       createBucket(store, "old-ones");
       var bodies = new ArrayList<byte[]>();
       var ids = new ArrayList<String>();
       for (int i = 0; i < 3; i++) {
-        bodies.add(Store.bytes(40 + i, LARGE_BYTES));
+        bodies.add(NodeS3Client.randomBytes(40 + i, LARGE_BYTES));
         ids.add(put(store, "old-ones", bodies.get(i)));
       }
       store.client().deleteObject(b -> b.bucket("old-ones").key("k"));
-      node.rest().awaitWhole();
-      assertThat(standing("old-ones").path("objects").asInt()).isEqualTo(3);
-      assertThat(standing("old-ones").path("bytes").asInt()).isEqualTo(3 * LARGE_BYTES);
+      node.rest().awaitFullRedundancy();
+      assertThat(durability("old-ones").path("objects").asInt()).isEqualTo(3);
+      assertThat(durability("old-ones").path("bytes").asInt()).isEqualTo(3 * LARGE_BYTES);
 
       for (int i : new int[] {0, 1}) {
         breakTwoShards(ids.get(i));
@@ -83,7 +83,7 @@ class VersionsIT {
           .extracting(issue -> issue.path("version_id").asText())
           .contains(ids.get(0), ids.get(1))
           .doesNotContain(ids.get(2));
-      assertThat(node.rest().wrong()).isEmpty();
+      assertThat(node.rest().deepScanIssues()).isEmpty();
       for (int i = 0; i < 3; i++) {
         assertThat(get(store, "old-ones", ids.get(i))).isEqualTo(bodies.get(i));
         assertThat(shards(ids.get(i))).as("version %s", i).hasSize(8);
@@ -92,10 +92,10 @@ class VersionsIT {
     }
   }
 
-  private static JsonNode standing(String bucket) throws Exception {
-    for (var standing : node.rest().get("/api/v1/standing").path("buckets")) {
-      if (standing.path("bucket").asText().equals(bucket)) {
-        return standing;
+  private static JsonNode durability(String bucket) throws Exception {
+    for (var entry : node.rest().get("/api/v1/standing").path("buckets")) {
+      if (entry.path("bucket").asText().equals(bucket)) {
+        return entry;
       }
     }
     throw new AssertionError("No durability entry for " + bucket);
@@ -103,7 +103,7 @@ class VersionsIT {
 
   /// Returns a version's shard files. Its only segment has the version's id.
   private static List<Path> shards(String version) throws Exception {
-    return new Disk(data)
+    return new NodeShardFiles(data)
         .shards("old-ones", "k").stream()
             .filter(path -> path.getFileName().toString().startsWith(version + "."))
             .toList();
@@ -120,12 +120,12 @@ class VersionsIT {
   }
 
   @Test
-  void theAwsSdkDeletesForGoodOnlyWhatItNames() throws Exception {
-    try (var store = new Store(node.s3Url())) {
+  void awsSdkPermanentlyDeletesOnlyGivenVersion() throws Exception {
+    try (var store = new NodeS3Client(node.s3Url())) {
       var s3 = store.client();
       createBucket(store, "sdk-versions");
-      var first = put(store, "sdk-versions", Store.bytes(1, 1_000));
-      var second = put(store, "sdk-versions", Store.bytes(2, 300_000));
+      var first = put(store, "sdk-versions", NodeS3Client.randomBytes(1, 1_000));
+      var second = put(store, "sdk-versions", NodeS3Client.randomBytes(2, 300_000));
       var marker = s3.deleteObject(b -> b.bucket("sdk-versions").key("k")).versionId();
       assertThatThrownBy(
               () -> s3.headObject(b -> b.bucket("sdk-versions").key("k").versionId(marker)))
@@ -137,7 +137,7 @@ class VersionsIT {
               .sourceVersionId(first)
               .destinationBucket("sdk-versions")
               .destinationKey("k"));
-      assertThat(store.get("sdk-versions", "k")).isEqualTo(Store.bytes(1, 1_000));
+      assertThat(store.get("sdk-versions", "k")).isEqualTo(NodeS3Client.randomBytes(1, 1_000));
       assertThatThrownBy(() -> s3.deleteBucket(b -> b.bucket("sdk-versions")))
           .isInstanceOfSatisfying(
               S3Exception.class,
@@ -148,7 +148,8 @@ class VersionsIT {
           .isInstanceOfSatisfying(
               S3Exception.class,
               e -> assertThat(e.awsErrorDetails().errorCode()).isEqualTo("NoSuchVersion"));
-      assertThat(get(store, "sdk-versions", second)).isEqualTo(Store.bytes(2, 300_000));
+      assertThat(get(store, "sdk-versions", second))
+          .isEqualTo(NodeS3Client.randomBytes(2, 300_000));
       var listed = s3.listObjectVersionsPaginator(b -> b.bucket("sdk-versions").maxKeys(1));
       listed.stream()
           .forEach(page -> {
@@ -166,10 +167,10 @@ class VersionsIT {
   }
 
   @Test
-  void theAwsCliSeesWhatItOverwroteAndDeleted() throws Exception {
-    var clients = new Clients(node, work);
-    var there = List.of("--bucket", "cli-versions", "--key", "a b");
-    try (var store = new Store(node.s3Url())) {
+  void awsCliListsOverwrittenAndDeletedVersions() throws Exception {
+    var clients = new ExternalS3Clients(node, workDir);
+    var target = List.of("--bucket", "cli-versions", "--key", "a b");
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket("cli-versions");
       clients.aws(
           "s3api",
@@ -179,45 +180,46 @@ class VersionsIT {
           "Status=Enabled");
       store.put("cli-versions", "a b", "one".getBytes(StandardCharsets.UTF_8));
       store.put("cli-versions", "a b", "two".getBytes(StandardCharsets.UTF_8));
-      var deleted = JSON.readTree(clients.aws(api("delete-object", there)));
+      var deleted = JSON.readTree(clients.aws(api("delete-object", target)));
       assertThat(deleted.path("DeleteMarker").asBoolean()).isTrue();
       var listed =
           JSON.readTree(clients.aws("s3api", "list-object-versions", "--bucket=cli-versions"));
       assertThat(listed.path("Versions")).hasSize(2);
       assertThat(listed.at("/DeleteMarkers/0/VersionId")).isEqualTo(deleted.path("VersionId"));
       var first = listed.at("/Versions/1/VersionId").asText();
-      var file = work.resolve("one");
-      clients.aws(api("get-object", there, "--version-id", first, file.toString()));
+      var file = workDir.resolve("one");
+      clients.aws(api("get-object", target, "--version-id", first, file.toString()));
       assertThat(file).hasContent("one");
-      clients.aws(api("delete-object", there, "--version-id", deleted.path("VersionId").asText()));
+      clients.aws(api("delete-object", target, "--version-id", deleted.path("VersionId").asText()));
       assertThat(store.get("cli-versions", "a b")).asString().isEqualTo("two");
     }
   }
 
-  private static String[] api(String call, List<String> object, String... more) {
-    var words = new ArrayList<>(List.of("s3api", call));
-    words.addAll(object);
-    words.addAll(List.of(more));
-    return words.toArray(String[]::new);
+  private static String[] api(String call, List<String> object, String... extraArgs) {
+    var args = new ArrayList<>(List.of("s3api", call));
+    args.addAll(object);
+    args.addAll(List.of(extraArgs));
+    return args.toArray(String[]::new);
   }
 
   @Test
-  void rcloneSetsItListsOldVersionsAndCleansThemUp() throws Exception {
-    var clients = new Clients(node, work);
-    try (var store = new Store(node.s3Url())) {
+  void rcloneEnablesVersioningAndCleansUp() throws Exception {
+    var clients = new ExternalS3Clients(node, workDir);
+    try (var store = new NodeS3Client(node.s3Url())) {
       store.createBucket("rclone-versions");
-      var there = "kintsugi:rclone-versions";
-      assertThat(clients.rclone("backend", "versioning", there)).contains("Unversioned");
-      assertThat(clients.rclone("backend", "versioning", there, "Enabled")).contains("Enabled");
+      var target = "kintsugi:rclone-versions";
+      assertThat(clients.rclone("backend", "versioning", target)).contains("Unversioned");
+      assertThat(clients.rclone("backend", "versioning", target, "Enabled")).contains("Enabled");
       store.put("rclone-versions", "file.txt", "one".getBytes(StandardCharsets.UTF_8));
       store.put("rclone-versions", "file.txt", "second".getBytes(StandardCharsets.UTF_8));
-      assertThat(clients.rclone("lsf", there).lines()).containsExactly("file.txt");
-      var versions = clients.rclone("lsf", "--s3-versions", there).lines().toList();
+      assertThat(clients.rclone("lsf", target).lines()).containsExactly("file.txt");
+      var versions = clients.rclone("lsf", "--s3-versions", target).lines().toList();
       assertThat(versions).hasSize(2).contains("file.txt");
       var old = versions.stream().filter(name -> name.contains("-v")).findFirst().orElseThrow();
-      assertThat(clients.rclone("cat", "--s3-versions", there + "/" + old)).isEqualTo("one");
-      clients.rclone("backend", "cleanup-hidden", there);
-      assertThat(clients.rclone("lsf", "--s3-versions", there).lines()).containsExactly("file.txt");
+      assertThat(clients.rclone("cat", "--s3-versions", target + "/" + old)).isEqualTo("one");
+      clients.rclone("backend", "cleanup-hidden", target);
+      assertThat(clients.rclone("lsf", "--s3-versions", target).lines())
+          .containsExactly("file.txt");
       assertThat(store.get("rclone-versions", "file.txt")).asString().isEqualTo("second");
     }
   }

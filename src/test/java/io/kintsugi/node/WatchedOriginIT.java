@@ -15,7 +15,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Tests external deletion of shards from a watched origin (B8).
 @ExtendWith(NodeLogs.class)
 class WatchedOriginIT {
-  private static final Duration LIMIT = Duration.ofMinutes(1);
+  private static final Duration TIMEOUT = Duration.ofMinutes(1);
   private static final String BUCKET = "photos";
 
   @TempDir private static Path data;
@@ -23,7 +23,7 @@ class WatchedOriginIT {
   /// Excludes files of abandoned writes.
   private static List<Path> shards() throws Exception {
     var watched = data.resolve("origins/disk-1");
-    return new Disk(data)
+    return new NodeShardFiles(data)
         .shards(BUCKET).values().stream()
             .flatMap(List::stream)
             .filter(shard -> shard.startsWith(watched))
@@ -32,23 +32,21 @@ class WatchedOriginIT {
 
   @Test
   @DisplayName("B8: an externally deleted shard is healed without a scan or read")
-  void whatOthersRemoveIsMended() throws Exception {
+  void healsExternallyDeletedShards() throws Exception {
     try (var node = RunningNode.start(data);
-        var store = new Store(node.s3Url())) {
+        var store = new NodeS3Client(node.s3Url())) {
       node.rest().patch("/api/v1/origins/disk-1", "{\"watch\":\"true\"}");
       store.createBucket(BUCKET);
       for (int i = 0; i < 10; i++) {
-        store.put(BUCKET, "photo-" + i, Store.bytes(i, 500_000));
+        store.put(BUCKET, "photo-" + i, NodeS3Client.randomBytes(i, 500_000));
       }
-      node.rest().awaitWhole();
+      node.rest().awaitFullRedundancy();
       var before = shards();
       assertThat(before).isNotEmpty();
       for (var shard : before) {
         Files.delete(shard);
       }
-      await("all shards rebuilt")
-          .atMost(LIMIT)
-          .until(() -> shards().size() >= before.size());
+      await("all shards rebuilt").atMost(TIMEOUT).until(() -> shards().size() >= before.size());
       assertThat(node.rest().get("/admin/scan").path("scans")).isEmpty();
       node.rest().patch("/api/v1/origins/disk-1", "{\"watch\":\"false\"}");
     }

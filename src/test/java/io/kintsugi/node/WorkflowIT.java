@@ -41,7 +41,7 @@ class WorkflowIT {
   @TempDir private static Path data;
   private static RunningNode node;
 
-  @TempDir private Path work;
+  @TempDir private Path workDir;
 
   /// One command of the script and its output.
   private record Step(String scanId, String healId, String command, String output) {}
@@ -53,8 +53,7 @@ class WorkflowIT {
         probe.setReuseAddress(true);
         probe.bind(new java.net.InetSocketAddress(InetAddress.getLoopbackAddress(), port));
       } catch (IOException e) {
-        throw new AssertionError(
-            "The workflow needs a port that is in use: " + port, e);
+        throw new AssertionError("The workflow needs a port that is in use: " + port, e);
       }
     }
     node =
@@ -69,50 +68,52 @@ class WorkflowIT {
 
   @ParameterizedTest
   @CsvSource({"ipv4, 5", "ipv6, 5"})
-  void theWorkflowOfTheSeedWorksAsWritten(String family, int watchSeconds) throws Exception {
+  void specifiedWorkflowRunsVerbatim(String family, int watchSeconds) throws Exception {
     breakOneDataShard();
     var steps = run(family, watchSeconds);
-    assertSystemStarted(json(step(steps, "curl -X POST http://localhost:9000/admin/system/start")));
+    assertSystemStarted(
+        json(outputOf(steps, "curl -X POST http://localhost:9000/admin/system/start")));
     var scanId = steps.getLast().scanId();
     var healId = steps.getLast().healId();
     assertThat(scanId).matches("scan-[0-9]+");
     assertThat(healId).matches("heal-[0-9]+");
-    assertProgressShown(screen(step(steps, "watch \"curl -s http://localhost:9000/admin/scan")));
+    assertProgressShown(
+        screen(outputOf(steps, "watch \"curl -s http://localhost:9000/admin/scan")));
     assertScan(node.rest().scan(scanId), scanId);
-    assertIssue(json(step(steps, "jq '.data.issues[]'")));
+    assertIssue(json(outputOf(steps, "jq '.data.issues[]'")));
     assertHealShown(
-        screen(step(steps, "watch \"curl -s http://localhost:9000/admin/heal")), healId);
+        screen(outputOf(steps, "watch \"curl -s http://localhost:9000/admin/heal")), healId);
     assertHeal(node.rest().awaitHeal(healId), healId);
-    assertMetrics(json(step(steps, "jq '.data.metrics'")));
+    assertMetrics(json(outputOf(steps, "jq '.data.metrics'")));
     assertPrometheus(
-        step(steps, "curl -s http://localhost:9000/metrics/prometheus").replace("\r", ""));
-    assertThat(node.rest().wrong()).isEmpty();
+        outputOf(steps, "curl -s http://localhost:9000/metrics/prometheus").replace("\r", ""));
+    assertThat(node.rest().deepScanIssues()).isEmpty();
   }
 
   private static void breakOneDataShard() throws Exception {
-    try (var store = new Store(node.s3Url())) {
+    try (var store = new NodeS3Client(node.s3Url())) {
       if (store.client().listBuckets().buckets().isEmpty()) {
         store.createBucket(BUCKET);
-        store.put(BUCKET, OBJECT, Store.bytes(1, OBJECT_BYTES));
+        store.put(BUCKET, OBJECT, NodeS3Client.randomBytes(1, OBJECT_BYTES));
       }
     }
-    node.rest().awaitWhole();
-    var shards = new Disk(data).shards(BUCKET, OBJECT);
+    node.rest().awaitFullRedundancy();
+    var shards = new NodeShardFiles(data).shards(BUCKET, OBJECT);
     assertThat(shards).hasSize(8);
     Files.delete(shards.get(2));
   }
 
   private List<Step> run(String family, int watchSeconds) throws Exception {
-    Files.writeString(work.resolve(".curlrc"), family + "\n");
+    Files.writeString(workDir.resolve(".curlrc"), family + "\n");
     var script = resource("workflow.sh");
     var printed =
-        new Command(work)
-            .with("BASH_ENV", resource("terminal.sh").toString())
-            .with("CURL_HOME", work.toString())
-            .with("WATCH_SECONDS", Integer.toString(watchSeconds))
-            .with("TERM", "xterm")
-            .with("SHELL", "/bin/sh")
-            .succeed(
+        new CommandRunner(workDir)
+            .withEnv("BASH_ENV", resource("terminal.sh").toString())
+            .withEnv("CURL_HOME", workDir.toString())
+            .withEnv("WATCH_SECONDS", Integer.toString(watchSeconds))
+            .withEnv("TERM", "xterm")
+            .withEnv("SHELL", "/bin/sh")
+            .runChecked(
                 "script", "-qec", "stty rows 200 cols 250; bash '" + script + "'", "/dev/null");
     var steps = new ArrayList<Step>();
     var found = STEP.matcher(printed);
@@ -124,7 +125,7 @@ class WorkflowIT {
   }
 
   private Path resource(String name) throws IOException {
-    var file = work.resolve(name);
+    var file = workDir.resolve(name);
     try (var in = WorkflowIT.class.getResourceAsStream("/workflow/" + name)) {
       assertThat(in).as(name).isNotNull();
       if (in != null) {
@@ -135,7 +136,7 @@ class WorkflowIT {
   }
 
   /// Joins all matches, because the script's last command is traced twice.
-  private static String step(List<Step> steps, String command) {
+  private static String outputOf(List<Step> steps, String command) {
     var printed =
         steps.stream()
             .filter(step -> step.command().startsWith(command))
@@ -266,7 +267,7 @@ class WorkflowIT {
 
   /// Checks the complete responses, of which the script extracts only one field.
   @org.junit.jupiter.api.Test
-  void theAnswersBehindThePipesAreTheSeedsToo() throws Exception {
+  void fullResponsesMatchSpecification() throws Exception {
     breakOneDataShard();
     var scan =
         node.rest()

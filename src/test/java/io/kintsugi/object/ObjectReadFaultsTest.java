@@ -9,7 +9,7 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.FailureCode;
-import io.kintsugi.object.FakeOrigin.Fault;
+import io.kintsugi.object.ObjectFakeOrigin.Fault;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Objects;
@@ -19,36 +19,38 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests reads with missing, corrupt, unreachable and slow shards (A5, A6, F2; T9, T14, T16).
-class ObjectReadFaultsTest extends InHouse {
+class ObjectReadFaultsTest extends ObjectTestBase {
   /// A6: any m faults leave the object readable.
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
-  void anyTwoFaultsLeaveEveryByte(long seed) {
+  void toleratesAnyTwoFaults(long seed) {
     var random = new Random(seed);
     int size =
         random.nextBoolean() ? 1 + random.nextInt(131_072) : 131_073 + random.nextInt(4 * STRIPE);
-    var body = House.random(seed, size);
-    house.put("k", body);
-    var segment = house.segment("k", 0);
+    var body = ObjectFixture.randomBytes(seed, size);
+    fixture.put("k", body);
+    var segment = fixture.segment("k", 0);
     var indexes = new ArrayList<>(segment.locations());
     Collections.shuffle(indexes, random);
     int damaged = 0;
-    for (var at : indexes.subList(0, 2)) {
-      damaged += harm(segment, at, random.nextInt(7)) ? 1 : 0;
+    for (var location : indexes.subList(0, 2)) {
+      damaged += injectFault(segment, location, random.nextInt(7)) ? 1 : 0;
     }
-    assertWhole("k", body);
-    assertThat(house.catalog.damages).hasSizeLessThanOrEqualTo(damaged);
-    assertWhole("k", body);
+    assertContent("k", body);
+    assertThat(fixture.catalog.damages).hasSizeLessThanOrEqualTo(damaged);
+    assertContent("k", body);
   }
 
   /// Returns true if the fault damages the shard instead of making it unreachable.
-  private boolean harm(Segment segment, ShardLocation at, int kind) {
-    var origin = house.origin(at.originId());
+  private boolean injectFault(Segment segment, ShardLocation location, int kind) {
+    var origin = fixture.origin(location.originId());
     switch (kind) {
       case 0 -> origin.fault = Fault.GONE;
-      case 1 -> house.flip(segment, at.index(), 4096 + 64);
+      case 1 -> fixture.flipBit(segment, location.index(), 4096 + 64);
       case 2 ->
-          origin.files.put(House.name(segment, at), house.file(segment, at).getBuffer(0, 4100));
+          origin.files.put(
+              ObjectFixture.shardName(segment, location),
+              fixture.shardFile(segment, location).getBuffer(0, 4100));
       case 3 -> origin.fault = Fault.UNREACHABLE;
       case 4 -> origin.fault = Fault.READ_HANGS;
       case 5 -> origin.fault = Fault.READ_BREAKS;
@@ -58,172 +60,177 @@ class ObjectReadFaultsTest extends InHouse {
   }
 
   @Test
-  void aShardThatStallsInMidStreamIsReplaced() {
-    var body = House.random(3, 4 * STRIPE);
-    house.put("k", body);
-    var at = house.segment("k", 0).locations().get(1);
-    house.origin(at.originId()).fault = Fault.READ_STALLS;
-    assertWhole("k", body);
+  void replacesShardThatStallsMidStream() {
+    var body = ObjectFixture.randomBytes(3, 4 * STRIPE);
+    fixture.put("k", body);
+    var location = fixture.segment("k", 0).locations().get(1);
+    fixture.origin(location.originId()).fault = Fault.READ_STALLS;
+    assertContent("k", body);
     assertNoDamage();
   }
 
   /// One block in a hundred is read from the second replica. The origins are slower than the
   /// reader, so several blocks of one replica are pending at once.
   @Test
-  void copiesTakeTurnsAndNoByteIsMissed() {
-    house.catalog.layout = new ErasureLayout(1, 1);
-    var body = House.random(7, 200 * 262_080);
-    house.put("k", body);
-    house.origins.forEach(origin -> origin.pieceMillis = 1);
+  void switchingReplicasLosesNoData() {
+    fixture.catalog.layout = new ErasureLayout(1, 1);
+    var body = ObjectFixture.randomBytes(7, 200 * 262_080);
+    fixture.put("k", body);
+    fixture.origins.forEach(origin -> origin.chunkDelayMillis = 1);
     for (int i = 0; i < 4; i++) {
-      assertWhole("k", body);
+      assertContent("k", body);
     }
   }
 
   @Test
-  void damageOfEveryKindIsReportedOnce() {
-    var body = House.random(3, 3 * STRIPE);
-    house.put("k", body);
-    var segment = house.segment("k", 0);
-    house.flip(segment, 0, 4096 + 200);
-    house.flip(segment, 0, 4096 + 262_144 + 200);
+  void reportsEachDamagedShardOnce() {
+    var body = ObjectFixture.randomBytes(3, 3 * STRIPE);
+    fixture.put("k", body);
+    var segment = fixture.segment("k", 0);
+    fixture.flipBit(segment, 0, 4096 + 200);
+    fixture.flipBit(segment, 0, 4096 + 262_144 + 200);
     var missing = segment.locations().get(2);
-    house.origin(missing.originId()).files.clear();
-    assertWhole("k", body);
+    fixture.origin(missing.originId()).files.clear();
+    assertContent("k", body);
     // A long read reports damage before it ends.
-    house.awaitUntil(() -> house.catalog.damages.size() > 1 && !house.catalog.hints.isEmpty());
-    assertThat(house.catalog.damages)
+    fixture.awaitUntil(
+        () -> fixture.catalog.damages.size() > 1 && !fixture.catalog.healEvents.isEmpty());
+    assertThat(fixture.catalog.damages)
         .extracting(Damage::shardIndex, Damage::evidence, Damage::attemptId)
         .containsExactlyInAnyOrder(
             tuple(0, ShardStatus.CORRUPT, segment.locations().get(0).attemptId()),
             tuple(2, ShardStatus.MISSING, missing.attemptId()));
-    assertThat(house.catalog.reports).allMatch(report -> report.cause().equals("read"));
-    assertThat(house.catalog.hints.getFirst().cause()).isEqualTo("read");
+    assertThat(fixture.catalog.reports).allMatch(report -> report.cause().equals("read"));
+    assertThat(fixture.catalog.healEvents.getFirst().cause()).isEqualTo("read");
   }
 
   /// Each stripe tolerates two corrupt blocks in any shards.
   @Test
-  void everyShardMayHaveABadBlockInAnotherStripe() {
-    var body = House.random(4, 3 * STRIPE);
-    house.put("k", body);
-    var segment = house.segment("k", 0);
+  void toleratesCorruptionInAllShardsAcrossStripes() {
+    var body = ObjectFixture.randomBytes(4, 3 * STRIPE);
+    fixture.put("k", body);
+    var segment = fixture.segment("k", 0);
     int[][] bad = {{0, 0}, {1, 0}, {2, 1}, {3, 1}, {4, 2}, {0, 2}};
     for (int[] block : bad) {
-      house.flip(segment, block[0], 4096 + block[1] * 262_144 + 500);
+      fixture.flipBit(segment, block[0], 4096 + block[1] * 262_144 + 500);
     }
-    assertWhole("k", body);
+    assertContent("k", body);
   }
 
   @Test
-  void shardsOfAnotherWriteAreNotServed() {
-    var body = House.random(4, 200_000);
-    house.put("k", body);
-    house.put("other", House.random(5, 200_000));
-    var segment = house.segment("k", 0);
-    var other = house.segment("other", 0);
+  void rejectsShardsOfAnotherWrite() {
+    var body = ObjectFixture.randomBytes(4, 200_000);
+    fixture.put("k", body);
+    fixture.put("other", ObjectFixture.randomBytes(5, 200_000));
+    var segment = fixture.segment("k", 0);
+    var other = fixture.segment("other", 0);
     for (int index = 0; index < 2; index++) {
-      var at = segment.locations().get(index);
-      house
-          .origin(at.originId())
+      var location = segment.locations().get(index);
+      fixture
+          .origin(location.originId())
           .files
-          .put(House.name(segment, at), house.file(other, other.locations().get(index)));
+          .put(
+              ObjectFixture.shardName(segment, location),
+              fixture.shardFile(other, other.locations().get(index)));
     }
-    assertWhole("k", body);
-    house.awaitUntil(() -> house.catalog.damages.size() == 2);
+    assertContent("k", body);
+    fixture.awaitUntil(() -> fixture.catalog.damages.size() == 2);
   }
 
   @Test
-  void whatIsLostIsRefusedBeforeItsHead() {
-    house.put("k", House.random(4, 2 * STRIPE));
-    var segment = house.segment("k", 0);
+  void unrecoverableFirstStripeFailsRequest() {
+    fixture.put("k", ObjectFixture.randomBytes(4, 2 * STRIPE));
+    var segment = fixture.segment("k", 0);
     for (int index = 0; index < 3; index++) {
-      house.flip(segment, index, 4096 + 77);
+      fixture.flipBit(segment, index, 4096 + 77);
     }
-    var failure = house.failing(() -> house.getting("k", null, null, null));
+    var failure = fixture.expectFailure(() -> fixture.getAsync("k", null, null, null));
     assertThat(failure.code()).isEqualTo(FailureCode.CORRUPT);
-    house.awaitUntil(() -> house.catalog.damages.size() == 3);
+    fixture.awaitUntil(() -> fixture.catalog.damages.size() == 3);
   }
 
   @Test
-  void whatIsLostFurtherOnBreaksOffAfterGoodBytes() {
-    var body = House.random(4, 6 * STRIPE);
-    house.put("k", body);
-    var segment = house.segment("k", 0);
+  void unrecoverableLaterStripeAbortsStream() {
+    var body = ObjectFixture.randomBytes(4, 6 * STRIPE);
+    fixture.put("k", body);
+    var segment = fixture.segment("k", 0);
     for (int index = 0; index < 3; index++) {
-      house.flip(segment, index, 4096 + 4 * 262_144 + 77);
+      fixture.flipBit(segment, index, 4096 + 4 * 262_144 + 77);
     }
-    var got = house.get("k");
-    assertThat(Objects.requireNonNull(got.broken()).code()).isEqualTo(FailureCode.CORRUPT);
-    assertThat(got.bytes().length()).isLessThanOrEqualTo(4 * STRIPE);
-    assertThat(got.bytes().equals(body.getBuffer(0, got.bytes().length()))).isTrue();
+    var download = fixture.get("k");
+    assertThat(Objects.requireNonNull(download.streamFailure()).code())
+        .isEqualTo(FailureCode.CORRUPT);
+    assertThat(download.bytes().length()).isLessThanOrEqualTo(4 * STRIPE);
+    assertThat(download.bytes().equals(body.getBuffer(0, download.bytes().length()))).isTrue();
   }
 
   @Test
-  void whatCannotBeReachedIsUnavailableAndNotDamaged() {
-    house.put("k", House.random(4, 2 * STRIPE));
-    var segment = house.segment("k", 0);
+  void unreachableShardsAreNotReportedAsDamaged() {
+    fixture.put("k", ObjectFixture.randomBytes(4, 2 * STRIPE));
+    var segment = fixture.segment("k", 0);
     for (int index = 0; index < 3; index++) {
-      house.origin(segment.locations().get(index).originId()).fault = Fault.UNREACHABLE;
+      fixture.origin(segment.locations().get(index).originId()).fault = Fault.UNREACHABLE;
     }
-    var failure = house.failing(() -> house.getting("k", null, null, null));
+    var failure = fixture.expectFailure(() -> fixture.getAsync("k", null, null, null));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertNoDamage();
   }
 
   @Test
-  void aShardThatMovedMeanwhileIsNotMissing() {
-    var body = House.random(4, 1000);
-    house.put("k", body);
-    house.catalog.forgetFinds();
-    var entry = Objects.requireNonNull(house.catalog.entry("k"));
-    house.catalog.beforeSecondFind = () -> Rows.moveAll(house, "k", entry);
-    for (var at : entry.segments().getFirst().locations()) {
-      house.origin(at.originId()).fault = Fault.GONE;
+  void followsConcurrentlyMovedShards() {
+    var body = ObjectFixture.randomBytes(4, 1000);
+    fixture.put("k", body);
+    fixture.catalog.resetFindCount();
+    var entry = Objects.requireNonNull(fixture.catalog.entry("k"));
+    fixture.catalog.beforeSecondFind = () -> ShardLocationEdits.moveAll(fixture, "k", entry);
+    for (var location : entry.segments().getFirst().locations()) {
+      fixture.origin(location.originId()).fault = Fault.GONE;
     }
-    assertWhole("k", body);
+    assertContent("k", body);
     assertNoDamage();
   }
 
   @Test
-  void shardsThatDidNotLandOrWereReplacedAreNotTried() {
-    var body = House.random(4, 1000);
-    house.put("k", body);
-    var entry = Objects.requireNonNull(house.catalog.entry("k"));
+  void skipsNonDurableShardsAndReplacedOrigins() {
+    var body = ObjectFixture.randomBytes(4, 1000);
+    fixture.put("k", body);
+    var entry = Objects.requireNonNull(fixture.catalog.entry("k"));
     var segment = entry.segments().getFirst();
-    var rows = new ArrayList<>(segment.locations());
-    var first = rows.get(0);
-    rows.set(
+    var locations = new ArrayList<>(segment.locations());
+    var first = locations.get(0);
+    locations.set(
         0, new ShardLocation(0, first.attemptId(), first.originId(), first.incarnation(), false));
-    var second = rows.get(1);
-    rows.set(
+    var second = locations.get(1);
+    locations.set(
         1, new ShardLocation(1, second.attemptId(), second.originId(), "00000000000000ff", true));
-    house.catalog.replace("k", Rows.withLocations(entry, rows));
+    fixture.catalog.replace("k", ShardLocationEdits.withLocations(entry, locations));
     int before = reads(first) + reads(second);
-    assertWhole("k", body);
+    assertContent("k", body);
     assertThat(reads(first) + reads(second)).isEqualTo(before);
     assertNoDamage();
   }
 
-  private int reads(ShardLocation at) {
-    return house.origin(at.originId()).reads.get();
+  private int reads(ShardLocation location) {
+    return fixture.origin(location.originId()).reads.get();
   }
 
   @Test
-  void aReaderThatStopsStopsTheOrigins() {
-    house.put("k", House.random(4, 24 * STRIPE));
-    long before = house.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum();
-    assertThat(house.on(() -> house.stoppingAfterFirst("k"))).isLessThan(STRIPE);
-    house.awaitUntil(() -> house.origins.stream().allMatch(origin -> origin.open.get() == 0));
-    long sent = house.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum() - before;
+  void cancellingReadStopsOriginStreams() {
+    fixture.put("k", ObjectFixture.randomBytes(4, 24 * STRIPE));
+    long before = fixture.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum();
+    assertThat(fixture.call(() -> fixture.cancelAfterFirstBuffer("k"))).isLessThan(STRIPE);
+    fixture.awaitUntil(
+        () -> fixture.origins.stream().allMatch(origin -> origin.openReads.get() == 0));
+    long sent = fixture.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum() - before;
     assertThat(sent).isLessThan(14L * STRIPE);
   }
 
   @Test
-  void aSlowReaderHoldsTheOriginsBack() {
-    house.put("k", House.random(4, 20 * STRIPE));
-    long before = house.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum();
-    house.on(() -> house.pausingAfterFirst("k"));
-    long sent = house.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum() - before;
+  void slowReaderAppliesBackpressureToOrigins() {
+    fixture.put("k", ObjectFixture.randomBytes(4, 20 * STRIPE));
+    long before = fixture.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum();
+    fixture.call(() -> fixture.pauseAfterFirstBuffer("k"));
+    long sent = fixture.origins.stream().mapToLong(origin -> origin.sentBytes.get()).sum() - before;
     assertThat(sent).isLessThan(12L * STRIPE);
   }
 }

@@ -9,7 +9,7 @@ import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
-import io.kintsugi.object.FakeOrigin.Fault;
+import io.kintsugi.object.ObjectFakeOrigin.Fault;
 import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import java.time.Instant;
@@ -22,204 +22,210 @@ import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests writes with failing bodies, origins and catalog (F2).
-class ObjectWriteFaultsTest extends InHouse {
+class ObjectWriteFaultsTest extends ObjectTestBase {
   @Test
-  void aBodyOfAnotherSizeLeavesNothing() {
-    var body = House.random(4, 300_000);
-    for (long announced : new long[] {0, 299_999, 300_001}) {
+  void rejectsBodyOfWrongSize() {
+    var body = ObjectFixture.randomBytes(4, 300_000);
+    for (long declaredSize : new long[] {0, 299_999, 300_001}) {
       var failure =
-          house.failing(() -> house.putting("k", body, announced, WritePrecondition.NONE));
+          fixture.expectFailure(
+              () -> fixture.putAsync("k", body, declaredSize, WritePrecondition.NONE));
       assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
     }
-    assertThat(house.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.commits).isEmpty();
   }
 
   @Test
-  void aSenderThatGoesAwayLeavesNothing() {
-    var body = House.random(4, 300_000);
-    var failure = house.failing(() -> house.aborting("k", body, 300_000));
+  void abortedBodyStoresNothing() {
+    var body = ObjectFixture.randomBytes(4, 300_000);
+    var failure = fixture.expectFailure(() -> fixture.putAndAbort("k", body, 300_000));
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
-    house.on(() -> house.later(200));
-    assertThat(house.catalog.commits).isEmpty();
-    assertThat(house.origins).allMatch(origin -> origin.files.isEmpty());
+    fixture.call(() -> fixture.delay(200));
+    assertThat(fixture.catalog.commits).isEmpty();
+    assertThat(fixture.origins).allMatch(origin -> origin.files.isEmpty());
   }
 
   @Test
-  void aPutFailsWhenTooManyOriginsDo() {
-    house.origins.forEach(origin -> origin.fault = Fault.WRITE_REFUSED);
+  void failsWhenTooManyOriginsFail() {
+    fixture.origins.forEach(origin -> origin.fault = Fault.WRITE_REFUSED);
     assertThat(failingPut(200_000).code()).isEqualTo(FailureCode.UNAVAILABLE);
-    house.origins.forEach(origin -> origin.fault = Fault.FULL);
+    fixture.origins.forEach(origin -> origin.fault = Fault.FULL);
     assertThat(failingPut(2 * STRIPE).code()).isEqualTo(FailureCode.STORAGE_ERROR);
-    assertThat(house.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.commits).isEmpty();
   }
 
   @Test
-  void shortageKeepsParityAndNarrowsData() {
-    house.origins.subList(4, 7).forEach(origin -> origin.placed = false);
-    var body = House.random(1, 2 * STRIPE);
-    house.put("k", body);
-    assertThat(house.segment("k", 0).layout()).isEqualTo(new ErasureLayout(2, 2));
-    assertWhole("k", body);
-    house.catalog.onShortage = "refuse";
-    house.on(() -> house.later(1_100));
+  void originShortageReducesDataShardsOnly() {
+    fixture.origins.subList(4, 7).forEach(origin -> origin.selectable = false);
+    var body = ObjectFixture.randomBytes(1, 2 * STRIPE);
+    fixture.put("k", body);
+    assertThat(fixture.segment("k", 0).layout()).isEqualTo(new ErasureLayout(2, 2));
+    assertContent("k", body);
+    fixture.catalog.onShortage = "refuse";
+    fixture.call(() -> fixture.delay(1_100));
     assertThat(failingPut(2 * STRIPE).code()).isEqualTo(FailureCode.UNAVAILABLE);
-    house.catalog.onShortage = "degrade";
-    house.on(() -> house.later(1_100));
-    house.origins.subList(2, 7).forEach(origin -> origin.placed = false);
+    fixture.catalog.onShortage = "degrade";
+    fixture.call(() -> fixture.delay(1_100));
+    fixture.origins.subList(2, 7).forEach(origin -> origin.selectable = false);
     assertThat(failingPut(2 * STRIPE).code()).isEqualTo(FailureCode.UNAVAILABLE);
   }
 
   @Test
-  void aCommitWithoutAnAnswerIsAskedForAgain() {
-    house.catalog.mishaps.add(FakeCatalog.Mishap.ANSWER_LOST);
-    var body = House.random(1, 1000);
-    house.put("k", body);
-    assertThat(house.catalog.commits).hasSize(2);
-    assertThat(house.catalog.commits.get(0)).isEqualTo(house.catalog.commits.get(1));
-    assertWhole("k", body);
+  void retriesCommitAfterLostResponse() {
+    fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.RESPONSE_LOST);
+    var body = ObjectFixture.randomBytes(1, 1000);
+    fixture.put("k", body);
+    assertThat(fixture.catalog.commits).hasSize(2);
+    assertThat(fixture.catalog.commits.get(0)).isEqualTo(fixture.catalog.commits.get(1));
+    assertContent("k", body);
   }
 
   @Test
-  void aCommitThatIsRefusedIsNotAskedForAgain() {
-    house.catalog.mishaps.add(FakeCatalog.Mishap.REFUSED);
+  void doesNotRetryRejectedCommit() {
+    fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.REFUSED);
     assertThat(failingPut(10).code()).isEqualTo(FailureCode.PRECONDITION_FAILED);
-    assertThat(house.catalog.commits).hasSize(1);
+    assertThat(fixture.catalog.commits).hasSize(1);
   }
 
   @Test
-  void aCommitWhoseOutcomeStaysUnknownHoldsItsLowWater() throws Exception {
-    house.catalog.leaseMillis = 3_000;
-    redeploy(SETTINGS);
-    for (int asked = 0; asked < 3; asked++) {
-      house.catalog.mishaps.add(FakeCatalog.Mishap.SILENT);
+  void unknownCommitOutcomeBlocksLowWaterMark() throws Exception {
+    fixture.catalog.leaseMillis = 3_000;
+    redeploy(CONFIG);
+    for (int attempt = 0; attempt < 3; attempt++) {
+      fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.HANGS);
     }
     assertThat(failingPut(10).code()).isEqualTo(FailureCode.TIMEOUT);
-    assertThat(house.catalog.commits).hasSizeGreaterThan(1);
-    var unknown = house.catalog.commits.getFirst().sessionId();
-    house.catalog.mishaps.clear();
-    house.put("k", House.random(1, 10));
-    assertThat(house.catalog.commits.getLast().sessionId()).isNotEqualTo(unknown);
-    assertThat(house.catalog.renewals)
+    assertThat(fixture.catalog.commits).hasSizeGreaterThan(1);
+    var unknown = fixture.catalog.commits.getFirst().sessionId();
+    fixture.catalog.commitFaults.clear();
+    fixture.put("k", ObjectFixture.randomBytes(1, 10));
+    assertThat(fixture.catalog.commits.getLast().sessionId()).isNotEqualTo(unknown);
+    assertThat(fixture.catalog.renewals)
         .filteredOn(renewal -> renewal.sessionId().equals(unknown))
         .isNotEmpty()
-        .allMatch(renewal -> renewal.lowWater() == 1);
+        .allMatch(renewal -> renewal.lowWatermark() == 1);
   }
 
   @Test
   @DisplayName("F6: a PUT abandoned during a slow flush is not committed")
-  void aPutThatNobodyWaitsForIsNotCommitted() {
-    house.origins.forEach(origin -> origin.flushMillis = 500);
+  void doesNotCommitAbandonedPut() {
+    fixture.origins.forEach(origin -> origin.flushMillis = 500);
     var failure =
-        house.failing(() ->
-            house.forsaking(
+        fixture.expectFailure(() ->
+            fixture.putAndAbandon(
                 "k",
-                House.random(1, 1000),
-                () -> house.origins.stream().anyMatch(origin -> !origin.requests.isEmpty())));
+                ObjectFixture.randomBytes(1, 1000),
+                () -> fixture.origins.stream().anyMatch(origin -> !origin.batchSizes.isEmpty())));
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
-    assertThat(house.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.commits).isEmpty();
   }
 
   @Test
   @DisplayName("F6: a PUT abandoned during a catalog outage is not retried")
-  void aCommitThatNobodyWaitsForIsNotAskedForAgain() {
-    house.catalog.mishaps.add(FakeCatalog.Mishap.SILENT);
-    var old = House.random(1, 1000);
+  void doesNotRetryAbandonedCommit() {
+    fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.HANGS);
+    var old = ObjectFixture.randomBytes(1, 1000);
     var failure =
-        house.failing(() -> house.forsaking("k", old, () -> !house.catalog.commits.isEmpty()));
+        fixture.expectFailure(
+            () -> fixture.putAndAbandon("k", old, () -> !fixture.catalog.commits.isEmpty()));
     assertThat(failure.code()).as("the commit outcome is unknown").isEqualTo(FailureCode.TIMEOUT);
-    assertThat(house.catalog.commits).hasSize(1);
+    assertThat(fixture.catalog.commits).hasSize(1);
   }
 
   @Test
   @DisplayName("F6: a self-copy does not undo a concurrent overwrite")
-  void aCopyOntoItselfGivesWayToWhatIsNewer() throws Exception {
-    var fresh = House.random(2, 700);
-    house.put("k", House.random(1, 500));
-    house.put("fresh", fresh);
-    house.origins.forEach(origin -> {
+  void selfCopyPreservesConcurrentOverwrite() throws Exception {
+    var fresh = ObjectFixture.randomBytes(2, 700);
+    fixture.put("k", ObjectFixture.randomBytes(1, 500));
+    fixture.put("fresh", fresh);
+    fixture.origins.forEach(origin -> {
       origin.flushMillis = 300;
-      origin.requests.clear();
+      origin.batchSizes.clear();
     });
     var info = new ObjectInfo(0, "", "image/png", Map.of(), Map.of(), Instant.EPOCH);
     var copied =
-        house.on(() -> {
-          var copying = house.copying("k", "k", null, info);
-          return house
-              .until(() -> house.origins.stream().anyMatch(o -> !o.requests.isEmpty()), 1500)
+        fixture.call(() -> {
+          var copying = fixture.copyAsync("k", "k", null, info);
+          return fixture
+              .pollUntil(
+                  () -> fixture.origins.stream().anyMatch(o -> !o.batchSizes.isEmpty()), 1500)
               .compose(_ -> {
-                house.catalog.replace("k", requireNonNull(house.catalog.entry("fresh")));
+                fixture.catalog.replace("k", requireNonNull(fixture.catalog.entry("fresh")));
                 return copying;
               });
         });
     assertThat(copied.info().etag()).isEqualTo(md5(fresh));
     assertThat(copied.info().contentType()).isEqualTo("image/png");
-    assertWhole("k", fresh);
+    assertContent("k", fresh);
   }
 
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   @DisplayName("F6: an abandoned copy is not committed")
-  void aCopyThatNobodyWaitsForIsNotCommitted(boolean part) {
-    house.put("from", House.random(1, 1000));
+  void doesNotCommitAbandonedCopy(boolean part) {
+    fixture.put("from", ObjectFixture.randomBytes(1, 1000));
     var failure =
-        house.failing(() -> {
+        fixture.expectFailure(() -> {
           Future<?> copy =
-              part ? house.copyingPart("from", 0, 9) : house.copying("from", "whole", null, null);
-          house
+              part
+                  ? fixture.copyPartAsync("from", 0, 9)
+                  : fixture.copyAsync("from", "whole", null, null);
+          fixture
               .env()
               .bus()
-              .publish(ObjectContract.COPY_FORSAKEN, new ObjectContract.CopyForsaken("whole"));
+              .publish(ObjectContract.COPY_ABANDONED, new ObjectContract.CopyAbandoned("whole"));
           return copy;
         });
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
-    assertThat(house.catalog.commits).hasSize(1);
+    assertThat(fixture.catalog.commits).hasSize(1);
   }
 
   @Test
-  void aSizeThatNoSegmentCanHaveTakesNoRoomForGood() throws Exception {
-    var endless = new DataPathConfig(1L << 42, 400, 3_000, 150, 200, 131_072, 2_000);
-    redeploy(endless, 1_000_000);
-    house.failing(() -> house.putting("k", House.random(1, 10), 1L << 41, WritePrecondition.NONE));
-    house.put("k", House.random(1, 10));
+  void oversizedSegmentDoesNotLeakMemoryPermit() throws Exception {
+    var hugeSegments = new DataPathConfig(1L << 42, 400, 3_000, 150, 200, 131_072, 2_000);
+    redeploy(hugeSegments, 1_000_000);
+    fixture.expectFailure(() ->
+        fixture.putAsync("k", ObjectFixture.randomBytes(1, 10), 1L << 41, WritePrecondition.NONE));
+    fixture.put("k", ObjectFixture.randomBytes(1, 10));
   }
 
   @Test
-  void whoFindsNoRoomIsToldToSlowDown() throws Exception {
-    redeploy(SETTINGS, 1_000_000);
-    var body = House.random(1, STRIPE);
+  void rejectsWriteWhenMemoryIsExhausted() throws Exception {
+    redeploy(CONFIG, 1_000_000);
+    var body = ObjectFixture.randomBytes(1, STRIPE);
     var failure =
-        house.failing(() -> {
+        fixture.expectFailure(() -> {
           // This write never ends, so it keeps its memory permit.
-          house.stuck("stuck", body, body.length() + 1L);
-          return house.putting("k", body, body.length(), WritePrecondition.NONE);
+          fixture.putWithoutEnd("stuck", body, body.length() + 1L);
+          return fixture.putAsync("k", body, body.length(), WritePrecondition.NONE);
         });
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(failure.detail("what")).isEqualTo("slow-down");
   }
 
   @Test
-  void aLostSessionIsFollowedByANewOne() {
-    house.catalog.mishaps.add(FakeCatalog.Mishap.SESSION_CLOSED);
+  void replacesLostSession() {
+    fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.SESSION_CLOSED);
     assertThat(failingPut(10).code()).isEqualTo(FailureCode.UNAVAILABLE);
-    var first = house.catalog.commits.getFirst().sessionId();
-    house.put("k", House.random(1, 10));
-    assertThat(house.catalog.commits.getLast().sessionId()).isNotEqualTo(first);
+    var first = fixture.catalog.commits.getFirst().sessionId();
+    fixture.put("k", ObjectFixture.randomBytes(1, 10));
+    assertThat(fixture.catalog.commits.getLast().sessionId()).isNotEqualTo(first);
   }
 
   @Test
-  void aSessionIsRenewedAndLowWaterWaitsForWhatIsUnderWay() throws Exception {
-    house.catalog.leaseMillis = 2_000;
-    redeploy(SETTINGS);
-    house.put("k", House.random(1, 10));
-    house.origins.forEach(origin -> origin.fault = Fault.FLUSH_HANGS);
-    int before = house.catalog.renewals.size();
-    house.on(() -> {
-      house.putting("slow", House.random(1, 10), 10, WritePrecondition.NONE);
+  void renewalKeepsLowWaterMarkAtPendingWrite() throws Exception {
+    fixture.catalog.leaseMillis = 2_000;
+    redeploy(CONFIG);
+    fixture.put("k", ObjectFixture.randomBytes(1, 10));
+    fixture.origins.forEach(origin -> origin.fault = Fault.FLUSH_HANGS);
+    int before = fixture.catalog.renewals.size();
+    fixture.call(() -> {
+      fixture.putAsync("slow", ObjectFixture.randomBytes(1, 10), 10, WritePrecondition.NONE);
       return Future.succeededFuture();
     });
-    house.awaitUntil(() -> house.catalog.renewals.size() > before + 2);
+    fixture.awaitUntil(() -> fixture.catalog.renewals.size() > before + 2);
     // The first PUT used ids 1 to 4, and the pending one has reserved id 5.
-    assertThat(house.catalog.renewals.getLast().lowWater()).isEqualTo(5);
+    assertThat(fixture.catalog.renewals.getLast().lowWatermark()).isEqualTo(5);
   }
 
   @ParameterizedTest
@@ -233,22 +239,25 @@ class ObjectWriteFaultsTest extends InHouse {
         "FLUSH_HANGS",
         "WRITE_BREAKS"
       })
-  void oneOriginThatTakesNoBytesDoesNotStopAPut(Fault fault) {
-    house.origins.get(2).fault = fault;
+  void toleratesOneFailingOrigin(Fault fault) {
+    fixture.origins.get(2).fault = fault;
     for (int size : new int[] {5, 6 * STRIPE}) {
-      var body = House.random(size, size);
-      house.catalog.hints.clear();
-      house.put("k", body);
-      var unlanded = house.segment("k", 0).locations().stream().filter(at -> !at.landed()).toList();
-      assertWhole("k", body);
+      var body = ObjectFixture.randomBytes(size, size);
+      fixture.catalog.healEvents.clear();
+      fixture.put("k", body);
+      var notDurable =
+          fixture.segment("k", 0).locations().stream()
+              .filter(location -> !location.durable())
+              .toList();
+      assertContent("k", body);
       if ((fault != Fault.WRITE_STALLS && fault != Fault.WRITE_BREAKS) || size > 5) {
         boolean used =
-            house.segment("k", 0).locations().stream()
-                .anyMatch(at -> at.originId().equals("disk-2"));
-        assertThat(unlanded)
+            fixture.segment("k", 0).locations().stream()
+                .anyMatch(location -> location.originId().equals("disk-2"));
+        assertThat(notDurable)
             .extracting(ShardLocation::originId)
             .isEqualTo(used ? List.of("disk-2") : List.of());
-        assertThat(house.catalog.hints).hasSize(used ? 1 : 0);
+        assertThat(fixture.catalog.healEvents).hasSize(used ? 1 : 0);
       }
     }
   }

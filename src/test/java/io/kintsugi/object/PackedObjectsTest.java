@@ -6,7 +6,7 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
-import io.kintsugi.object.FakeOrigin.Fault;
+import io.kintsugi.object.ObjectFakeOrigin.Fault;
 import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -19,214 +19,226 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests batching and failure isolation for small objects stored in packs.
-class PackedObjectsTest extends InHouse {
-  private static final int SMALL_MAX = 131_072;
+class PackedObjectsTest extends ObjectTestBase {
+  private static final int MAX_PACKED_BYTES = 131_072;
 
-  private static final long SHUNNED_NANOS = 1_800_000_000;
+  private static final long MIN_AVOID_NANOS = 1_800_000_000;
 
-  private List<Segment> putTogether(int count, int size) {
-    house.on(() -> {
+  private List<Segment> putConcurrently(int count, int size) {
+    fixture.call(() -> {
       var puts = new ArrayList<Future<?>>();
       for (int i = 0; i < count; i++) {
-        puts.add(house.putting("k" + i, House.random(i, size), size, WritePrecondition.NONE));
+        puts.add(
+            fixture.putAsync(
+                "k" + i, ObjectFixture.randomBytes(i, size), size, WritePrecondition.NONE));
       }
       return Future.all(puts);
     });
     var segments = new ArrayList<Segment>();
     for (int i = 0; i < count; i++) {
-      segments.add(house.segment("k" + i, 0));
+      segments.add(fixture.segment("k" + i, 0));
     }
     return segments;
   }
 
-  private int questions() {
-    return house.origins.stream().mapToInt(origin -> origin.requests.size()).sum();
+  private int batchCount() {
+    return fixture.origins.stream().mapToInt(origin -> origin.batchSizes.size()).sum();
   }
 
   private Set<String> origins(Segment segment) {
     var ids = new HashSet<String>();
-    segment.locations().forEach(at -> ids.add(at.originId()));
+    segment.locations().forEach(location -> ids.add(location.originId()));
     return ids;
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 4_096, 131_071, 131_072})
-  void aSmallObjectLiesInPacks(int size) {
-    var body = House.random(size, size);
-    house.put("k", body);
-    var segment = house.segment("k", 0);
+  void storesSmallObjectInPacks(int size) {
+    var body = ObjectFixture.randomBytes(size, size);
+    fixture.put("k", body);
+    var segment = fixture.segment("k", 0);
     assertThat(segment.locations()).hasSize(3);
-    for (var at : segment.locations()) {
-      var packed = Objects.requireNonNull(at.packed());
+    for (var location : segment.locations()) {
+      var packed = Objects.requireNonNull(location.packed());
       assertThat(packed)
-          .isEqualTo(house.origin(at.originId()).records.get(House.name(segment, at)));
+          .isEqualTo(
+              fixture
+                  .origin(location.originId())
+                  .records
+                  .get(ObjectFixture.shardName(segment, location)));
       assertThat(packed.sizeBytes()).isEqualTo(segment.shardBytes() - 4096 + 128);
     }
-    assertWhole("k", body);
+    assertContent("k", body);
     assertNoDamage();
   }
 
   @Test
-  void aLargerObjectHasFilesOfItsOwn() {
-    house.put("k", House.random(1, SMALL_MAX + 1));
-    assertThat(house.segment("k", 0).locations())
+  void storesLargerObjectInStandaloneFiles() {
+    fixture.put("k", ObjectFixture.randomBytes(1, MAX_PACKED_BYTES + 1));
+    assertThat(fixture.segment("k", 0).locations())
         .extracting(ShardLocation::packed)
         .containsOnlyNulls();
-    assertThat(questions()).isZero();
+    assertThat(batchCount()).isZero();
   }
 
   @Test
-  void packsCanBeSwitchedOff() throws Exception {
-    redeploy(SETTINGS.withoutPacks());
-    var body = House.random(1, 100);
-    house.put("k", body);
-    assertThat(house.segment("k", 0).locations())
+  void packsCanBeDisabled() throws Exception {
+    redeploy(CONFIG.withoutPacks());
+    var body = ObjectFixture.randomBytes(1, 100);
+    fixture.put("k", body);
+    assertThat(fixture.segment("k", 0).locations())
         .extracting(ShardLocation::packed)
         .containsOnlyNulls();
-    assertWhole("k", body);
+    assertContent("k", body);
   }
 
   @Test
-  void anOriginWithoutPacksKeepsFiles() {
-    house.origins.forEach(origin -> origin.packs = origin.id.endsWith("1"));
+  void originWithoutPackSupportStoresFiles() {
+    fixture.origins.forEach(origin -> origin.packs = origin.id.endsWith("1"));
     for (int i = 0; i < 3; i++) {
-      var body = House.random(i, 5_000);
-      house.put("k", body);
-      assertThat(house.segment("k", 0).locations())
-          .allMatch(at -> at.landed() && (at.packed() == null) != at.originId().endsWith("1"));
-      assertWhole("k", body);
+      var body = ObjectFixture.randomBytes(i, 5_000);
+      fixture.put("k", body);
+      assertThat(fixture.segment("k", 0).locations())
+          .allMatch(location ->
+              location.durable()
+                  && (location.packed() == null) != location.originId().endsWith("1"));
+      assertContent("k", body);
     }
   }
 
   @Test
-  void thoseUnderWayTogetherShareQuestions() {
+  void batchesConcurrentWrites() {
     // A slow flush ensures that all other writes queue behind the first, even on a slow machine.
-    house.origins.forEach(origin -> origin.flushMillis = 1_000);
-    var segments = putTogether(40, 4_000);
+    fixture.origins.forEach(origin -> origin.flushMillis = 1_000);
+    var segments = putConcurrently(40, 4_000);
     assertThat(segments)
-        .allMatch(segment -> segment.locations().stream().allMatch(ShardLocation::landed));
-    assertThat(house.origins.stream().flatMap(origin -> origin.requests.stream()))
+        .allMatch(segment -> segment.locations().stream().allMatch(ShardLocation::durable));
+    assertThat(fixture.origins.stream().flatMap(origin -> origin.batchSizes.stream()))
         .as("records across all batches")
         .satisfies(
             counts -> assertThat(counts.stream().mapToInt(Integer::intValue).sum()).isEqualTo(120));
-    assertThat(house.origins)
+    assertThat(fixture.origins)
         .as("one initial batch and one for the remaining records")
-        .allMatch(origin -> origin.requests.size() <= 2);
+        .allMatch(origin -> origin.batchSizes.size() <= 2);
     for (int i = 0; i < 40; i++) {
-      assertWhole("k" + i, House.random(i, 4_000));
+      assertContent("k" + i, ObjectFixture.randomBytes(i, 4_000));
     }
   }
 
   @Test
-  void noQuestionBringsMoreThanFourMebibytes() throws Exception {
-    redeploy(DataPathConfig.USUAL);
-    house.origins.forEach(origin -> origin.flushMillis = 50);
-    putTogether(100, SMALL_MAX);
-    assertThat(house.origins)
-        .allMatch(origin -> origin.requests.stream().allMatch(records -> records <= 31));
-    assertWhole("k99", House.random(99, SMALL_MAX));
+  void limitsBatchToFourMebibytes() throws Exception {
+    redeploy(DataPathConfig.DEFAULT);
+    fixture.origins.forEach(origin -> origin.flushMillis = 50);
+    putConcurrently(100, MAX_PACKED_BYTES);
+    assertThat(fixture.origins)
+        .allMatch(origin -> origin.batchSizes.stream().allMatch(records -> records <= 31));
+    assertContent("k99", ObjectFixture.randomBytes(99, MAX_PACKED_BYTES));
   }
 
   @Test
-  void aRecordThatFailsSpoilsNoOther() {
-    house.origins.forEach(origin -> origin.flushMillis = 20);
-    house.origins.getFirst().failsNextRecord = true;
+  void failedRecordDoesNotFailBatch() {
+    fixture.origins.forEach(origin -> origin.flushMillis = 20);
+    fixture.origins.getFirst().failsNextRecord = true;
     long lost = 0;
     for (int round = 0; round < 20 && lost == 0; round++) {
       lost =
-          putTogether(20, 100).stream()
+          putConcurrently(20, 100).stream()
               .flatMap(segment -> segment.locations().stream())
-              .filter(at -> !at.landed())
+              .filter(location -> !location.durable())
               .count();
-      assertThat(house.catalog.commits).hasSize(20 * (round + 1));
+      assertThat(fixture.catalog.commits).hasSize(20 * (round + 1));
       for (int i = 0; i < 20; i++) {
-        assertWhole("k" + i, House.random(i, 100));
+        assertContent("k" + i, ObjectFixture.randomBytes(i, 100));
       }
-      house.on(() -> house.later(100));
+      fixture.call(() -> fixture.delay(100));
     }
     assertThat(lost).isEqualTo(1);
   }
 
   @Test
-  void anOriginThatFailedIsPassedOverForAWhile() {
-    house.put("k", House.random(1, 10));
-    var bad = house.segment("k", 0).locations().getFirst().originId();
-    house.origin(bad).fault = Fault.WRITE_REFUSED;
-    boolean met = false;
-    long begin = System.nanoTime();
-    for (int i = 0; i < 12 && System.nanoTime() - begin < SHUNNED_NANOS; i++) {
-      house.put("k", House.random(i, 10));
-      boolean used = origins(house.segment("k", 0)).contains(bad);
-      assertThat(met && used).as("used again after it failed").isFalse();
-      met |= used;
+  void temporarilyAvoidsFailedOrigin() {
+    fixture.put("k", ObjectFixture.randomBytes(1, 10));
+    var bad = fixture.segment("k", 0).locations().getFirst().originId();
+    fixture.origin(bad).fault = Fault.WRITE_REFUSED;
+    boolean hasFailed = false;
+    long startNanos = System.nanoTime();
+    for (int i = 0; i < 12 && System.nanoTime() - startNanos < MIN_AVOID_NANOS; i++) {
+      fixture.put("k", ObjectFixture.randomBytes(i, 10));
+      boolean used = origins(fixture.segment("k", 0)).contains(bad);
+      assertThat(hasFailed && used).as("used again after it failed").isFalse();
+      hasFailed |= used;
     }
   }
 
   @Test
-  void whoGoesAwayInMidBodyLeavesNothing() {
-    var body = House.random(4, 5_000);
-    var failure = house.failing(() -> house.aborting("k", body, 9_000));
+  void incompleteBodySendsNoRecords() {
+    var body = ObjectFixture.randomBytes(4, 5_000);
+    var failure = fixture.expectFailure(() -> fixture.putAndAbort("k", body, 9_000));
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
-    var other = house.failing(() -> house.putting("k", body, 4_999, WritePrecondition.NONE));
+    var other =
+        fixture.expectFailure(() -> fixture.putAsync("k", body, 4_999, WritePrecondition.NONE));
     assertThat(other.code()).isEqualTo(FailureCode.INVALID_REQUEST);
-    assertThat(house.failing(() -> house.putting("k", body, 5_001, WritePrecondition.NONE)).code())
+    assertThat(
+            fixture
+                .expectFailure(() -> fixture.putAsync("k", body, 5_001, WritePrecondition.NONE))
+                .code())
         .isEqualTo(FailureCode.INVALID_REQUEST);
-    house.on(() -> house.later(100));
-    assertThat(house.catalog.commits).isEmpty();
-    assertThat(questions()).isZero();
+    fixture.call(() -> fixture.delay(100));
+    assertThat(fixture.catalog.commits).isEmpty();
+    assertThat(batchCount()).isZero();
   }
 
   @Test
-  void nothingIsCommittedThatIsNotFlushed() {
-    house.origins.forEach(origin -> origin.fault = Fault.FLUSH_HANGS);
-    house.on(() -> {
-      house.putting("k", House.random(1, 10), 10, WritePrecondition.NONE);
-      return house.later(700);
+  void doesNotCommitBeforeFlush() {
+    fixture.origins.forEach(origin -> origin.fault = Fault.FLUSH_HANGS);
+    fixture.call(() -> {
+      fixture.putAsync("k", ObjectFixture.randomBytes(1, 10), 10, WritePrecondition.NONE);
+      return fixture.delay(700);
     });
-    assertThat(house.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.commits).isEmpty();
   }
 
   @Test
-  void aBucketThatInsistsRefusesWhenTooFewOriginsCanBeWritten() {
-    house.origins.subList(2, 7).forEach(origin -> origin.placed = false);
+  void rejectsWriteWithTooFewOrigins() {
+    fixture.origins.subList(2, 7).forEach(origin -> origin.selectable = false);
     assertThat(failingPut(10).code()).isEqualTo(FailureCode.UNAVAILABLE);
-    house.origins.get(2).placed = true;
-    var body = House.random(1, 10);
-    house.put("k", body);
-    assertWhole("k", body);
+    fixture.origins.get(2).selectable = true;
+    var body = ObjectFixture.randomBytes(1, 10);
+    fixture.put("k", body);
+    assertContent("k", body);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 64, 4096 + 10, 4096 + 64, 4096 + 64 + 3_999})
-  void aDamagedCopyIsNotServed(int offset) {
-    var body = House.random(7, 4_000);
-    house.put("k", body);
-    var segment = house.segment("k", 0);
+  void doesNotServeCorruptReplica(int offset) {
+    var body = ObjectFixture.randomBytes(7, 4_000);
+    fixture.put("k", body);
+    var segment = fixture.segment("k", 0);
     for (int index = 0; index < 2; index++) {
-      house.flip(segment, index, offset);
+      fixture.flipBit(segment, index, offset);
     }
-    assertWhole("k", body);
+    assertContent("k", body);
     if (offset >= 4096) {
-      house.flip(segment, 2, offset);
-      assertThat(house.failing(() -> house.getting("k", null, null, null)).code())
+      fixture.flipBit(segment, 2, offset);
+      assertThat(fixture.expectFailure(() -> fixture.getAsync("k", null, null, null)).code())
           .isEqualTo(FailureCode.CORRUPT);
-      house.awaitUntil(() -> house.catalog.damages.size() >= 3);
+      fixture.awaitUntil(() -> fixture.catalog.damages.size() >= 3);
     }
   }
 
   @Test
-  void aPackThatIsGoneIsMissingShards() {
-    var body = House.random(7, 4_000);
-    house.put("k", body);
-    var segment = house.segment("k", 0);
-    for (var at : segment.locations().subList(0, 2)) {
-      house.origin(at.originId()).records.clear();
+  void reportsShardsOfMissingPack() {
+    var body = ObjectFixture.randomBytes(7, 4_000);
+    fixture.put("k", body);
+    var segment = fixture.segment("k", 0);
+    for (var location : segment.locations().subList(0, 2)) {
+      fixture.origin(location.originId()).records.clear();
     }
-    assertWhole("k", body);
+    assertContent("k", body);
     var last = segment.locations().get(2);
-    house.origin(last.originId()).records.clear();
-    assertThat(house.failing(() -> house.getting("k", null, null, null)).code())
+    fixture.origin(last.originId()).records.clear();
+    assertThat(fixture.expectFailure(() -> fixture.getAsync("k", null, null, null)).code())
         .isEqualTo(FailureCode.CORRUPT);
-    house.awaitUntil(() -> house.catalog.damages.size() >= 3);
+    fixture.awaitUntil(() -> fixture.catalog.damages.size() >= 3);
   }
 }

@@ -63,14 +63,14 @@ final class FaultyDriver extends ForwardingDriver {
   /// Listing errors by directory.
   final Map<String, DriverError> onDirectory = new ConcurrentHashMap<>();
 
-  final Set<String> untold = ConcurrentHashMap.newKeySet();
+  final Set<String> namesWithoutAttributes = ConcurrentHashMap.newKeySet();
 
   private final AtomicInteger hanging = new AtomicInteger();
 
-  private final AtomicInteger breaks = new AtomicInteger();
+  private final AtomicInteger disconnects = new AtomicInteger();
 
   /// Reads that cover this offset fail in every file; -1 disables it.
-  volatile long badSpot = -1;
+  volatile long badSectorOffset = -1;
 
   final AtomicInteger flushes = new AtomicInteger();
 
@@ -81,21 +81,21 @@ final class FaultyDriver extends ForwardingDriver {
 
   final AtomicInteger closedReads = new AtomicInteger();
 
-  final AtomicInteger closedUnderWay = new AtomicInteger();
+  final AtomicInteger closedDuringRead = new AtomicInteger();
 
   FaultyDriver(Path root) {
     super(new LocalDriver(root));
   }
 
-  private static void raise(@Nullable DriverError fault) throws DriverException {
-    if (fault != null) {
-      throw new DriverException(fault);
+  private static void throwIfSet(@Nullable DriverError error) throws DriverException {
+    if (error != null) {
+      throw new DriverException(error);
     }
   }
 
   /// Invalidates all open read handles, like a server restart.
-  void breakOpenFiles() {
-    breaks.incrementAndGet();
+  void disconnect() {
+    disconnects.incrementAndGet();
   }
 
   void awaitHanging() {
@@ -106,8 +106,8 @@ final class FaultyDriver extends ForwardingDriver {
     awaitThat(() -> closedReads.get() >= count);
   }
 
-  private static void awaitThat(Callable<Boolean> holds) {
-    Awaitility.await().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(1)).until(holds);
+  private static void awaitThat(Callable<Boolean> condition) {
+    Awaitility.await().pollDelay(Duration.ZERO).pollInterval(Duration.ofMillis(1)).until(condition);
   }
 
   private void await(@Nullable CountDownLatch latch) {
@@ -126,32 +126,32 @@ final class FaultyDriver extends ForwardingDriver {
   @Override
   public List<String> list(String directory) throws DriverException {
     lists.incrementAndGet();
-    raise(onRead);
-    raise(onList.poll());
-    raise(onDirectory.get(directory));
+    throwIfSet(onRead);
+    throwIfSet(onList.poll());
+    throwIfSet(onDirectory.get(directory));
     return super.list(directory);
   }
 
   @Override
   public Page list(String directory, String after, int limit) throws DriverException {
-    raise(onDirectory.get(directory));
+    throwIfSet(onDirectory.get(directory));
     var page = super.list(directory, after, limit);
-    return new Page(page.entries().stream().map(this::told).toList(), page.next());
+    return new Page(page.entries().stream().map(this::maskAttributes).toList(), page.next());
   }
 
-  private Entry told(Entry entry) {
-    return untold.contains(entry.name())
-        ? new Entry(entry.name(), Kind.UNTOLD, 0, Instant.EPOCH, null)
+  private Entry maskAttributes(Entry entry) {
+    return namesWithoutAttributes.contains(entry.name())
+        ? new Entry(entry.name(), Kind.UNREADABLE, 0, Instant.EPOCH, null)
         : entry;
   }
 
   @Override
-  public Writing createNew(String name, long sizeBytes) throws DriverException {
+  public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
     var file = super.createNew(name, sizeBytes);
-    return new Writing() {
+    return new WriteHandle() {
       @Override
       public void write(ByteBuffer bytes) throws DriverException {
-        raise(onWrite);
+        throwIfSet(onWrite);
         file.write(bytes);
       }
 
@@ -164,8 +164,8 @@ final class FaultyDriver extends ForwardingDriver {
       public void flush() throws DriverException {
         fileFlushes.incrementAndGet();
         delay(flushDelayMillis);
-        raise(onWrite);
-        raise(onFileFlush.poll());
+        throwIfSet(onWrite);
+        throwIfSet(onFileFlush.poll());
         file.flush();
         var after = afterFileFlush;
         if (after != null) {
@@ -186,14 +186,14 @@ final class FaultyDriver extends ForwardingDriver {
   }
 
   @Override
-  public Appending createAppending(String name) throws DriverException {
-    raise(onWrite);
+  public AppendHandle createAppending(String name) throws DriverException {
+    throwIfSet(onWrite);
     var file = super.createAppending(name);
     created.incrementAndGet();
-    return new Appending() {
+    return new AppendHandle() {
       @Override
       public void write(ByteBuffer bytes, long position) throws DriverException {
-        raise(onWrite);
+        throwIfSet(onWrite);
         file.write(bytes, position);
       }
 
@@ -201,8 +201,8 @@ final class FaultyDriver extends ForwardingDriver {
       public void flush() throws DriverException {
         await(hangOnFlush);
         flushes.incrementAndGet();
-        raise(onWrite);
-        raise(onFlush.poll());
+        throwIfSet(onWrite);
+        throwIfSet(onFlush.poll());
         file.flush();
         afterPackFlush.run();
       }
@@ -216,12 +216,12 @@ final class FaultyDriver extends ForwardingDriver {
   }
 
   @Override
-  public Reading openRead(String name) throws DriverException {
+  public ReadHandle openRead(String name) throws DriverException {
     return open(name, () -> super.openRead(name));
   }
 
   @Override
-  public Reading openUncached(String name) throws DriverException {
+  public ReadHandle openUncached(String name) throws DriverException {
     return open(name, () -> super.openUncached(name));
   }
 
@@ -232,17 +232,17 @@ final class FaultyDriver extends ForwardingDriver {
     }
   }
 
-  private interface Open {
-    Reading call() throws DriverException;
+  private interface Opener {
+    ReadHandle call() throws DriverException;
   }
 
-  private Reading open(String name, Open how) throws DriverException {
-    raise(onRead);
+  private ReadHandle open(String name, Opener opener) throws DriverException {
+    throwIfSet(onRead);
     opened.incrementAndGet();
-    var file = how.call();
-    var underWay = new AtomicInteger();
-    int openedAt = breaks.get();
-    return new Reading() {
+    var file = opener.call();
+    var activeReads = new AtomicInteger();
+    int openedAt = disconnects.get();
+    return new ReadHandle() {
       @Override
       public long sizeBytes() throws DriverException {
         return file.sizeBytes();
@@ -251,25 +251,26 @@ final class FaultyDriver extends ForwardingDriver {
       @Override
       public int read(ByteBuffer target, long position) throws DriverException {
         reads.incrementAndGet();
-        underWay.incrementAndGet();
+        activeReads.incrementAndGet();
         try {
           await(hangOnRead);
           delay(readDelayMillis);
-          raise(onRead);
-          raise(breaks.get() == openedAt ? null : new DriverError.Disconnected(name, "closed"));
-          if (badSpot >= position && badSpot < position + target.remaining()) {
-            raise(new DriverError.Io(name, "Input/output error"));
+          throwIfSet(onRead);
+          throwIfSet(
+              disconnects.get() == openedAt ? null : new DriverError.Disconnected(name, "closed"));
+          if (badSectorOffset >= position && badSectorOffset < position + target.remaining()) {
+            throwIfSet(new DriverError.Io(name, "Input/output error"));
           }
           return file.read(target, position);
         } finally {
-          underWay.decrementAndGet();
+          activeReads.decrementAndGet();
         }
       }
 
       @Override
       public void close() throws DriverException {
-        if (underWay.get() > 0) {
-          closedUnderWay.incrementAndGet();
+        if (activeReads.get() > 0) {
+          closedDuringRead.incrementAndGet();
         }
         file.close();
         closedReads.incrementAndGet();
@@ -281,27 +282,27 @@ final class FaultyDriver extends ForwardingDriver {
   public void flushDirectory(String directory) throws DriverException {
     directoryFlushes.incrementAndGet();
     await(hangOnDirectoryFlush);
-    raise(onDirectoryFlushes.poll());
-    raise(onDirectoryFlush);
+    throwIfSet(onDirectoryFlushes.poll());
+    throwIfSet(onDirectoryFlush);
     super.flushDirectory(directory);
   }
 
   @Override
   public byte[] readSmall(String name, int maxBytes) throws DriverException {
     await(hangOnSmall);
-    raise(onRead);
+    throwIfSet(onRead);
     return super.readSmall(name, maxBytes);
   }
 
   @Override
   public void createSmall(String name, byte[] content) throws DriverException {
-    raise(onWrite);
+    throwIfSet(onWrite);
     super.createSmall(name, content);
   }
 
   @Override
   public void remove(String name) throws DriverException {
-    raise(onWrite);
+    throwIfSet(onWrite);
     super.remove(name);
   }
 

@@ -9,157 +9,157 @@ import org.jspecify.annotations.Nullable;
 
 /// A driver that delegates every call, as a base for test decorators.
 public abstract class ForwardingDriver implements StorageDriver {
-  private final StorageDriver real;
+  private final StorageDriver delegate;
 
-  public ForwardingDriver(StorageDriver real) {
-    this.real = real;
+  public ForwardingDriver(StorageDriver delegate) {
+    this.delegate = delegate;
   }
 
   @Override
   public Identity identity() throws DriverException {
-    return real.identity();
+    return delegate.identity();
   }
 
   @Override
-  public boolean wasToldAs(String key) throws DriverException {
-    return real.wasToldAs(key);
+  public boolean matchesLegacyIdentity(String key) throws DriverException {
+    return delegate.matchesLegacyIdentity(key);
   }
 
   @Override
   public void createRoot() throws DriverException {
-    real.createRoot();
+    delegate.createRoot();
   }
 
   @Override
   public List<String> list(String directory) throws DriverException {
-    return real.list(directory);
+    return delegate.list(directory);
   }
 
   @Override
   public void createDirectory(String directory) throws DriverException {
-    real.createDirectory(directory);
+    delegate.createDirectory(directory);
   }
 
   @Override
   public void removeDirectory(String directory) throws DriverException {
-    real.removeDirectory(directory);
+    delegate.removeDirectory(directory);
   }
 
   @Override
   public Entry stat(String name) throws DriverException {
-    return real.stat(name);
+    return delegate.stat(name);
   }
 
   @Override
   public Page list(String directory, String after, int limit) throws DriverException {
-    return real.list(directory, after, limit);
+    return delegate.list(directory, after, limit);
   }
 
   @Override
-  public Writing createNew(String name, long sizeBytes) throws DriverException {
-    return real.createNew(name, sizeBytes);
+  public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
+    return delegate.createNew(name, sizeBytes);
   }
 
   @Override
-  public Publishing createReplacing(String name, long sizeBytes) throws DriverException {
-    return real.createReplacing(name, sizeBytes);
+  public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
+    return delegate.createReplacing(name, sizeBytes);
   }
 
   @Override
-  public Copying copying() throws DriverException {
-    return real.copying();
+  public RangeCopySupport rangeCopySupport() throws DriverException {
+    return delegate.rangeCopySupport();
   }
 
   @Override
-  public Assembling createAssembling(String name, @Nullable String base, long sizeBytes)
+  public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
-    return real.createAssembling(name, base, sizeBytes);
+    return delegate.createAssembling(name, base, sizeBytes);
   }
 
   @Override
-  public Duration timeGrain() {
-    return real.timeGrain();
+  public Duration timestampGranularity() {
+    return delegate.timestampGranularity();
   }
 
   @Override
   public boolean canAppend() {
-    return real.canAppend();
+    return delegate.canAppend();
   }
 
   @Override
-  public Appending createAppending(String name) throws DriverException {
-    return real.createAppending(name);
+  public AppendHandle createAppending(String name) throws DriverException {
+    return delegate.createAppending(name);
   }
 
   @Override
-  public Reading openRead(String name) throws DriverException {
-    return real.openRead(name);
+  public ReadHandle openRead(String name) throws DriverException {
+    return delegate.openRead(name);
   }
 
   @Override
-  public Reading openUncached(String name) throws DriverException {
-    return real.openUncached(name);
+  public ReadHandle openUncached(String name) throws DriverException {
+    return delegate.openUncached(name);
   }
 
   @Override
   public long sizeOf(String name) throws DriverException {
-    return real.sizeOf(name);
+    return delegate.sizeOf(name);
   }
 
   @Override
   public void flushFile(String name) throws DriverException {
-    real.flushFile(name);
+    delegate.flushFile(name);
   }
 
   @Override
   public void flushDirectory(String directory) throws DriverException {
-    real.flushDirectory(directory);
+    delegate.flushDirectory(directory);
   }
 
   @Override
   public byte[] readSmall(String name, int maxBytes) throws DriverException {
-    return real.readSmall(name, maxBytes);
+    return delegate.readSmall(name, maxBytes);
   }
 
   @Override
   public void createSmall(String name, byte[] content) throws DriverException {
-    real.createSmall(name, content);
+    delegate.createSmall(name, content);
   }
 
   @Override
   public void rewriteSmall(String name, byte[] content) throws DriverException {
-    real.rewriteSmall(name, content);
+    delegate.rewriteSmall(name, content);
   }
 
   @Override
   public void remove(String name) throws DriverException {
-    real.remove(name);
+    delegate.remove(name);
   }
 
   @Override
   public void move(String from, String to) throws DriverException {
-    real.move(from, to);
+    delegate.move(from, to);
   }
 
   @Override
   public Space space() throws DriverException {
-    return real.space();
+    return delegate.space();
   }
 
   @Override
   public boolean isOpenForWriting(String name) throws DriverException {
-    return real.isOpenForWriting(name);
+    return delegate.isOpenForWriting(name);
   }
 
   @Override
   public boolean isWritable(String directory) throws DriverException {
-    return real.isWritable(directory);
+    return delegate.isWritable(directory);
   }
 
   @Override
-  public @Nullable Watching watch(String directory, Consumer<Change> listener)
+  public @Nullable WatchHandle watch(String directory, Consumer<Change> listener)
       throws DriverException {
-    return real.watch(directory, listener);
+    return delegate.watch(directory, listener);
   }
 
   /// Leaves the delegate open, so that a test can restart an origin with the same driver.

@@ -8,18 +8,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.contract.catalog.CatalogRegistryContract.ForcedWord;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.ListLeaves;
+import io.kintsugi.contract.origin.OriginContract.ListPartitions;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ReadShard;
 import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.contract.origin.OriginHealthContract.AllOriginsUnhealthy;
-import io.kintsugi.contract.origin.OriginHealthContract.Breaker;
+import io.kintsugi.contract.origin.OriginHealthContract.BreakerStats;
 import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
 import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.HealthTransition;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
-import io.kintsugi.contract.origin.OriginHealthContract.Transition;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
@@ -50,83 +50,84 @@ class OriginHealthTest {
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
 
   @TempDir Path directory;
-  private House house;
+  private OriginFixture fixture;
   private final Map<String, FaultyDriver> drivers = new ConcurrentHashMap<>();
 
   @BeforeEach
-  void build(Vertx vertx) throws Exception {
-    house = new House(vertx, directory);
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory);
   }
 
   private FaultyDriver driver(String id) {
-    return Objects.requireNonNull(drivers.get(house.root(id).toString()));
+    return Objects.requireNonNull(drivers.get(fixture.root(id).toString()));
   }
 
   private String start() throws Exception {
-    return house.start(
+    return fixture.start(
         path -> drivers.computeIfAbsent(path.toString(), _ -> new FaultyDriver(path)));
   }
 
   private OriginHealth health(String id) throws Exception {
-    return house.ask(OriginHealthContract.GET_ORIGIN_HEALTH, new GetOriginHealth(id));
+    return fixture.request(OriginHealthContract.GET_ORIGIN_HEALTH, new GetOriginHealth(id));
   }
 
   private OriginHealth force(String id, @Nullable String state, @Nullable Instant until)
       throws Exception {
-    return house.ask(OriginHealthContract.FORCE_HEALTH, new ForceHealth(id, state, until));
+    return fixture.request(OriginHealthContract.FORCE_HEALTH, new ForceHealth(id, state, until));
   }
 
-  private static Breaker breaker(OriginHealth health, String operation) {
+  private static BreakerStats breaker(OriginHealth health, String operation) {
     return health.breakers().stream()
         .filter(breaker -> breaker.operation().equals(operation))
         .findFirst()
         .orElseThrow();
   }
 
-  private void later(long millis) throws Exception {
-    House.await(house.vertx.timer(millis, TimeUnit.MILLISECONDS));
+  private void sleep(long millis) throws Exception {
+    OriginFixture.await(fixture.vertx.timer(millis, TimeUnit.MILLISECONDS));
   }
 
   @Test
   @DisplayName("test_health_check")
-  void allFiguresAreTold() throws Exception {
-    house.origin("disk-1");
+  void healthReportContainsAllStatistics() throws Exception {
+    fixture.origin("disk-1");
     start();
-    house.write("disk-1", SHARDS, 0);
-    house.read("disk-1", SHARDS, 0, 0, 10);
-    house.check("disk-1");
+    fixture.write("disk-1", SHARDS, 0);
+    fixture.read("disk-1", SHARDS, 0, 0, 10);
+    fixture.check("disk-1");
     var health = health("disk-1");
     assertThat(health.health()).isEqualTo("healthy");
-    assertThat(health.probes().done()).isEqualTo(2);
-    assertThat(health.work().done()).isEqualTo(2);
-    assertThat(health.work().threads()).isPositive();
+    assertThat(health.probes().total()).isEqualTo(2);
+    assertThat(health.operations().total()).isEqualTo(2);
+    assertThat(health.operations().threads()).isPositive();
     assertThat(health.fall()).isEqualTo(1);
     assertThat(health.transitions())
-        .extracting(Transition::from, Transition::to)
+        .extracting(HealthTransition::from, HealthTransition::to)
         .containsExactly(tuple("unknown", "healthy"));
     assertThat(health.nextProbe()).isBetween(Instant.now(), Instant.now().plusSeconds(36));
-    assertThat(health.breakers()).extracting(Breaker::state).containsOnly("closed");
+    assertThat(health.breakers()).extracting(BreakerStats::state).containsOnly("closed");
     assertFails(NOT_FOUND, () -> health("disk-9"));
   }
 
   @Test
   @DisplayName("B4: an override takes precedence over probes until it expires")
-  void forced() throws Exception {
-    house.origin("disk-1");
+  void overrideAppliesUntilExpiry() throws Exception {
+    fixture.origin("disk-1");
     start();
     var until = Instant.now().plusSeconds(600);
     assertThat(force("disk-1", "unhealthy", until).health()).isEqualTo("unhealthy");
-    assertThat(house.check("disk-1").health()).isEqualTo("unhealthy");
-    assertThat(house.state("disk-1").writable()).isFalse();
+    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(fixture.state("disk-1").writable()).isFalse();
     assertThat(health("disk-1").measured()).isEqualTo("healthy");
     assertThat(force("disk-1", null, null).health()).isEqualTo("healthy");
 
     driver("disk-1").onRead = new DriverError.Io("x", "Input/output error");
-    assertThat(house.check("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
     assertThat(force("disk-1", "healthy", until).forcedUntil()).isEqualTo(until);
-    assertThat(house.state("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
     force("disk-1", "healthy", Instant.now().plusSeconds(2));
-    await().untilAsserted(() -> assertThat(house.state("disk-1").health()).isEqualTo("unhealthy"));
+    await()
+        .untilAsserted(() -> assertThat(fixture.state("disk-1").health()).isEqualTo("unhealthy"));
     assertFails(INVALID_REQUEST, () -> force("disk-1", "healthy", Instant.now().minusSeconds(1)));
     assertFails(INVALID_REQUEST, () -> force("disk-1", "healthy", null));
     assertFails(INVALID_REQUEST, () -> force("disk-1", "poorly", until));
@@ -134,118 +135,118 @@ class OriginHealthTest {
 
   @Test
   @DisplayName("B4: an override survives restarts until it expires")
-  void forcedInANextLife() throws Exception {
-    house.origin("disk-1");
+  void overrideSurvivesRestart() throws Exception {
+    fixture.origin("disk-1");
     var first = start();
     var until = Instant.now().plusSeconds(600);
     force("disk-1", "unhealthy", until);
-    house.stop(first);
-    house.changes.clear();
+    fixture.stop(first);
+    fixture.changes.clear();
     var second = start();
-    assertThat(house.state("disk-1").health()).isEqualTo("unhealthy");
-    assertThat(house.changes).extracting(OriginState::health).doesNotContain("healthy");
+    assertThat(fixture.state("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(fixture.changes).extracting(OriginState::health).doesNotContain("healthy");
     assertThat(health("disk-1").forcedUntil()).isEqualTo(until);
     assertThat(health("disk-1").measured()).isEqualTo("healthy");
     force("disk-1", null, null);
-    house.stop(second);
+    fixture.stop(second);
     var third = start();
-    assertThat(house.state("disk-1").health()).isEqualTo("healthy");
-    house.stop(third);
-    var over = new ForcedWord("disk-1", "unhealthy", Instant.now().minusMillis(1));
-    house.registry.forced.put("disk-1", over);
+    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
+    fixture.stop(third);
+    var expired = new HealthOverrideRow("disk-1", "unhealthy", Instant.now().minusMillis(1));
+    fixture.registry.healthOverrides.put("disk-1", expired);
     start();
-    assertThat(house.state("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
   }
 
   @Test
   @DisplayName("B5: an outage of all origins is published once")
-  void allUnhealthy() throws Exception {
+  void totalOutageIsPublishedOnce() throws Exception {
     var events = new CopyOnWriteArrayList<AllOriginsUnhealthy>();
-    house.listen(OriginHealthContract.ALL_ORIGINS_UNHEALTHY, events::add);
-    house.origin("disk-1", "priority", 200).origin("disk-2");
+    fixture.subscribe(OriginHealthContract.ALL_ORIGINS_UNHEALTHY, events::add);
+    fixture.origin("disk-1", "priority", 200).origin("disk-2");
     start();
     for (var id : List.of("disk-1", "disk-2")) {
       assertThat(events).isEmpty();
       driver(id).onRead = new DriverError.Io("x", "Input/output error");
-      house.check(id);
+      fixture.check(id);
     }
-    house.check("disk-2");
-    later(50);
+    fixture.check("disk-2");
+    sleep(50);
     assertThat(events).hasSize(1);
     assertThat(events.getFirst().origins()).containsExactly("disk-2", "disk-1");
     driver("disk-1").onRead = null;
-    assertThat(house.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
+    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
     force("disk-1", "unhealthy", Instant.now().plusSeconds(600));
-    later(50);
+    sleep(50);
     assertThat(events).hasSize(2);
   }
 
   @Test
   @DisplayName("B4: an origin that waits for a fenced catalog is not unhealthy")
-  void waiting() throws Exception {
+  void fencedCatalogDoesNotMakeOriginUnhealthy() throws Exception {
     var events = new CopyOnWriteArrayList<AllOriginsUnhealthy>();
-    house.listen(OriginHealthContract.ALL_ORIGINS_UNHEALTHY, events::add);
-    house.held = "not verified yet";
-    house.origin("disk-1");
+    fixture.subscribe(OriginHealthContract.ALL_ORIGINS_UNHEALTHY, events::add);
+    fixture.catalogFenceReason = "not verified yet";
+    fixture.origin("disk-1");
     start();
-    assertThat(house.check("disk-1").health()).isEqualTo("unknown");
-    assertThat(house.state("disk-1").reason()).contains("waits");
-    assertThat(house.saves).isEmpty();
-    house.held = null;
-    var state = house.checkUntil("disk-1", "healthy");
+    assertThat(fixture.check("disk-1").health()).isEqualTo("unknown");
+    assertThat(fixture.state("disk-1").reason()).contains("waits");
+    assertThat(fixture.saves).isEmpty();
+    fixture.catalogFenceReason = null;
+    var state = fixture.checkUntil("disk-1", "healthy");
     assertThat(state.health()).isEqualTo("healthy");
     assertThat(state.reason()).isNull();
-    later(50);
+    sleep(50);
     assertThat(events).isEmpty();
   }
 
   @Test
   @DisplayName("B1: a re-enabled origin ignores results from its previous deployment")
-  void switchedOffAndOn() throws Exception {
-    house.origin("disk-1");
+  void reenabledOriginIgnoresStaleResults() throws Exception {
+    fixture.origin("disk-1");
     start();
     var frozen = new CountDownLatch(1);
     driver("disk-1").hangOnSmall = frozen;
     enable(false);
-    later(100);
-    assertThat(house.state("disk-1").reason()).isEqualTo("the origin is disabled");
-    assertThat(house.state("disk-1").writable()).isFalse();
+    sleep(100);
+    assertThat(fixture.state("disk-1").reason()).isEqualTo("the origin is disabled");
+    assertThat(fixture.state("disk-1").writable()).isFalse();
     drivers.clear();
     enable(true);
     frozen.countDown();
-    later(100);
-    assertThat(house.state("disk-1").health()).isEqualTo("healthy");
+    sleep(100);
+    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
   }
 
   private void enable(boolean enabled) throws Exception {
     var change =
         new OriginChange(null, null, null, enabled, null, null, null, null, null, null, null, null);
-    house.ask(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", change));
+    fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin("disk-1", change));
   }
 
   @Test
   @DisplayName("B6: consecutive failures open the breaker until the origin recovers")
-  void theBreaker() throws Exception {
-    house.origin("disk-1");
+  void breakerOpensAfterFailuresAndClosesOnRecovery() throws Exception {
+    fixture.origin("disk-1");
     start();
-    house.write("disk-1", SHARDS, 0);
+    fixture.write("disk-1", SHARDS, 0);
     var driver = driver("disk-1");
     driver.onRead = new DriverError.Io("x", "Input/output error");
     for (int i = 0; i < 5; i++) {
-      assertFails(UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
+      assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
     }
     int opened = driver.opened.get();
     assertThat(breaker(health("disk-1"), "read").state()).isEqualTo("open");
-    assertFails(UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
+    assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
     assertThat(driver.opened.get()).isEqualTo(opened);
-    assertThat(breaker(health("disk-1"), "read").refused()).isEqualTo(1);
+    assertThat(breaker(health("disk-1"), "read").rejected()).isEqualTo(1);
     assertThat(breaker(health("disk-1"), "write").state()).isEqualTo("closed");
     assertThat(breaker(health("disk-1"), "read").openUntil())
         .isAfter(Instant.now().minusSeconds(3));
     driver.onRead = null;
-    house.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", "healthy");
     for (int i = 0; i < 3; i++) {
-      assertThat(house.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
+      assertThat(fixture.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
     }
     assertThat(breaker(health("disk-1"), "read").state()).isEqualTo("closed");
     assertThat(breaker(health("disk-1"), "read").openings()).isEqualTo(1);
@@ -253,84 +254,86 @@ class OriginHealthTest {
 
   @Test
   @DisplayName("B6: an origin is degraded when half of its calls are slow")
-  void slowCalls() throws Exception {
-    house
+  void slowReadsDegradeOrigin() throws Exception {
+    fixture
         .origin("disk-1")
         .with("health", new JsonObject().put("local", new JsonObject().put("slowMillis", 1)));
     start();
-    house.write("disk-1", SHARDS, 0);
+    fixture.write("disk-1", SHARDS, 0);
     driver("disk-1").readDelayMillis = 5;
     for (int i = 0; i < 10; i++) {
-      house.read("disk-1", SHARDS, 0, 0, 10);
+      fixture.read("disk-1", SHARDS, 0, 0, 10);
     }
     assertThat(breaker(health("disk-1"), "read").state()).isEqualTo("open");
-    assertThat(house.state("disk-1").health()).isEqualTo("degraded");
-    assertThat(house.state("disk-1").reason()).contains("circuit breaker open for read");
-    assertThat(health("disk-1").work().slow()).isGreaterThanOrEqualTo(9);
-    assertFails(UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
+    assertThat(fixture.state("disk-1").health()).isEqualTo("degraded");
+    assertThat(fixture.state("disk-1").reason()).contains("circuit breaker open for read");
+    assertThat(health("disk-1").operations().slow()).isGreaterThanOrEqualTo(9);
+    assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
     // A last-resort read bypasses the breaker.
     var name = SHARDS.name(0).path();
     var bytes =
-        house.read(
+        fixture.read(
             "disk-1",
             ticket ->
-                new ReadShard(name, house.incarnation("disk-1"), 0, 10, ticket, null, false, true));
+                new ReadShard(
+                    name, fixture.incarnation("disk-1"), 0, 10, ticket, null, false, true));
     assertThat(bytes).hasSize(10);
   }
 
   @Test
   @DisplayName("B6: a slow origin still accepts writes")
-  void slowWrites() throws Exception {
-    house
+  void slowOriginStillAcceptsWrites() throws Exception {
+    fixture
         .origin("disk-1")
         .with("health", new JsonObject().put("local", new JsonObject().put("slowMillis", 1)));
     start();
     driver("disk-1").flushDelayMillis = 5;
     for (int i = 0; i < 12; i++) {
-      house.write(
+      fixture.write(
           "disk-1", ShardFiles.of(ShardFiles.writeId(i), new ErasureGeometry(2, 1), 1000), 0);
     }
     assertThat(breaker(health("disk-1"), "write").state()).isEqualTo("open");
-    assertThat(house.state("disk-1").health()).isEqualTo("degraded");
-    assertThat(house.state("disk-1").writable()).isTrue();
+    assertThat(fixture.state("disk-1").health()).isEqualTo("degraded");
+    assertThat(fixture.state("disk-1").writable()).isTrue();
   }
 
   @Test
   @DisplayName("B9: a hung origin fails fast and recovers")
-  void hung() throws Exception {
-    house.origin("disk-1").with("checkTimeoutMillis", 2_000);
+  void hungOriginFailsFastAndRecovers() throws Exception {
+    fixture.origin("disk-1").with("checkTimeoutMillis", 2_000);
     start();
-    house.write("disk-1", SHARDS, 0);
+    fixture.write("disk-1", SHARDS, 0);
     var driver = driver("disk-1");
     var frozen = new CountDownLatch(1);
     driver.hangOnSmall = frozen;
-    assertThat(house.check("disk-1").health()).isEqualTo("unhealthy");
-    assertThat(house.state("disk-1").flags()).contains(OriginState.HUNG);
+    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(fixture.state("disk-1").flags()).contains(OriginState.HUNG);
     int opened = driver.opened.get();
-    assertFails(UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
-    assertFails(UNAVAILABLE, () -> house.write("disk-1", SHARDS, 1));
+    assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
+    assertFails(UNAVAILABLE, () -> fixture.write("disk-1", SHARDS, 1));
     assertThat(driver.opened.get()).isEqualTo(opened);
     frozen.countDown();
     driver.hangOnSmall = null;
-    assertThat(house.checkUntil("disk-1", "healthy").flags()).isEmpty();
-    assertThat(house.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
+    assertThat(fixture.checkUntil("disk-1", "healthy").flags()).isEmpty();
+    assertThat(fixture.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
   }
 
   @Test
   @DisplayName("B6: a listing is retried after an I/O error")
-  void listings() throws Exception {
-    house.origin("disk-1");
+  void failedListingIsRetried() throws Exception {
+    fixture.origin("disk-1");
     start();
-    house.write("disk-1", SHARDS, 0);
+    fixture.write("disk-1", SHARDS, 0);
     var driver = driver("disk-1");
     int before = driver.lists.get();
     driver.onList.add(new DriverError.Io("x", "Input/output error"));
-    assertThat(leaves().leaves()).hasSize(1);
+    assertThat(listPartitions().partitions()).hasSize(1);
     assertThat(driver.lists.get() - before).isEqualTo(2);
   }
 
-  private OriginContract.Leaves leaves() throws Exception {
-    return house.ask(
-        OriginContract.LIST_LEAVES.at("disk-1"), new ListLeaves(house.incarnation("disk-1")));
+  private OriginContract.Partitions listPartitions() throws Exception {
+    return fixture.request(
+        OriginContract.LIST_PARTITIONS.at("disk-1"),
+        new ListPartitions(fixture.incarnation("disk-1")));
   }
 }

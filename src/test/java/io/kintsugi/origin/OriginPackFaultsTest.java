@@ -31,182 +31,187 @@ import org.junit.jupiter.api.io.TempDir;
 /// during a pack write (F2, T16).
 @ExtendWith(VertxExtension.class)
 class OriginPackFaultsTest {
-  private static final DriverError BROKEN = new DriverError.Io("x", "Input/output error");
+  private static final DriverError IO_ERROR = new DriverError.Io("x", "Input/output error");
 
   @TempDir Path directory;
-  private House house;
+  private OriginFixture fixture;
   private FaultyDriver driver;
   private String deployment = "";
 
   @BeforeEach
-  void build(Vertx vertx) throws Exception {
-    house = new House(vertx, directory);
-    driver = new FaultyDriver(house.root("disk-1"));
-    deployment = house.origin("disk-1").start(_ -> driver);
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory);
+    driver = new FaultyDriver(fixture.root("disk-1"));
+    deployment = fixture.origin("disk-1").start(_ -> driver);
   }
 
-  private void startImpatient() throws Exception {
-    house.stop(deployment);
-    deployment = house.with("operationTimeoutMillis", 3_000).start(_ -> driver);
+  private void restartWithShortTimeout() throws Exception {
+    fixture.stop(deployment);
+    deployment = fixture.with("operationTimeoutMillis", 3_000).start(_ -> driver);
   }
 
   @Test
-  void aFailedFlushGivesThePackUpAndWhatWasNotAcknowledgedGoesOnceMoreIntoANewOne()
-      throws Exception {
-    var before = house.packed("disk-1", small(1), 0);
-    driver.onFlush.add(BROKEN);
-    var after = house.packed("disk-1", small(2), 0);
+  void failedFlushAbandonsPackAndRetriesInNewOne() throws Exception {
+    var before = fixture.writePacked("disk-1", small(1), 0);
+    driver.onFlush.add(IO_ERROR);
+    var after = fixture.writePacked("disk-1", small(2), 0);
     assertThat(after.pack()).isNotEqualTo(before.pack());
     assertThat(bytes(before)).isEqualTo(small(1).packed(0));
     assertThat(bytes(after)).isEqualTo(small(2).packed(0));
     await().untilAsserted(() -> assertThat(driver.closed).hasValue(1));
-    assertThat(house.packs("disk-1")).extracting(Pack::open).containsExactly(false, true);
-    assertThat(house.packed("disk-1", small(3), 0).pack()).isEqualTo(after.pack());
-    assertThat(house.check("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.listPacks("disk-1")).extracting(Pack::open).containsExactly(false, true);
+    assertThat(fixture.writePacked("disk-1", small(3), 0).pack()).isEqualTo(after.pack());
+    assertThat(fixture.check("disk-1").health()).isEqualTo("healthy");
   }
 
   @Test
-  void aRecordThatFailsTwiceIsToldSo() throws Exception {
-    driver.onFlush.addAll(List.of(BROKEN, BROKEN));
-    assertCode("UNAVAILABLE", house.records("disk-1", small(1).record(0), small(2).record(0)));
-    house.checkUntil("disk-1", "healthy");
-    assertThat(house.packed("disk-1", small(1), 0).pack()).endsWith("-3");
+  void recordFailsAfterSecondFailedFlush() throws Exception {
+    driver.onFlush.addAll(List.of(IO_ERROR, IO_ERROR));
+    assertCode(
+        "UNAVAILABLE", fixture.writeRecords("disk-1", small(1).record(0), small(2).record(0)));
+    fixture.checkUntil("disk-1", "healthy");
+    assertThat(fixture.writePacked("disk-1", small(1), 0).pack()).endsWith("-3");
   }
 
   @Test
-  void aWriteThatFindsNoRoomIsAStorageErrorOfEachRecordAndTheOriginIsFull() throws Exception {
-    house.packed("disk-1", small(1), 0);
-    driver.onWrite = new DriverError.Full("x");
-    assertCode("STORAGE_ERROR", house.records("disk-1", small(2).record(0), small(3).record(0)));
+  void fullDiskFailsRecordsAndMarksOriginFull() throws Exception {
+    fixture.writePacked("disk-1", small(1), 0);
+    driver.onWrite = new DriverError.NoSpace("x");
+    assertCode(
+        "STORAGE_ERROR", fixture.writeRecords("disk-1", small(2).record(0), small(3).record(0)));
     driver.onWrite = null;
     OriginVerticleTest.assertFails(
-        STORAGE_ERROR, () -> house.records("disk-1", small(2).record(0)));
-    assertThat(house.check("disk-1").writable()).isTrue();
-    assertThat(house.packed("disk-1", small(2), 0).pack()).endsWith("-2");
+        STORAGE_ERROR, () -> fixture.writeRecords("disk-1", small(2).record(0)));
+    assertThat(fixture.check("disk-1").writable()).isTrue();
+    assertThat(fixture.writePacked("disk-1", small(2), 0).pack()).endsWith("-2");
   }
 
   @Test
-  void theReserveOfADiskIsNotWrittenInto() throws Exception {
+  void reservedSpaceIsNotUsed() throws Exception {
     driver.freeBytes = PlacementPolicy.RESERVE_BYTES - 1;
-    house.check("disk-1");
+    fixture.check("disk-1");
     OriginVerticleTest.assertFails(
-        STORAGE_ERROR, () -> house.records("disk-1", small(1).record(0)));
+        STORAGE_ERROR, () -> fixture.writeRecords("disk-1", small(1).record(0)));
     driver.freeBytes = PlacementPolicy.RESERVE_BYTES + 1_000_000;
-    long before = house.check("disk-1").freeBytes();
-    var place = house.packed("disk-1", small(1), 0);
+    long before = fixture.check("disk-1").freeBytes();
+    var location = fixture.writePacked("disk-1", small(1), 0);
     await()
         .untilAsserted(() ->
-            assertThat(house.state("disk-1").freeBytes()).isEqualTo(before - place.sizeBytes()));
+            assertThat(fixture.state("disk-1").freeBytes())
+                .isEqualTo(before - location.sizeBytes()));
   }
 
   @Test
-  void aDiskThatTakesNoWritesIsSaidToBeSoAndIsStillRead() throws Exception {
-    var place = house.packed("disk-1", small(1), 0);
+  void readOnlyDiskRejectsWritesAndServesReads() throws Exception {
+    var location = fixture.writePacked("disk-1", small(1), 0);
     driver.onWrite = new DriverError.ReadOnly("x");
     driver.readOnly = true;
-    assertCode("UNAVAILABLE", house.records("disk-1", small(2).record(0)));
-    assertThat(house.check("disk-1").writable()).isFalse();
-    OriginVerticleTest.assertFails(UNAVAILABLE, () -> house.records("disk-1", small(2).record(0)));
-    assertThat(read(small(1), place)).isEqualTo(small(1).file(0));
+    assertCode("UNAVAILABLE", fixture.writeRecords("disk-1", small(2).record(0)));
+    assertThat(fixture.check("disk-1").writable()).isFalse();
+    OriginVerticleTest.assertFails(
+        UNAVAILABLE, () -> fixture.writeRecords("disk-1", small(2).record(0)));
+    assertThat(read(small(1), location)).isEqualTo(small(1).file(0));
   }
 
   @Test
-  void aFlushThatHangsEndsInTimeForAllThatWaitAndLaterWritesUseANewPack() throws Exception {
-    startImpatient();
-    var before = house.packed("disk-1", small(1), 0);
+  void hungFlushTimesOutAllWritersAndAbandonsPack() throws Exception {
+    restartWithShortTimeout();
+    var before = fixture.writePacked("disk-1", small(1), 0);
     var hanging = new CountDownLatch(1);
     driver.hangOnFlush = hanging;
-    var first = begin(small(2).record(0));
-    var second = begin(small(3).record(0));
-    assertCode("TIMEOUT", House.await(first).records());
-    assertThat(House.await(second).records().getFirst().packed()).isNull();
+    var first = startWrite(small(2).record(0));
+    var second = startWrite(small(3).record(0));
+    assertCode("TIMEOUT", OriginFixture.await(first).records());
+    assertThat(OriginFixture.await(second).records().getFirst().packLocation()).isNull();
     driver.hangOnFlush = null;
     hanging.countDown();
-    house.checkUntil("disk-1", "healthy");
-    var after = house.packed("disk-1", small(2), 0);
+    fixture.checkUntil("disk-1", "healthy");
+    var after = fixture.writePacked("disk-1", small(2), 0);
     assertThat(after.pack()).isNotEqualTo(before.pack());
     assertThat(bytes(after)).isEqualTo(small(2).packed(0));
   }
 
   /// Otherwise every hang would leak a file descriptor.
   @Test
-  void aPackThatNoThreadCameToWriteToIsClosed() throws Exception {
-    house.with("threads", 1);
-    startImpatient();
-    house.packed("disk-1", small(1), 0);
+  void packIsClosedWhenWriteTimesOutInQueue() throws Exception {
+    fixture.with("threads", 1);
+    restartWithShortTimeout();
+    fixture.writePacked("disk-1", small(1), 0);
     int closed = driver.closed.get();
     var hanging = new CountDownLatch(1);
     driver.hangOnDirectoryFlush = hanging;
     var shard = ShardFiles.of(ShardFiles.writeId(9));
-    var first = house.on(() -> Future.succeededFuture(house.begin("disk-1", shard, 0)));
+    var first =
+        fixture.onContext(() -> Future.succeededFuture(fixture.startWrite("disk-1", shard, 0)));
     driver.awaitHanging();
-    assertCode("TIMEOUT", House.await(begin(small(2).record(0))).records());
+    assertCode("TIMEOUT", OriginFixture.await(startWrite(small(2).record(0))).records());
     driver.hangOnDirectoryFlush = null;
     hanging.countDown();
-    House.await(first.transform(_ -> Future.succeededFuture()));
+    OriginFixture.await(first.transform(_ -> Future.succeededFuture()));
     await().until(() -> driver.closed.get() == closed + 1);
   }
 
   @Test
-  void whatWasFlushedToADiskThatIsNotOursAnyMoreIsNotAcknowledged() throws Exception {
-    house.packed("disk-1", small(1), 0);
+  void flushIsNotAcknowledgedAfterMarkerIsLost() throws Exception {
+    fixture.writePacked("disk-1", small(1), 0);
     var flushing = new CountDownLatch(1);
     driver.hangOnFlush = flushing;
     int flushes = driver.flushes.get();
-    var response = begin(small(2).record(0));
+    var response = startWrite(small(2).record(0));
     driver.awaitHanging();
-    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
-    assertThat(house.check("disk-1").marker()).isEqualTo("blank");
+    Files.delete(fixture.root("disk-1").resolve(OriginMarker.FILE_NAME));
+    assertThat(fixture.check("disk-1").marker()).isEqualTo("blank");
     driver.hangOnFlush = null;
     flushing.countDown();
-    assertCode("UNAVAILABLE", House.await(response).records());
+    assertCode("UNAVAILABLE", OriginFixture.await(response).records());
     assertThat(driver.flushes.get()).isEqualTo(flushes + 1);
   }
 
   @Test
-  void aPackWhoseNameWasTakenAwayDuringAFlushAcknowledgesNothing() throws Exception {
-    var before = house.packed("disk-1", small(1), 0);
+  void recordIsRewrittenWhenPackIsDeletedDuringFlush() throws Exception {
+    var before = fixture.writePacked("disk-1", small(1), 0);
     var flushing = new CountDownLatch(1);
     driver.hangOnFlush = flushing;
-    var response = begin(small(2).record(0));
+    var response = startWrite(small(2).record(0));
     driver.awaitHanging();
-    Files.delete(house.root("disk-1").resolve(before.pack()));
+    Files.delete(fixture.root("disk-1").resolve(before.pack()));
     driver.hangOnFlush = null;
     flushing.countDown();
-    var after = House.await(response).records().getFirst().packed();
+    var after = OriginFixture.await(response).records().getFirst().packLocation();
     assertThat(after).isNotNull();
     assertThat(after.pack()).isNotEqualTo(before.pack());
     assertThat(bytes(after)).isEqualTo(small(2).packed(0));
   }
 
   @Test
-  void aRootThatVanishedIsNotMadeByARecordAndComesBackByItself() throws Exception {
-    var before = house.packed("disk-1", small(1), 0);
+  void missingRootIsNotRecreatedAndRecoversWhenRemounted() throws Exception {
+    var before = fixture.writePacked("disk-1", small(1), 0);
     var aside = directory.resolve("aside");
-    Files.move(house.root("disk-1"), aside);
-    assertCode("UNAVAILABLE", house.records("disk-1", small(2).record(0)));
-    assertThat(house.root("disk-1")).doesNotExist();
-    Files.createDirectory(house.root("disk-1"));
-    house.check("disk-1");
-    OriginVerticleTest.assertFails(UNAVAILABLE, () -> house.records("disk-1", small(2).record(0)));
-    assertThat(house.root("disk-1").toFile().list()).isEmpty();
+    Files.move(fixture.root("disk-1"), aside);
+    assertCode("UNAVAILABLE", fixture.writeRecords("disk-1", small(2).record(0)));
+    assertThat(fixture.root("disk-1")).doesNotExist();
+    Files.createDirectory(fixture.root("disk-1"));
+    fixture.check("disk-1");
+    OriginVerticleTest.assertFails(
+        UNAVAILABLE, () -> fixture.writeRecords("disk-1", small(2).record(0)));
+    assertThat(fixture.root("disk-1").toFile().list()).isEmpty();
 
-    Files.delete(house.root("disk-1"));
-    Files.move(aside, house.root("disk-1"));
-    assertThat(house.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
-    var after = house.packed("disk-1", small(2), 0);
+    Files.delete(fixture.root("disk-1"));
+    Files.move(aside, fixture.root("disk-1"));
+    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
+    var after = fixture.writePacked("disk-1", small(2), 0);
     assertThat(after.pack()).isNotEqualTo(before.pack());
     assertThat(read(small(1), before)).isEqualTo(small(1).file(0));
   }
 
   @Test
-  void aReplacedDiskGetsAPackOfItsOwnAndTheOldOneIsReadNoMore() throws Exception {
-    var before = house.packed("disk-1", small(1), 0);
+  void replacedDiskStartsNewPackAndDropsCachedHandles() throws Exception {
+    var before = fixture.writePacked("disk-1", small(1), 0);
     assertThat(read(small(1), before)).isEqualTo(small(1).file(0));
-    Files.move(house.root("disk-1"), directory.resolve("old"));
-    Files.createDirectory(house.root("disk-1"));
-    house.replace("disk-1");
-    var after = house.packed("disk-1", small(2), 0);
+    Files.move(fixture.root("disk-1"), directory.resolve("old"));
+    Files.createDirectory(fixture.root("disk-1"));
+    fixture.replace("disk-1");
+    var after = fixture.writePacked("disk-1", small(2), 0);
     assertThat(after.pack()).isNotEqualTo(before.pack());
     assertThat(directory.resolve("old").resolve(after.pack())).doesNotExist();
     assertThat(bytes(after)).isEqualTo(small(2).packed(0));
@@ -214,43 +219,44 @@ class OriginPackFaultsTest {
   }
 
   @Test
-  void aStopDoesNotWaitForAFlushThatHangsAndLeavesTheSessionToItsLease() throws Exception {
-    house.packed("disk-1", small(1), 0);
+  void shutdownDoesNotWaitForHungFlush() throws Exception {
+    fixture.writePacked("disk-1", small(1), 0);
     var hanging = new CountDownLatch(1);
     driver.hangOnFlush = hanging;
-    var response = begin(small(2).record(0));
+    var response = startWrite(small(2).record(0));
     driver.awaitHanging();
-    house.stop(deployment);
+    fixture.stop(deployment);
     assertThat(response.result()).isNull();
-    assertThat(house.sessions.closed).isEmpty();
+    assertThat(fixture.sessions.closed).isEmpty();
     hanging.countDown();
   }
 
-  private Future<RecordsWritten> begin(ShardRecord... records) throws Exception {
-    return house.on(() -> Future.succeededFuture(house.beginRecords("disk-1", records)));
+  private Future<RecordsWritten> startWrite(ShardRecord... records) throws Exception {
+    return fixture.onContext(
+        () -> Future.succeededFuture(fixture.startWriteRecords("disk-1", records)));
   }
 
   private static void assertCode(String code, List<RecordWritten> written) {
     assertThat(written)
         .isNotEmpty()
         .allSatisfy(record -> {
-          assertThat(record.packed()).isNull();
-          assertThat(record.failedCode()).isEqualTo(code);
-          assertThat(record.failedText()).isNotBlank();
+          assertThat(record.packLocation()).isNull();
+          assertThat(record.failureCode()).isEqualTo(code);
+          assertThat(record.failureMessage()).isNotBlank();
         });
   }
 
   private static ShardFiles small(int counter) {
-    return OriginPacksTest.small(counter);
+    return OriginPackWriteTest.small(counter);
   }
 
-  private byte[] read(ShardFiles shards, PackLocation place) throws Exception {
-    return house.read("disk-1", shards.name(0).path(), place, 0, 1 << 20);
+  private byte[] read(ShardFiles shards, PackLocation location) throws Exception {
+    return fixture.read("disk-1", shards.name(0).path(), location, 0, 1 << 20);
   }
 
-  private byte[] bytes(PackLocation place) throws Exception {
-    var bytes = Files.readAllBytes(house.root("disk-1").resolve(place.pack()));
-    int from = (int) place.offset();
-    return Arrays.copyOfRange(bytes, from, from + (int) place.sizeBytes());
+  private byte[] bytes(PackLocation location) throws Exception {
+    var bytes = Files.readAllBytes(fixture.root("disk-1").resolve(location.pack()));
+    int from = (int) location.offset();
+    return Arrays.copyOfRange(bytes, from, from + (int) location.sizeBytes());
   }
 }

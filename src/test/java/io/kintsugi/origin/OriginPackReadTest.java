@@ -25,28 +25,28 @@ import org.junit.jupiter.api.io.TempDir;
 /// Tests that packed shards read like standalone files (F2, F6).
 @ExtendWith(VertxExtension.class)
 class OriginPackReadTest {
-  private static final ShardFiles SMALL = OriginPacksTest.small(1);
+  private static final ShardFiles SMALL = OriginPackWriteTest.small(1);
   private static final ShardFiles LARGE =
       ShardFiles.of(ShardFiles.writeId(2), new ErasureGeometry(2, 1), 1_300_000);
 
   @TempDir Path directory;
-  private House house;
+  private OriginFixture fixture;
   private FaultyDriver driver;
   private PackLocation small;
   private PackLocation large;
 
   @BeforeEach
-  void build(Vertx vertx) throws Exception {
-    house = new House(vertx, directory);
-    driver = new FaultyDriver(house.root("disk-1"));
-    house.origin("disk-1").start(_ -> driver);
-    small = house.packed("disk-1", SMALL, 0);
-    large = house.packed("disk-1", LARGE, 1);
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory);
+    driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1").start(_ -> driver);
+    small = fixture.writePacked("disk-1", SMALL, 0);
+    large = fixture.writePacked("disk-1", LARGE, 1);
     driver.opened.set(0);
   }
 
   @Test
-  void aPackedShardReadsAsItsFileWould() throws Exception {
+  void packedShardReadsLikeStandaloneFile() throws Exception {
     assertThat(read(SMALL, 0, small, 0, 1 << 20)).isEqualTo(SMALL.file(0));
     assertThat(read(LARGE, 1, large, 0, 2 << 20)).isEqualTo(LARGE.file(1));
     int end = LARGE.file(1).length;
@@ -72,7 +72,7 @@ class OriginPackReadTest {
   }
 
   @Test
-  void manySmallReadsOpenThePackOnce() throws Exception {
+  void repeatedReadsOpenPackOnce() throws Exception {
     for (int i = 0; i < 50; i++) {
       assertThat(read(SMALL, 0, small, StripeLayout.FILE_HEADER_BYTES, 64)).hasSize(64);
       assertThat(read(LARGE, 1, large, StripeLayout.FILE_HEADER_BYTES, 300_000)).hasSize(300_000);
@@ -81,39 +81,38 @@ class OriginPackReadTest {
   }
 
   @Test
-  void aPackThatFailedIsOpenedAnewForTheNextReader() throws Exception {
+  void packIsReopenedAfterReadError() throws Exception {
     read(SMALL, 0, small, 0, 10);
     driver.onRead = new DriverError.Io("x", "Stale file handle");
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> read(SMALL, 0, small, 0, 10));
     driver.onRead = null;
-    house.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", "healthy");
     assertThat(read(SMALL, 0, small, 0, 10)).hasSize(10);
     assertThat(driver.opened).hasValue(2);
   }
 
   @Test
-  @DisplayName(
-      "B4: packs are reopened transparently after a server restart")
-  void packsOfABrokenConnectionAreOpenedAnewAtOnce() throws Exception {
+  @DisplayName("B4: packs are reopened transparently after a server restart")
+  void packIsReopenedTransparentlyAfterDisconnect() throws Exception {
     read(SMALL, 0, small, 0, 10);
-    driver.breakOpenFiles();
+    driver.disconnect();
     assertThat(read(SMALL, 0, small, 0, 10)).hasSize(10);
     assertThat(driver.opened).hasValue(2);
-    assertThat(house.state("disk-1").health()).isEqualTo("healthy");
-    assertThat(house.state("disk-1").consecutiveFailures()).isZero();
+    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.state("disk-1").consecutiveFailures()).isZero();
   }
 
   @Test
-  void aPackThatIsNotThereIsNotFoundOnlyUnderAVerifiedMarker() throws Exception {
-    Files.delete(house.root("disk-1").resolve(small.pack()));
+  void missingPackIsNotFoundOnlyWithVerifiedMarker() throws Exception {
+    Files.delete(fixture.root("disk-1").resolve(small.pack()));
     OriginVerticleTest.assertFails(NOT_FOUND, () -> read(SMALL, 0, small, 0, 10));
-    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
+    Files.delete(fixture.root("disk-1").resolve(OriginMarker.FILE_NAME));
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> read(SMALL, 0, small, 0, 10));
   }
 
   @Test
-  void aPackThatEndsTooEarlyGivesWhatIsThere() throws Exception {
-    var pack = house.root("disk-1").resolve(large.pack());
+  void truncatedPackReturnsRemainingBytes() throws Exception {
+    var pack = fixture.root("disk-1").resolve(large.pack());
     var bytes = Files.readAllBytes(pack);
     int present = 1000;
     Files.write(pack, Arrays.copyOf(bytes, (int) large.offset() + present));
@@ -125,15 +124,15 @@ class OriginPackReadTest {
   }
 
   @Test
-  void nothingBeyondTheRecordIsShownWhateverTheAskerWants() throws Exception {
+  void readStopsAtEndOfRecord() throws Exception {
     var shorter = new PackLocation(small.pack(), small.offset(), small.sizeBytes() - 10);
     assertThat(read(SMALL, 0, shorter, 0, 1 << 20))
         .isEqualTo(Arrays.copyOf(SMALL.file(0), SMALL.file(0).length - 10));
   }
 
   @Test
-  void whatIsNoPlaceInAPackIsRefused() {
-    for (var place :
+  void invalidLocationsAreRejected() {
+    for (var location :
         List.of(
             new PackLocation("packs/x", 0, 100),
             new PackLocation("objects/012/x", 0, 100),
@@ -143,12 +142,12 @@ class OriginPackReadTest {
             new PackLocation(small.pack(), 0, 0),
             new PackLocation(small.pack(), Long.MAX_VALUE & -64, 100),
             new PackLocation(small.pack(), 0, Long.MAX_VALUE))) {
-      OriginVerticleTest.assertFails(INVALID_REQUEST, () -> read(SMALL, 0, place, 0, 10));
+      OriginVerticleTest.assertFails(INVALID_REQUEST, () -> read(SMALL, 0, location, 0, 10));
     }
   }
 
-  private byte[] read(ShardFiles shards, int index, PackLocation place, long offset, long length)
+  private byte[] read(ShardFiles shards, int index, PackLocation location, long offset, long length)
       throws Exception {
-    return house.read("disk-1", shards.name(index).path(), place, offset, length);
+    return fixture.read("disk-1", shards.name(index).path(), location, offset, length);
   }
 }

@@ -6,10 +6,10 @@ import static io.kintsugi.contract.model.ShardStatus.MISSING;
 import static io.kintsugi.contract.model.ShardStatus.STALE;
 import static io.kintsugi.contract.model.ShardStatus.UNKNOWN;
 import static io.kintsugi.contract.model.ShardStatus.UNREACHABLE;
-import static io.kintsugi.contract.origin.OriginContract.Depth.DEEP;
-import static io.kintsugi.contract.origin.OriginContract.Depth.FORENSIC;
-import static io.kintsugi.contract.origin.OriginContract.Depth.NORMAL;
-import static io.kintsugi.contract.origin.OriginContract.Depth.QUICK;
+import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.DEEP;
+import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.FORENSIC;
+import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.NORMAL;
+import static io.kintsugi.contract.origin.OriginContract.VerifyDepth.QUICK;
 import static io.kintsugi.core.FailureCode.INVALID_REQUEST;
 import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -17,13 +17,13 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
-import io.kintsugi.contract.origin.OriginContract.ListPacked;
+import io.kintsugi.contract.origin.OriginContract.ListPackedShards;
 import io.kintsugi.contract.origin.OriginContract.PackedShard;
 import io.kintsugi.contract.origin.OriginContract.RecordFindings;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.OriginMarker;
@@ -65,29 +65,29 @@ class OriginPackVerifyTest {
   }
 
   @TempDir Path directory;
-  private House house;
+  private OriginFixture fixture;
   private FaultyDriver driver;
   private String deployment = "";
-  private final List<PackLocation> places = new ArrayList<>();
-  private byte[] sound;
+  private final List<PackLocation> locations = new ArrayList<>();
+  private byte[] intact;
 
   @BeforeEach
-  void build(Vertx vertx) throws Exception {
-    house = new House(vertx, directory);
-    driver = new FaultyDriver(house.root("disk-1"));
-    deployment = house.origin("disk-1").start(_ -> driver);
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory);
+    driver = new FaultyDriver(fixture.root("disk-1"));
+    deployment = fixture.origin("disk-1").start(_ -> driver);
     for (int from = 0; from < COUNT; from += 40) {
       var records =
           SHARDS.subList(from, from + 40).stream()
               .map(shards -> shards.record(0))
               .toArray(ShardRecord[]::new);
-      for (var written : house.records("disk-1", records)) {
-        places.add(Objects.requireNonNull(written.packed()));
+      for (var written : fixture.writeRecords("disk-1", records)) {
+        locations.add(Objects.requireNonNull(written.packLocation()));
       }
     }
-    assertThat(places).extracting(PackLocation::pack).containsOnly(places.getFirst().pack());
-    sound = Files.readAllBytes(pack());
-    assertThat(sound.length).isGreaterThan(3 << 20);
+    assertThat(locations).extracting(PackLocation::pack).containsOnly(locations.getFirst().pack());
+    intact = Files.readAllBytes(pack());
+    assertThat(intact.length).isGreaterThan(3 << 20);
   }
 
   private static ShardFiles shard(int i, boolean large) {
@@ -97,48 +97,49 @@ class OriginPackVerifyTest {
   }
 
   @Test
-  void aSoundPackHasNoFindingsAndIsReadInLargePieces() throws Exception {
-    for (var depth : Depth.values()) {
-      var told = look(depth);
-      assertThat(told.findings()).isEmpty();
-      assertThat(told.markerVerified()).isTrue();
-      assertThat(verify(VICTIM, depth).evidence()).isEqualTo(HEALTHY);
+  void intactPackHasNoFindingsAndUsesLargeReads() throws Exception {
+    for (var depth : VerifyDepth.values()) {
+      var result = verifyPack(depth);
+      assertThat(result.findings()).isEmpty();
+      assertThat(result.markerVerified()).isTrue();
+      assertThat(verify(VICTIM, depth).status()).isEqualTo(HEALTHY);
     }
-    assertThat(look(QUICK).readBytes()).isZero();
-    assertThat(look(NORMAL).readBytes()).isBetween(100_000L, (long) sound.length / 2);
+    assertThat(verifyPack(QUICK).readBytes()).isZero();
+    assertThat(verifyPack(NORMAL).readBytes()).isBetween(100_000L, (long) intact.length / 2);
     driver.reads.set(0);
-    assertThat(look(DEEP).readBytes()).isBetween((long) sound.length - 64, sound.length * 6L / 5);
+    assertThat(verifyPack(DEEP).readBytes())
+        .isBetween((long) intact.length - 64, intact.length * 6L / 5);
     assertThat(driver.reads.get()).isLessThan(10);
   }
 
   @Test
   @DisplayName("G1: a pack's shards can be listed without the catalog")
-  void aPackTellsWhoseShardsItHolds() throws Exception {
-    var all = IntStream.range(0, COUNT).mapToObj(this::told).toList();
-    assertThat(walk()).isEqualTo(all);
+  void listsShardsFromHeaders() throws Exception {
+    var all = IntStream.range(0, COUNT).mapToObj(this::packedShard).toList();
+    assertThat(listShards()).isEqualTo(all);
     flip(VICTIM, 20);
-    assertThat(walk())
+    assertThat(listShards())
         .as("a damaged header hides only its own record")
-        .isEqualTo(all.stream().filter(shard -> !shard.equals(told(VICTIM))).toList());
-    int end = (int) places.get(100).offset() + 200;
-    Files.write(pack(), Arrays.copyOf(sound, end));
-    assertThat(walk()).as("a truncated record is omitted").isEqualTo(all.subList(0, 100));
+        .isEqualTo(all.stream().filter(shard -> !shard.equals(packedShard(VICTIM))).toList());
+    int end = (int) locations.get(100).offset() + 200;
+    Files.write(pack(), Arrays.copyOf(intact, end));
+    assertThat(listShards()).as("a truncated record is omitted").isEqualTo(all.subList(0, 100));
     Files.write(pack(), new byte[0]);
-    assertThat(walk()).isEmpty();
+    assertThat(listShards()).isEmpty();
   }
 
-  private PackedShard told(int i) {
-    var place = places.get(i);
+  private PackedShard packedShard(int i) {
+    var location = locations.get(i);
     return new PackedShard(
-        SHARDS.get(i).writeId().toString(), 0, place.offset(), place.sizeBytes());
+        SHARDS.get(i).writeId().toString(), 0, location.offset(), location.sizeBytes());
   }
 
-  private List<PackedShard> walk() throws Exception {
+  private List<PackedShard> listShards() throws Exception {
     var found = new ArrayList<PackedShard>();
     Long next = 0L;
     while (next != null) {
-      var request = new ListPacked(packName(), house.incarnation("disk-1"), next);
-      var page = house.ask(OriginContract.LIST_PACKED.at("disk-1"), request);
+      var request = new ListPackedShards(packName(), fixture.incarnation("disk-1"), next);
+      var page = fixture.request(OriginContract.LIST_PACKED_SHARDS.at("disk-1"), request);
       found.addAll(page.shards());
       next = page.nextOffset();
     }
@@ -146,86 +147,88 @@ class OriginPackVerifyTest {
   }
 
   @Test
-  void quickFindsThatThePackEndsTooEarly() throws Exception {
-    int end = (int) places.get(100).offset() + 10;
-    Files.write(pack(), Arrays.copyOf(sound, end));
-    for (var depth : Depth.values()) {
-      var told = look(depth);
-      assertThat(told.findings())
+  void quickDetectsTruncatedPack() throws Exception {
+    int end = (int) locations.get(100).offset() + 10;
+    Files.write(pack(), Arrays.copyOf(intact, end));
+    for (var depth : VerifyDepth.values()) {
+      var result = verifyPack(depth);
+      assertThat(result.findings())
           .hasSize(20)
-          .extracting(ShardFinding::evidence)
+          .extracting(ShardFinding::status)
           .containsOnly(CORRUPT);
-      assertThat(told.findings().getFirst().name()).isEqualTo(name(100));
-      assertThat(told.findings().getFirst().sizeBytes()).isEqualTo(10);
-      assertThat(told.findings().getLast().sizeBytes()).isZero();
+      assertThat(result.findings().getFirst().name()).isEqualTo(name(100));
+      assertThat(result.findings().getFirst().sizeBytes()).isEqualTo(10);
+      assertThat(result.findings().getLast().sizeBytes()).isZero();
     }
-    assertThat(look(QUICK).findings().getFirst().detail())
+    assertThat(verifyPack(QUICK).findings().getFirst().detail())
         .isEqualTo("the pack is truncated, at " + (end - 10) + " of " + packName());
-    assertThat(verify(100, QUICK).evidence()).isEqualTo(CORRUPT);
-    assertThat(verify(99, QUICK).evidence()).isEqualTo(HEALTHY);
+    assertThat(verify(100, QUICK).status()).isEqualTo(CORRUPT);
+    assertThat(verify(99, QUICK).status()).isEqualTo(HEALTHY);
   }
 
   @Test
-  void normalFindsAFlippedBitInHeaderOrFooterThatQuickMisses() throws Exception {
-    int size = (int) places.get(VICTIM).sizeBytes();
-    for (int at : new int[] {0, 20, 127, size - 1, size - 40, size - 300}) {
-      flip(VICTIM, at);
-      assertEvidence(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
-      var deep = look(DEEP).findings().getFirst();
-      assertThat(deep.manifestOnly()).as("offset %s: %s", at, deep.detail()).isTrue();
-      assertThat(deep.detail()).contains(", at " + places.get(VICTIM).offset() + " of packs/");
+  void normalDetectsBitFlipInHeaderOrFooter() throws Exception {
+    int size = (int) locations.get(VICTIM).sizeBytes();
+    for (int offset : new int[] {0, 20, 127, size - 1, size - 40, size - 300}) {
+      flip(VICTIM, offset);
+      assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
+      var deep = verifyPack(DEEP).findings().getFirst();
+      assertThat(deep.manifestOnly()).as("offset %s: %s", offset, deep.detail()).isTrue();
+      assertThat(deep.detail()).contains(", at " + locations.get(VICTIM).offset() + " of packs/");
     }
   }
 
   @Test
-  void deepFindsAFlippedBitInABlockThatNormalMisses() throws Exception {
+  void deepDetectsBitFlipInBlock() throws Exception {
     flip(VICTIM, 128 + 64 + 500);
-    assertEvidence(HEALTHY, HEALTHY, CORRUPT, CORRUPT);
-    assertThat(look(DEEP).findings().getFirst().manifestOnly()).isFalse();
+    assertStatusByDepth(HEALTHY, HEALTHY, CORRUPT, CORRUPT);
+    assertThat(verifyPack(DEEP).findings().getFirst().manifestOnly()).isFalse();
     flip(43, 400_000);
-    assertThat(look(NORMAL).findings()).isEmpty();
-    assertThat(look(DEEP).findings()).extracting(ShardFinding::name).containsExactly(name(43));
+    assertThat(verifyPack(NORMAL).findings()).isEmpty();
+    assertThat(verifyPack(DEEP).findings())
+        .extracting(ShardFinding::name)
+        .containsExactly(name(43));
   }
 
   @Test
-  void forensicFindsABlockThatWasForgedWithItsChecksum() throws Exception {
+  void forensicDetectsBlockWithForgedChecksum() throws Exception {
     var record = SHARDS.get(VICTIM).packed(0);
     record[128 + 64 + 7] ^= 1;
     var header = ((ShardHeader.Decoded.Ok) ShardHeader.decode(record, 0)).header();
-    ShardBlock.encodeHead(record, 128, header.writeId(), 0, 1, 1, 0, header.lastCell());
+    ShardBlock.encodeHeader(record, 128, header.writeId(), 0, 1, 1, 0, header.lastCellBytes());
     put(VICTIM, record);
-    assertEvidence(HEALTHY, HEALTHY, HEALTHY, CORRUPT);
+    assertStatusByDepth(HEALTHY, HEALTHY, HEALTHY, CORRUPT);
   }
 
   @Test
-  void anotherWritesSoundShardInItsPlaceIsStaleOnceAllOfItIsSeen() throws Exception {
+  void deepReportsShardOfAnotherWriteAsStale() throws Exception {
     var other =
         ShardFiles.of(ShardFiles.writeId(9999), new ErasureGeometry(1, 1), 1 + 137L * VICTIM);
     put(VICTIM, other.packed(0));
-    assertEvidence(HEALTHY, CORRUPT, STALE, STALE);
+    assertStatusByDepth(HEALTHY, CORRUPT, STALE, STALE);
     put(VICTIM, SHARDS.get(VICTIM).packed(1));
-    assertEvidence(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
+    assertStatusByDepth(HEALTHY, CORRUPT, CORRUPT, CORRUPT);
   }
 
   @Test
-  void aFooterThatIsNotTheCommittedOneIsCorruptThoughTheShardIsSound() throws Exception {
+  void uncommittedFooterIsCorrupt() throws Exception {
     var records = expected();
     var victim = records.get(VICTIM);
     records.set(
         VICTIM,
         new ExpectedRecord(victim.name(), victim.offset(), victim.sizeBytes(), "0".repeat(64)));
     for (var depth : List.of(NORMAL, DEEP, FORENSIC)) {
-      var told = house.verifyRecords("disk-1", packName(), depth, 0, records);
-      assertThat(told.findings()).hasSize(1);
-      var finding = told.findings().getFirst();
-      assertThat(finding.evidence()).isEqualTo(CORRUPT);
+      var result = fixture.verifyRecords("disk-1", packName(), depth, 0, records);
+      assertThat(result.findings()).hasSize(1);
+      var finding = result.findings().getFirst();
+      assertThat(finding.status()).isEqualTo(CORRUPT);
       assertThat(finding.detail()).contains("the footer differs from the committed one");
       assertThat(finding.manifestOnly()).isEqualTo(depth != NORMAL);
     }
   }
 
   @Test
-  void aRecordThatIsNotWhereOrAsLongAsTheRowSaysIsCorrupt() throws Exception {
+  void wrongOffsetOrSizeIsCorrupt() throws Exception {
     var records = expected();
     var victim = records.get(VICTIM);
     var next = records.get(VICTIM + 1);
@@ -238,98 +241,99 @@ class OriginPackVerifyTest {
         new ExpectedRecord(
             next.name(), victim.offset() + 64, next.sizeBytes(), next.footerSha256()));
     for (var depth : List.of(NORMAL, DEEP, FORENSIC)) {
-      var told = house.verifyRecords("disk-1", packName(), depth, 0, records);
-      assertThat(told.findings())
+      var result = fixture.verifyRecords("disk-1", packName(), depth, 0, records);
+      assertThat(result.findings())
           .extracting(ShardFinding::name)
           .containsExactly(name(VICTIM), name(VICTIM + 1));
-      assertThat(told.findings()).extracting(ShardFinding::evidence).containsOnly(CORRUPT);
+      assertThat(result.findings()).extracting(ShardFinding::status).containsOnly(CORRUPT);
     }
   }
 
   @Test
-  void aKeyThatIsNotKnownIsUnknownAndNeverDamage() throws Exception {
-    var strange =
+  void unknownKeyIsNotReportedAsDamage() throws Exception {
+    var foreign =
         ShardFiles.of(
             ShardFiles.writeId(VICTIM),
             ShardFiles.OTHER_KEY,
             new ErasureGeometry(1, 1),
             1 + 137L * VICTIM);
-    put(VICTIM, strange.packed(0));
-    assertEvidence(HEALTHY, UNKNOWN, UNKNOWN, UNKNOWN);
+    put(VICTIM, foreign.packed(0));
+    assertStatusByDepth(HEALTHY, UNKNOWN, UNKNOWN, UNKNOWN);
   }
 
   @Test
-  void aPackThatIsGoneIsMissingOnlyUnderAVerifiedMarker() throws Exception {
+  void deletedPackIsMissingOnlyWithVerifiedMarker() throws Exception {
     Files.delete(pack());
-    for (var depth : Depth.values()) {
-      var told = look(depth);
-      assertThat(told.markerVerified()).isTrue();
-      assertThat(told.findings())
+    for (var depth : VerifyDepth.values()) {
+      var result = verifyPack(depth);
+      assertThat(result.markerVerified()).isTrue();
+      assertThat(result.findings())
           .hasSize(COUNT)
-          .extracting(ShardFinding::evidence)
+          .extracting(ShardFinding::status)
           .containsOnly(MISSING);
-      assertThat(verify(VICTIM, depth).evidence()).isEqualTo(MISSING);
+      assertThat(verify(VICTIM, depth).status()).isEqualTo(MISSING);
     }
-    assertThat(look(QUICK).findings().getFirst().detail()).isEqualTo("pack not found: " + packName());
-    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
-    var told = look(DEEP);
-    assertThat(told.markerVerified()).isFalse();
-    assertThat(told.findings())
+    assertThat(verifyPack(QUICK).findings().getFirst().detail())
+        .isEqualTo("pack not found: " + packName());
+    Files.delete(fixture.root("disk-1").resolve(OriginMarker.FILE_NAME));
+    var result = verifyPack(DEEP);
+    assertThat(result.markerVerified()).isFalse();
+    assertThat(result.findings())
         .hasSize(COUNT)
-        .extracting(ShardFinding::evidence)
+        .extracting(ShardFinding::status)
         .containsOnly(UNREACHABLE);
   }
 
   @Test
-  void oneBadSpotHidesNothingAroundIt() throws Exception {
-    driver.badSpot = places.get(VICTIM).offset() + 200;
+  void badSectorAffectsOnlyItsRecord() throws Exception {
+    driver.badSectorOffset = locations.get(VICTIM).offset() + 200;
     for (var depth : List.of(DEEP, FORENSIC)) {
-      var told = look(depth);
-      assertThat(told.findings()).extracting(ShardFinding::name).containsExactly(name(VICTIM));
-      assertThat(told.findings().getFirst().evidence()).isEqualTo(UNREACHABLE);
-      driver.badSpot = -1;
-      house.checkUntil("disk-1", "healthy");
-      driver.badSpot = places.get(VICTIM).offset() + 200;
+      var result = verifyPack(depth);
+      assertThat(result.findings()).extracting(ShardFinding::name).containsExactly(name(VICTIM));
+      assertThat(result.findings().getFirst().status()).isEqualTo(UNREACHABLE);
+      driver.badSectorOffset = -1;
+      fixture.checkUntil("disk-1", "healthy");
+      driver.badSectorOffset = locations.get(VICTIM).offset() + 200;
     }
   }
 
   @Test
-  void aDiskThatCannotBeReadIsUnreachableAndNeverDamage() throws Exception {
+  void unreadableDiskIsUnreachable() throws Exception {
     driver.onRead = new DriverError.Io("x", "Input/output error");
-    assertThat(look(DEEP).findings())
+    assertThat(verifyPack(DEEP).findings())
         .hasSize(COUNT)
-        .extracting(ShardFinding::evidence)
+        .extracting(ShardFinding::status)
         .containsOnly(UNREACHABLE);
     driver.onRead = null;
-    house.checkUntil("disk-1", "healthy");
-    assertThat(look(DEEP).findings()).isEmpty();
+    fixture.checkUntil("disk-1", "healthy");
+    assertThat(verifyPack(DEEP).findings()).isEmpty();
   }
 
   @Test
-  void aDiskThatHangsIsUnreachableAfterOneDeadlineNotAfterMany() throws Exception {
-    house.stop(deployment);
-    house.with("operationTimeoutMillis", 3_000).start(_ -> driver);
+  void hungDiskIsUnreachableAfterOneTimeout() throws Exception {
+    fixture.stop(deployment);
+    fixture.with("operationTimeoutMillis", 3_000).start(_ -> driver);
     var hanging = new CountDownLatch(1);
     driver.hangOnRead = hanging;
-    assertThat(look(DEEP).findings())
+    assertThat(verifyPack(DEEP).findings())
         .hasSize(COUNT)
-        .extracting(ShardFinding::evidence)
+        .extracting(ShardFinding::status)
         .containsOnly(UNREACHABLE);
     driver.hangOnRead = null;
     hanging.countDown();
-    house.checkUntil("disk-1", "healthy");
-    assertThat(look(DEEP).findings()).isEmpty();
+    fixture.checkUntil("disk-1", "healthy");
+    assertThat(verifyPack(DEEP).findings()).isEmpty();
   }
 
   @Test
-  void aLookKeepsItsPace() throws Exception {
-    long begin = System.nanoTime();
-    house.verifyRecords("disk-1", packName(), DEEP, 10_000_000, expected());
-    assertThat(System.nanoTime() - begin).isGreaterThan(250_000_000L);
+  void verificationRespectsRateLimit() throws Exception {
+    long startNanos = System.nanoTime();
+    fixture.verifyRecords("disk-1", packName(), DEEP, 10_000_000, expected());
+    assertThat(System.nanoTime() - startNanos).isGreaterThan(250_000_000L);
   }
 
   @Test
-  void whatIsNoPlaceAndWhatIsNotOursIsRefused() {
+  void invalidRequestsAndWrongIncarnationAreRejected() {
     var record = expected().getFirst();
     for (var wrong :
         List.of(
@@ -338,47 +342,49 @@ class OriginPackVerifyTest {
             new ExpectedRecord(record.name(), 0, 0, ""))) {
       OriginVerticleTest.assertFails(
           INVALID_REQUEST,
-          () -> house.verifyRecords("disk-1", packName(), QUICK, 0, List.of(wrong)));
+          () -> fixture.verifyRecords("disk-1", packName(), QUICK, 0, List.of(wrong)));
     }
     OriginVerticleTest.assertFails(
-        INVALID_REQUEST, () -> house.verifyRecords("disk-1", packName(), QUICK, -1, List.of()));
-    house.rows.clear();
-    OriginVerticleTest.assertFails(UNAVAILABLE, () -> look(DEEP));
+        INVALID_REQUEST, () -> fixture.verifyRecords("disk-1", packName(), QUICK, -1, List.of()));
+    fixture.rows.clear();
+    OriginVerticleTest.assertFails(UNAVAILABLE, () -> verifyPack(DEEP));
   }
 
-  private void assertEvidence(
+  private void assertStatusByDepth(
       ShardStatus quick, ShardStatus normal, ShardStatus deep, ShardStatus forensic)
       throws Exception {
-    var wanted = Map.of(QUICK, quick, NORMAL, normal, DEEP, deep, FORENSIC, forensic);
-    for (var depth : Depth.values()) {
-      var evidence = wanted.get(depth);
-      var findings = look(depth).findings();
-      assertThat(verify(VICTIM, depth).evidence()).as("%s of a single shard", depth).isEqualTo(evidence);
-      if (evidence == HEALTHY) {
+    var expectedByDepth = Map.of(QUICK, quick, NORMAL, normal, DEEP, deep, FORENSIC, forensic);
+    for (var depth : VerifyDepth.values()) {
+      var status = expectedByDepth.get(depth);
+      var findings = verifyPack(depth).findings();
+      assertThat(verify(VICTIM, depth).status())
+          .as("%s of a single shard", depth)
+          .isEqualTo(status);
+      if (status == HEALTHY) {
         assertThat(findings).as("%s", depth).isEmpty();
       } else {
         assertThat(findings).as("%s", depth).hasSize(1);
         assertThat(findings.getFirst().name()).isEqualTo(name(VICTIM));
-        assertThat(findings.getFirst().evidence()).as("%s", depth).isEqualTo(evidence);
+        assertThat(findings.getFirst().status()).as("%s", depth).isEqualTo(status);
       }
     }
   }
 
-  private RecordFindings look(Depth depth) throws Exception {
-    return house.verifyRecords("disk-1", packName(), depth, 0, expected());
+  private RecordFindings verifyPack(VerifyDepth depth) throws Exception {
+    return fixture.verifyRecords("disk-1", packName(), depth, 0, expected());
   }
 
-  private ShardFinding verify(int i, Depth depth) throws Exception {
-    return house.verify("disk-1", SHARDS.get(i), 0, places.get(i), depth);
+  private ShardFinding verify(int i, VerifyDepth depth) throws Exception {
+    return fixture.verify("disk-1", SHARDS.get(i), 0, locations.get(i), depth);
   }
 
   private List<ExpectedRecord> expected() {
     var records = new ArrayList<ExpectedRecord>();
     for (int i = 0; i < COUNT; i++) {
-      var place = places.get(i);
+      var location = locations.get(i);
       records.add(
           new ExpectedRecord(
-              name(i), place.offset(), place.sizeBytes(), SHARDS.get(i).footerSha256(0)));
+              name(i), location.offset(), location.sizeBytes(), SHARDS.get(i).footerSha256(0)));
     }
     return records;
   }
@@ -388,23 +394,23 @@ class OriginPackVerifyTest {
   }
 
   private String packName() {
-    return places.getFirst().pack();
+    return locations.getFirst().pack();
   }
 
   private Path pack() {
-    return house.root("disk-1").resolve(packName());
+    return fixture.root("disk-1").resolve(packName());
   }
 
-  private void flip(int i, int at) throws Exception {
-    var bytes = sound.clone();
-    bytes[(int) places.get(i).offset() + at] ^= 0x10;
+  private void flip(int i, int offset) throws Exception {
+    var bytes = intact.clone();
+    bytes[(int) locations.get(i).offset() + offset] ^= 0x10;
     Files.write(pack(), bytes);
   }
 
   private void put(int i, byte[] record) throws Exception {
-    assertThat(record.length).isEqualTo((int) places.get(i).sizeBytes());
-    var bytes = sound.clone();
-    System.arraycopy(record, 0, bytes, (int) places.get(i).offset(), record.length);
+    assertThat(record.length).isEqualTo((int) locations.get(i).sizeBytes());
+    var bytes = intact.clone();
+    System.arraycopy(record, 0, bytes, (int) locations.get(i).offset(), record.length);
     Files.write(pack(), bytes);
   }
 }

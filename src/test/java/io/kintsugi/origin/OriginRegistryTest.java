@@ -11,7 +11,7 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginHealthContract;
@@ -26,7 +26,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
-import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.origin.config.CredentialCipher;
@@ -49,108 +49,113 @@ import org.junit.jupiter.api.io.TempDir;
 /// Tests adding, changing, draining and removing origins at runtime (B1, B8, C3, C5, C6).
 @ExtendWith(VertxExtension.class)
 class OriginRegistryTest {
-  private static final OriginChange NOTHING =
+  private static final OriginChange NO_CHANGE =
       new OriginChange(null, null, null, null, null, null, null, null, null, null, null, null);
 
   @TempDir Path directory;
-  private House house;
+  private OriginFixture fixture;
 
   @BeforeEach
-  void build(Vertx vertx) throws Exception {
-    house = new House(vertx, directory);
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory);
   }
 
   private OriginDefinition local(String id) {
-    return OriginDefinition.of(id, "local", Map.of("path", house.root(id).toString()));
+    return OriginDefinition.of(id, "local", Map.of("path", fixture.root(id).toString()));
   }
 
   private OriginView create(OriginDefinition definition) throws Exception {
-    return house.ask(
+    return fixture.request(
         OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(definition, OriginCredentials.NONE));
   }
 
   private OriginView change(String id, OriginChange change) throws Exception {
-    return house.ask(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
+    return fixture.request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(id, change));
   }
 
   private List<String> ids() throws Exception {
-    return house
-        .ask(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins())
+    return fixture
+        .request(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins())
         .origins()
         .stream()
         .map(OriginState::id)
         .toList();
   }
 
-  private static void assertFails(FailureCode code, ThrowingCallable asking, String... words) {
-    assertThatThrownBy(asking)
+  private static void assertFails(FailureCode code, ThrowingCallable call, String... fragments) {
+    assertThatThrownBy(call)
         .isInstanceOfSatisfying(
             KintsugiException.class,
             failure -> {
               assertThat(failure.code()).isEqualTo(code);
-              for (var word : words) {
-                assertThat(failure.text()).contains(word);
+              for (var fragment : fragments) {
+                assertThat(failure.text()).contains(fragment);
               }
             });
   }
 
   @Test
   @DisplayName("test_register_and_get")
-  void anOriginThatIsCreatedIsTriedEnrolledAndUsedAtOnce() throws Exception {
-    house.origin("disk-1").start();
-    var made = create(local("disk-2"));
-    assertThat(made.source()).isEqualTo("runtime");
-    assertThat(made.state().marker()).isEqualTo("ours");
-    assertThat(made.state().health()).isEqualTo("healthy");
-    assertThat(house.saves).contains("disk-2 new", "disk-2 ready");
+  void createdOriginIsUsableImmediately() throws Exception {
+    fixture.origin("disk-1").start();
+    var created = create(local("disk-2"));
+    assertThat(created.source()).isEqualTo("runtime");
+    assertThat(created.state().marker()).isEqualTo("ours");
+    assertThat(created.state().health()).isEqualTo("healthy");
+    assertThat(fixture.saves).contains("disk-2 new", "disk-2 ready");
     assertThat(ids()).containsExactly("disk-1", "disk-2");
-    var placed =
-        house.ask(OriginContract.PLACE, new Place(2, List.of(), "RoundRobin", 10, 0)).origins();
-    assertThat(placed).hasSize(2);
+    var placement =
+        fixture
+            .request(
+                OriginContract.PLACE_SHARDS,
+                new PlacementRequest(2, List.of(), "RoundRobin", 10, 0))
+            .origins();
+    assertThat(placement).hasSize(2);
   }
 
   @Test
-  void aNextLifeServesWhatWasCreatedAndWhatWasChangedGoesBeforeTheFile() throws Exception {
-    var first = house.origin("disk-1").start();
+  void runtimeDefinitionsSurviveRestartAndOverrideFile() throws Exception {
+    var first = fixture.origin("disk-1").start();
     create(local("disk-2"));
     change(
         "disk-1",
         new OriginChange(null, 7, "shelf", null, null, null, null, null, 0.5, 9L, 2.0, null));
-    house.stop(first);
-    house.start();
+    fixture.stop(first);
+    fixture.start();
     assertThat(ids()).containsExactly("disk-1", "disk-2");
-    assertThat(house.state("disk-1").priority()).isEqualTo(7);
-    assertThat(house.state("disk-1").domain()).isEqualTo("shelf");
-    assertThat(house.state("disk-2").marker()).isEqualTo("ours");
+    assertThat(fixture.state("disk-1").priority()).isEqualTo(7);
+    assertThat(fixture.state("disk-1").domain()).isEqualTo("shelf");
+    assertThat(fixture.state("disk-2").marker()).isEqualTo("ours");
   }
 
   @Test
-  void aFolderBelowTheDataDirectoryGoesAlongWithIt() throws Exception {
+  void originInDataDirectoryMovesWithIt() throws Exception {
     var data = directory.resolve("data");
     var disk = OriginDefinition.of("disk-2", "local", Map.of("path", data + "/origins/disk-2"));
     Files.createDirectories(data.resolve("origins"));
-    var first = house.with("dataFolder", data.toString()).start();
+    var first = fixture.with("dataFolder", data.toString()).start();
     create(disk);
-    house.stop(first);
+    fixture.stop(first);
     var moved = directory.resolve("moved");
     Files.move(data, moved);
-    house.with("dataFolder", moved.toString()).start();
-    assertThat(house.state("disk-2").marker()).isEqualTo("ours");
+    fixture.with("dataFolder", moved.toString()).start();
+    assertThat(fixture.state("disk-2").marker()).isEqualTo("ours");
   }
 
   @Test
-  void whatCannotBeTakenInIsRefusedAndLeavesNothing() throws Exception {
-    house.origin("disk-1").start();
+  void invalidDefinitionsAreRejectedWithoutSideEffects() throws Exception {
+    fixture.origin("disk-1").start();
     assertFails(CONFLICT, () -> create(local("disk-1")), "already");
-    var beside = Map.of("path", house.root("disk-1").toString());
-    assertFails(CONFLICT, () -> create(OriginDefinition.of("disk-9", "local", beside)), "disk-1");
-    var within = Map.of("path", house.root("disk-1").resolve("more").toString());
-    assertFails(CONFLICT, () -> create(OriginDefinition.of("disk-9", "local", within)), "disk-1");
+    var samePath = Map.of("path", fixture.root("disk-1").toString());
+    assertFails(CONFLICT, () -> create(OriginDefinition.of("disk-9", "local", samePath)), "disk-1");
+    var nestedPath = Map.of("path", fixture.root("disk-1").resolve("more").toString());
+    assertFails(
+        CONFLICT, () -> create(OriginDefinition.of("disk-9", "local", nestedPath)), "disk-1");
     assertFails(
         INVALID_REQUEST,
         () -> create(OriginDefinition.of("disk-9", "local", Map.of("path", "mnt/disk"))),
         "must be absolute");
-    Files.createDirectories(house.root("disk-3").resolve("holiday"));
+    Files.createDirectories(fixture.root("disk-3").resolve("holiday"));
     assertFails(CONFLICT, () -> create(local("disk-3")), "does not know");
     assertFails(INVALID_REQUEST, () -> create(local("Disk 4")), "Invalid origin id");
     assertFails(
@@ -173,128 +178,142 @@ class OriginRegistryTest {
         "password is a credential",
         "password_file");
     assertThat(ids()).containsExactly("disk-1");
-    assertThat(house.registry.definitions).isEmpty();
-    assertThat(house.root("disk-3").toFile().list()).containsExactly("holiday");
+    assertThat(fixture.registry.definitions).isEmpty();
+    assertThat(fixture.root("disk-3").toFile().list()).containsExactly("holiday");
   }
 
   @Test
   @DisplayName("B11: a new origin nested in another fails startup")
-  void theConfigurationPutsNoneIntoAnother() throws Exception {
-    house.stop(house.origin("disk-1").start());
-    house.origin("inner", "path", house.root("disk-1").resolve("more").toString());
-    assertThatThrownBy(house::start).hasMessageContainingAll("inner", "disk-1", "separate location");
+  void nestedConfiguredOriginFailsStartup() throws Exception {
+    fixture.stop(fixture.origin("disk-1").start());
+    fixture.origin("inner", "path", fixture.root("disk-1").resolve("more").toString());
+    assertThatThrownBy(fixture::start)
+        .hasMessageContainingAll("inner", "disk-1", "separate location");
   }
 
   @Test
-  void switchesAndFiguresHoldAtOnce() throws Exception {
-    house.origin("disk-1").origin("disk-2").start();
+  void writeSettingAppliesImmediately() throws Exception {
+    fixture.origin("disk-1").origin("disk-2").start();
     change(
         "disk-1",
         new OriginChange(null, null, null, null, null, false, null, null, null, null, null, null));
-    assertThat(house.state("disk-1").writable()).isFalse();
-    var placed = house.ask(OriginContract.PLACE, new Place(2, List.of(), "RoundRobin", 10, 0));
-    assertThat(placed.origins()).hasSize(1);
-    assertThat(placed.members()).isEqualTo(2);
+    assertThat(fixture.state("disk-1").writable()).isFalse();
+    var placement =
+        fixture.request(
+            OriginContract.PLACE_SHARDS, new PlacementRequest(2, List.of(), "RoundRobin", 10, 0));
+    assertThat(placement.origins()).hasSize(1);
+    assertThat(placement.poolSize()).isEqualTo(2);
     change(
         "disk-1",
         new OriginChange(null, null, null, null, null, true, null, null, null, null, null, null));
-    assertThat(house.state("disk-1").writable()).isTrue();
-    assertFails(NOT_FOUND, () -> change("unknown-id", NOTHING), "unknown-id");
+    assertThat(fixture.state("disk-1").writable()).isTrue();
+    assertFails(NOT_FOUND, () -> change("unknown-id", NO_CHANGE), "unknown-id");
   }
 
   @Test
-  void aCapacityIsNeverExceeded() throws Exception {
-    house.registry.usages.put("disk-1", new Usage(700, 200, 3));
-    house.origin("disk-1").start();
+  void capacityLimitsPlacement() throws Exception {
+    fixture.registry.usages.put("disk-1", new SpaceUsage(700, 200, 3));
+    fixture.origin("disk-1").start();
     change(
         "disk-1",
         new OriginChange(null, null, null, null, null, null, 0L, 1000L, null, null, null, null));
-    house.ask(OriginRegistryContract.LIST_VIEWS, new ListViews());
-    var state = house.state("disk-1");
+    fixture.request(OriginRegistryContract.LIST_VIEWS, new ListViews());
+    var state = fixture.state("disk-1");
     assertThat(state.totalBytes()).isEqualTo(1000);
     assertThat(state.freeBytes()).isBetween(0L, 100L);
-    var wanted = new Place(1, List.of(), "RoundRobin", 500, 0);
-    var placed = house.ask(OriginContract.PLACE, wanted);
-    assertThat(placed.origins()).isEmpty();
-    assertThat(placed.full()).isEqualTo(1);
+    var request = new PlacementRequest(1, List.of(), "RoundRobin", 500, 0);
+    var placement = fixture.request(OriginContract.PLACE_SHARDS, request);
+    assertThat(placement.origins()).isEmpty();
+    assertThat(placement.fullDomains()).isEqualTo(1);
   }
 
   @Test
   @DisplayName("C6: a draining origin accepts no writes and can be removed once empty")
-  void anOriginIsDrainedAndRemovedForEver() throws Exception {
-    house.origin("disk-1").origin("disk-2").start();
-    house.registry.usages.put("disk-2", new Usage(300, 0, 3));
+  void drainedOriginIsRemovedPermanently() throws Exception {
+    fixture.origin("disk-1").origin("disk-2").start();
+    fixture.registry.usages.put("disk-2", new SpaceUsage(300, 0, 3));
     assertFails(
         CONFLICT,
-        () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+        () ->
+            fixture.request(
+                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
         "in use");
-    var drain = house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "start"));
+    var drain =
+        fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "start"));
     assertThat(drain.state()).isEqualTo("running");
     assertThat(drain.segmentsLeft()).isEqualTo(3);
-    assertThat(house.state("disk-2").flags()).contains(OriginState.DRAINING);
-    assertThat(house.state("disk-2").writable()).isFalse();
+    assertThat(fixture.state("disk-2").flags()).contains(OriginState.DRAINING);
+    assertThat(fixture.state("disk-2").writable()).isFalse();
     assertThat(
-            house
-                .ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "pause"))
+            fixture
+                .request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "pause"))
                 .state())
         .isEqualTo("paused");
-    assertThat(house.state("disk-2").flags()).contains(OriginState.DRAINING);
+    assertThat(fixture.state("disk-2").flags()).contains(OriginState.DRAINING);
     assertFails(
         CONFLICT,
-        () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+        () ->
+            fixture.request(
+                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
         "3 segments");
-    house.registry.usages.clear();
-    var gone = house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false));
-    assertThat(gone.segments()).isZero();
+    fixture.registry.usages.clear();
+    var removed =
+        fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false));
+    assertThat(removed.segments()).isZero();
     assertThat(ids()).containsExactly("disk-1");
     assertFails(CONFLICT, () -> create(local("disk-2")), "removed");
-    assertFails(UNAVAILABLE, () -> house.write("disk-2", ShardFiles.of(ShardFiles.writeId(1)), 0));
+    assertFails(
+        UNAVAILABLE, () -> fixture.write("disk-2", ShardFiles.of(ShardFiles.writeId(1)), 0));
   }
 
   @Test
   @DisplayName("B1: an origin that is no longer configured can be removed")
-  void whatNoConfigurationNamesIsRemoved() throws Exception {
-    var dead = new OriginRow("disk-9", "local", "/dead", "ready", "9".repeat(16), House.CREATED);
-    house.rows.put("disk-9", dead);
-    house.origin("disk-1").start();
-    house.registry.usages.put("disk-9", new Usage(300, 0, 3));
+  void unconfiguredOriginCanBeRemoved() throws Exception {
+    var dead =
+        new OriginRow("disk-9", "local", "/dead", "ready", "9".repeat(16), OriginFixture.CREATED);
+    fixture.rows.put("disk-9", dead);
+    fixture.origin("disk-1").start();
+    fixture.registry.usages.put("disk-9", new SpaceUsage(300, 0, 3));
     assertFails(
         CONFLICT,
-        () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", false)),
+        () ->
+            fixture.request(
+                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", false)),
         "3 segments");
-    house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true));
-    assertThat(house.rows.get("disk-9").state()).isEqualTo("removed");
+    fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true));
+    assertThat(fixture.rows.get("disk-9").state()).isEqualTo("removed");
     assertFails(
         NOT_FOUND,
-        () -> house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true)),
+        () ->
+            fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true)),
         "disk-9");
   }
 
   @Test
-  void aDrainSurvivesARestartAndCanBeCalledOff() throws Exception {
-    var first = house.origin("disk-1").start();
-    house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
-    house.stop(first);
-    house.start();
-    assertThat(house.state("disk-1").flags()).contains(OriginState.DRAINING);
-    house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "cancel"));
-    assertThat(house.state("disk-1").flags()).doesNotContain(OriginState.DRAINING);
-    assertThat(house.state("disk-1").writable()).isTrue();
+  void drainSurvivesRestartAndCanBeCancelled() throws Exception {
+    var first = fixture.origin("disk-1").start();
+    fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
+    fixture.stop(first);
+    fixture.start();
+    assertThat(fixture.state("disk-1").flags()).contains(OriginState.DRAINING);
+    fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "cancel"));
+    assertThat(fixture.state("disk-1").flags()).doesNotContain(OriginState.DRAINING);
+    assertThat(fixture.state("disk-1").writable()).isTrue();
   }
 
   @Test
   @DisplayName("B8: unregistering an origin closes its threads and descriptors")
-  void nothingStaysOfAnOriginThatWasRemoved() throws Exception {
-    house.origin("disk-1").start();
+  void removalReleasesThreadsAndDescriptors() throws Exception {
+    fixture.origin("disk-1").start();
     create(local("disk-2"));
     var shards = ShardFiles.of(ShardFiles.writeId(1));
-    house.write("disk-2", shards, 0);
-    house.packed("disk-2", ShardFiles.of(ShardFiles.writeId(2)), 0);
+    fixture.write("disk-2", shards, 0);
+    fixture.writePacked("disk-2", ShardFiles.of(ShardFiles.writeId(2)), 0);
     assertThat(threads("origin-disk-2")).isPositive();
-    house.ask(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", true));
+    fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", true));
     await().untilAsserted(() -> assertThat(threads("origin-disk-2")).isZero());
     await().untilAsserted(() -> assertThat(descriptors("disk-2")).isZero());
-    assertFails(NOT_FOUND, () -> house.check("disk-2"), "disk-2");
+    assertFails(NOT_FOUND, () -> fixture.check("disk-2"), "disk-2");
   }
 
   private static long threads(String name) {
@@ -307,7 +326,7 @@ class OriginRegistryTest {
     long open = 0;
     try (var all = Files.list(Path.of("/proc/self/fd"))) {
       for (var link : all.toList()) {
-        open += isBelow(link, house.root(id)) ? 1 : 0;
+        open += isBelow(link, fixture.root(id)) ? 1 : 0;
       }
     }
     return open;
@@ -323,29 +342,34 @@ class OriginRegistryTest {
 
   @Test
   @DisplayName("C3: writes are rejected below min_healthy_backends")
-  void tooFewHealthyOriginsRefuseWrites() throws Exception {
-    house.origin("disk-1").origin("disk-2").start();
-    var pool = house.ask(OriginRegistryContract.CHANGE_POOL, pool(null, null, 3));
+  void writesAreRejectedBelowMinimumHealthyOrigins() throws Exception {
+    fixture.origin("disk-1").origin("disk-2").start();
+    var pool = fixture.request(OriginRegistryContract.CHANGE_POOL, pool(null, null, 3));
     assertThat(pool.minHealthyBackends()).isEqualTo(3);
-    var wanted = new Place(1, List.of(), "RoundRobin", 10, 0);
-    assertFails(UNAVAILABLE, () -> house.ask(OriginContract.PLACE, wanted), "min_healthy_backends");
-    var repair = new Place(1, List.of(), "RoundRobin", 10, 0, null, true);
-    assertThat(house.ask(OriginContract.PLACE, repair).origins()).hasSize(1);
+    var request = new PlacementRequest(1, List.of(), "RoundRobin", 10, 0);
+    assertFails(
+        UNAVAILABLE,
+        () -> fixture.request(OriginContract.PLACE_SHARDS, request),
+        "min_healthy_backends");
+    var repair = new PlacementRequest(1, List.of(), "RoundRobin", 10, 0, null, true);
+    assertThat(fixture.request(OriginContract.PLACE_SHARDS, repair).origins()).hasSize(1);
     assertFails(
         INVALID_REQUEST,
-        () -> house.ask(OriginRegistryContract.CHANGE_POOL, pool("Best", null, null)),
+        () -> fixture.request(OriginRegistryContract.CHANGE_POOL, pool("Best", null, null)),
         "Best");
   }
 
   @Test
   @DisplayName("C3: health_check_interval applies immediately and to new origins")
-  void theIntervalOfProbesHoldsAtOnce() throws Exception {
-    house.origin("disk-1").start();
+  void probeIntervalAppliesImmediately() throws Exception {
+    fixture.origin("disk-1").start();
     var pool =
-        house.ask(OriginRegistryContract.CHANGE_POOL, new ChangePool(null, null, 100L, null, null));
+        fixture.request(
+            OriginRegistryContract.CHANGE_POOL, new ChangePool(null, null, 100L, null, null));
     assertThat(pool.healthCheckIntervalMillis()).isEqualTo(100);
     var never = new ChangePool(null, null, Long.MAX_VALUE, null, null);
-    assertFails(INVALID_REQUEST, () -> house.ask(OriginRegistryContract.CHANGE_POOL, never), "24h");
+    assertFails(
+        INVALID_REQUEST, () -> fixture.request(OriginRegistryContract.CHANGE_POOL, never), "24h");
     create(local("disk-2"));
     awaitProbes("disk-1");
     awaitProbes("disk-2");
@@ -353,17 +377,17 @@ class OriginRegistryTest {
 
   /// At the default interval, four probes would take minutes.
   private void awaitProbes(String id) throws Exception {
-    long begin = probes(id);
+    long startNanos = probes(id);
     await()
         .atMost(20, TimeUnit.SECONDS)
-        .untilAsserted(() -> assertThat(probes(id)).isGreaterThanOrEqualTo(begin + 4));
+        .untilAsserted(() -> assertThat(probes(id)).isGreaterThanOrEqualTo(startNanos + 4));
   }
 
   private long probes(String id) throws Exception {
-    return house
-        .ask(OriginHealthContract.GET_ORIGIN_HEALTH, new GetOriginHealth(id))
+    return fixture
+        .request(OriginHealthContract.GET_ORIGIN_HEALTH, new GetOriginHealth(id))
         .probes()
-        .done();
+        .total();
   }
 
   private static ChangePool pool(
@@ -373,9 +397,9 @@ class OriginRegistryTest {
 
   @Test
   @DisplayName("test_pool_stats")
-  void thePoolTellsOfAllItsBackends() throws Exception {
-    house.origin("disk-1", "capacityBytes", 1000, "costPerGb", 0.023, "reserveBytes", 0).start();
-    var pool = house.ask(OriginRegistryContract.GET_POOL, new GetPool());
+  void poolViewListsConfigurationAndOrigins() throws Exception {
+    fixture.origin("disk-1", "capacityBytes", 1000, "costPerGb", 0.023, "reserveBytes", 0).start();
+    var pool = fixture.request(OriginRegistryContract.GET_POOL, new GetPool());
     assertThat(pool.config().strategy()).isEqualTo("RoundRobin");
     assertThat(pool.config().replicationFactor()).isEqualTo(1);
     assertThat(pool.config().healthCheckIntervalMillis()).isEqualTo(30_000);
@@ -388,46 +412,50 @@ class OriginRegistryTest {
 
   @Test
   @DisplayName("C2: reads and writes are counted per origin")
-  void workIsCounted() throws Exception {
-    house.origin("disk-1").start();
+  void ioIsCounted() throws Exception {
+    fixture.origin("disk-1").start();
     var shards = ShardFiles.of(ShardFiles.writeId(1));
-    house.write("disk-1", shards, 0);
-    house.read("disk-1", shards, 0, 0, 100);
-    var view = house.ask(OriginRegistryContract.LIST_VIEWS, new ListViews()).origins().getFirst();
-    assertThat(view.work().writes()).isEqualTo(1);
-    assertThat(view.work().bytesWritten()).isEqualTo(shards.file(0).length);
-    assertThat(view.work().reads()).isEqualTo(1);
-    assertThat(view.work().bytesRead()).isEqualTo(100);
-    assertThat(view.work().errors()).isZero();
+    fixture.write("disk-1", shards, 0);
+    fixture.read("disk-1", shards, 0, 0, 100);
+    var view =
+        fixture.request(OriginRegistryContract.LIST_VIEWS, new ListViews()).origins().getFirst();
+    assertThat(view.ioCounters().writes()).isEqualTo(1);
+    assertThat(view.ioCounters().bytesWritten()).isEqualTo(shards.file(0).length);
+    assertThat(view.ioCounters().reads()).isEqualTo(1);
+    assertThat(view.ioCounters().bytesRead()).isEqualTo(100);
+    assertThat(view.ioCounters().errors()).isZero();
   }
 
   @Test
-  void anExplanationSaysWhyOfEach() throws Exception {
-    house.origin("disk-1", "costPerGb", 0.5).origin("disk-2", "costPerGb", 0.1).start();
-    house.ask(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
+  void explanationGivesReasonPerOrigin() throws Exception {
+    fixture.origin("disk-1", "costPerGb", 0.5).origin("disk-2", "costPerGb", 0.1).start();
+    fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
     var found =
-        house.ask(OriginRegistryContract.EXPLAIN, new Place(1, List.of(), "CostAware", 10, 0));
+        fixture.request(
+            OriginRegistryContract.EXPLAIN_PLACEMENT,
+            new PlacementRequest(1, List.of(), "CostAware", 10, 0));
     assertThat(found.strategy()).isEqualTo("CostAware");
-    assertThat(found.refused()).isNull();
-    assertThat(found.verdicts())
-        .extracting(v -> v.originId() + " " + v.place() + " " + v.reason() + " " + v.rank())
+    assertThat(found.rejectionReason()).isNull();
+    assertThat(found.candidates())
+        .extracting(v -> v.originId() + " " + v.position() + " " + v.reason() + " " + v.rank())
         .containsExactlyInAnyOrder(
             "disk-1 null draining cost_per_gb 0.5", "disk-2 0 chosen cost_per_gb 0.1");
   }
 
   @Test
   @DisplayName("B9: credentials are encrypted and never printed")
-  void credentialsAreWrappedAndNeverTold() {
-    var wrapping = new CredentialCipher(io.kintsugi.format.KeyRing.of(ShardFiles.KEY));
-    var secrets = new OriginCredentials(Map.of("password", "correct horse"));
-    assertThat(secrets.toString()).isEqualTo("Secrets[password]");
-    assertThat(new CreateOrigin(local("d"), secrets).toString()).doesNotContain("correct horse");
-    var wrapped = wrapping.close("nas", secrets);
-    assertThat(wrapped).startsWith("w1.").doesNotContain("correct").doesNotContain("horse");
-    assertThat(wrapping.close("nas", secrets)).isNotEqualTo(wrapped);
-    assertThat(wrapping.open("nas", wrapped)).isEqualTo(secrets);
-    assertThat(wrapping.open("other", wrapped)).isEqualTo(OriginCredentials.NONE);
-    var stranger = new CredentialCipher(io.kintsugi.format.KeyRing.of(ShardFiles.OTHER_KEY));
-    assertThat(stranger.open("nas", wrapped)).isEqualTo(OriginCredentials.NONE);
+  void credentialsAreEncryptedAndRedacted() {
+    var cipher = new CredentialCipher(io.kintsugi.format.KeyRing.of(ShardFiles.KEY));
+    var credentials = new OriginCredentials(Map.of("password", "correct horse"));
+    assertThat(credentials.toString()).isEqualTo("Secrets[password]");
+    assertThat(new CreateOrigin(local("d"), credentials).toString())
+        .doesNotContain("correct horse");
+    var ciphertext = cipher.encrypt("nas", credentials);
+    assertThat(ciphertext).startsWith("w1.").doesNotContain("correct").doesNotContain("horse");
+    assertThat(cipher.encrypt("nas", credentials)).isNotEqualTo(ciphertext);
+    assertThat(cipher.decrypt("nas", ciphertext)).isEqualTo(credentials);
+    assertThat(cipher.decrypt("other", ciphertext)).isEqualTo(OriginCredentials.NONE);
+    var otherCipher = new CredentialCipher(io.kintsugi.format.KeyRing.of(ShardFiles.OTHER_KEY));
+    assertThat(otherCipher.decrypt("nas", ciphertext)).isEqualTo(OriginCredentials.NONE);
   }
 }

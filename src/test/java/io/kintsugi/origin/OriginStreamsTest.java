@@ -10,7 +10,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.ListLeaves;
+import io.kintsugi.contract.origin.OriginContract.ListPartitions;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
@@ -41,278 +41,296 @@ class OriginStreamsTest {
   private static final ShardFiles SHARDS = ShardFiles.of(ShardFiles.writeId(1));
 
   @TempDir Path directory;
-  private House house;
+  private OriginFixture fixture;
 
   @BeforeEach
-  void build(Vertx vertx) throws Exception {
-    house = new House(vertx, directory);
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory);
   }
 
   @Test
-  void whatIsWrittenIsReadInAnyRange() throws Exception {
-    house.origin("disk-1").start();
+  void writtenShardIsReadableInAnyRange() throws Exception {
+    fixture.origin("disk-1").start();
     for (int index = 0; index < 3; index++) {
       var file = SHARDS.file(index);
-      assertThat(house.write("disk-1", SHARDS, index).sizeBytes()).isEqualTo(file.length);
-      assertThat(house.path(SHARDS, index, "disk-1")).hasBinaryContent(file);
-      assertThat(house.read("disk-1", SHARDS, index, 0, file.length)).isEqualTo(file);
-      assertThat(house.read("disk-1", SHARDS, index, 4096, 262_144))
+      assertThat(fixture.write("disk-1", SHARDS, index).sizeBytes()).isEqualTo(file.length);
+      assertThat(fixture.path(SHARDS, index, "disk-1")).hasBinaryContent(file);
+      assertThat(fixture.read("disk-1", SHARDS, index, 0, file.length)).isEqualTo(file);
+      assertThat(fixture.read("disk-1", SHARDS, index, 4096, 262_144))
           .isEqualTo(Arrays.copyOfRange(file, 4096, 4096 + 262_144));
-      assertThat(house.read("disk-1", SHARDS, index, file.length - 5L, 1000))
+      assertThat(fixture.read("disk-1", SHARDS, index, file.length - 5L, 1000))
           .isEqualTo(Arrays.copyOfRange(file, file.length - 5, file.length));
-      assertThat(house.read("disk-1", SHARDS, index, file.length + 5L, 1000)).isEmpty();
-      assertThat(house.read("disk-1", SHARDS, index, 0, 0)).isEmpty();
+      assertThat(fixture.read("disk-1", SHARDS, index, file.length + 5L, 1000)).isEmpty();
+      assertThat(fixture.read("disk-1", SHARDS, index, 0, 0)).isEmpty();
     }
     assertThat(
-            house
-                .ask(
-                    OriginContract.LIST_LEAVES.at("disk-1"),
-                    new ListLeaves(house.incarnation("disk-1")))
-                .leaves())
-        .containsExactly(SHARDS.name(0).leaf());
+            fixture
+                .request(
+                    OriginContract.LIST_PARTITIONS.at("disk-1"),
+                    new ListPartitions(fixture.incarnation("disk-1")))
+                .partitions())
+        .containsExactly(SHARDS.name(0).partition());
   }
 
   @Test
-  void manyWritersOfOneLeafShareItsFlushes() throws Exception {
-    var driver = new FaultyDriver(house.root("disk-1"));
-    house.origin("disk-1").start(_ -> driver);
+  void concurrentWritersShareDirectorySyncs() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1").start(_ -> driver);
     int before = driver.directoryFlushes.get();
     var writes = new ArrayList<Future<?>>();
-    house.on(() -> {
+    fixture.onContext(() -> {
       for (int i = 0; i < 40; i++) {
-        writes.add(house.begin("disk-1", ShardFiles.of(ShardFiles.writeId(i)), 0));
+        writes.add(fixture.startWrite("disk-1", ShardFiles.of(ShardFiles.writeId(i)), 0));
       }
       return Future.all(writes);
     });
     assertThat(driver.directoryFlushes.get() - before).isBetween(2, 40);
-    assertThat(house.extent("disk-1", SHARDS.name(0).leaf(), OriginContract.Depth.DEEP, 0).end())
-        .extracting(OriginContract.ExtentEnd::names)
+    assertThat(
+            fixture
+                .verifyPartition(
+                    "disk-1", SHARDS.name(0).partition(), OriginContract.VerifyDepth.DEEP, 0)
+                .summary())
+        .extracting(OriginContract.PartitionSummary::names)
         .isEqualTo(40L);
   }
 
   @Test
-  void aLongShardGoesToTheDiskWhileTheRestOfItComes() throws Exception {
-    var driver = new FaultyDriver(house.root("disk-1"));
-    house.origin("disk-1").start(_ -> driver);
+  void largeShardStartsWritebackEarly() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1").start(_ -> driver);
     var bytes = new byte[9 << 20];
     new Random(5).nextBytes(bytes);
-    var life = house.incarnation("disk-1");
+    var incarnation = fixture.incarnation("disk-1");
     var name = SHARDS.name(0);
-    house.on(() -> house.begin("disk-1", life, name.path(), bytes, bytes.length, true));
+    fixture.onContext(
+        () -> fixture.startWrite("disk-1", incarnation, name.path(), bytes, bytes.length, true));
     assertThat(driver.fileFlushes.get()).isBetween(2, 5);
-    assertThat(house.path(SHARDS, 0, "disk-1")).hasBinaryContent(bytes);
+    assertThat(fixture.path(SHARDS, 0, "disk-1")).hasBinaryContent(bytes);
   }
 
   /// A later successful flush does not recover the data of a failed one.
   @Test
-  void aFlushThatFailsOnTheWaySpoilsTheShard() throws Exception {
-    var driver = new FaultyDriver(house.root("disk-1"));
-    house.origin("disk-1").start(_ -> driver);
+  void failedWritebackFailsWrite() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1").start(_ -> driver);
     driver.onFileFlush.add(new DriverError.Io("shard", "Input/output error"));
     var bytes = new byte[3 << 20];
-    var life = house.incarnation("disk-1");
+    var incarnation = fixture.incarnation("disk-1");
     assertFails(
         UNAVAILABLE,
         () ->
-            house.on(() ->
-                house.begin("disk-1", life, SHARDS.name(0).path(), bytes, bytes.length, true)));
+            fixture.onContext(() ->
+                fixture.startWrite(
+                    "disk-1", incarnation, SHARDS.name(0).path(), bytes, bytes.length, true)));
     assertThat(driver.onFileFlush).isEmpty();
   }
 
   /// A later successful sync does not recover the directory entries of a failed one.
   @Test
-  void aFolderFlushThatFailsSpoilsAllNamesThatWereMadeBeforeIt() throws Exception {
-    var driver = new FaultyDriver(house.root("disk-1"));
-    house.origin("disk-1").start(_ -> driver);
+  void failedDirectorySyncFailsAllPendingWrites() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1").start(_ -> driver);
     int before = driver.directoryFlushes.get();
-    var held = new CountDownLatch(1);
-    driver.hangOnDirectoryFlush = held;
+    var latch = new CountDownLatch(1);
+    driver.hangOnDirectoryFlush = latch;
     driver.onDirectoryFlushes.add(new DriverError.Io("objects", "Input/output error"));
     var writes = new ArrayList<Future<?>>();
-    house.on(() -> {
-      writes.add(house.begin("disk-1", SHARDS, 0));
-      writes.add(house.begin("disk-1", SHARDS, 1));
+    fixture.onContext(() -> {
+      writes.add(fixture.startWrite("disk-1", SHARDS, 0));
+      writes.add(fixture.startWrite("disk-1", SHARDS, 1));
       return Future.succeededFuture(true);
     });
     await().until(() -> driver.fileFlushes.get() == 2 && driver.directoryFlushes.get() > before);
     // Let both writers request their directory sync.
-    house.on(() -> Future.succeededFuture(true));
-    held.countDown();
-    assertThat(writes).allSatisfy(write -> assertFails(UNAVAILABLE, () -> house.on(() -> write)));
-    house.checkUntil("disk-1", "healthy");
-    house.write("disk-1", SHARDS, 2);
+    fixture.onContext(() -> Future.succeededFuture(true));
+    latch.countDown();
+    assertThat(writes)
+        .allSatisfy(write -> assertFails(UNAVAILABLE, () -> fixture.onContext(() -> write)));
+    fixture.checkUntil("disk-1", "healthy");
+    fixture.write("disk-1", SHARDS, 2);
   }
 
   /// Files are lost if their partition's own directory entry is not durable.
   @Test
-  void aLeafThatIsMadeAnewIsFlushedWithItsNameAgain() throws Exception {
-    var root = house.root("disk-1");
+  void recreatedPartitionSyncsItsParent() throws Exception {
+    var root = fixture.root("disk-1");
     var driver = new FaultyDriver(root);
-    house.origin("disk-1").start(_ -> driver);
-    house.write("disk-1", SHARDS, 0);
+    fixture.origin("disk-1").start(_ -> driver);
+    fixture.write("disk-1", SHARDS, 0);
     int before = driver.directoryFlushes.get();
     Files.move(root.resolve("objects"), directory.resolve("taken-away"));
-    house.check("disk-1");
+    fixture.check("disk-1");
     await().until(() -> driver.directoryFlushes.get() == before + 1);
-    house.write("disk-1", SHARDS, 0);
-    assertThat(driver.directoryFlushes.get()).as("partition and objects directory").isEqualTo(before + 3);
-    house.write("disk-1", SHARDS, 1);
+    fixture.write("disk-1", SHARDS, 0);
+    assertThat(driver.directoryFlushes.get())
+        .as("partition and objects directory")
+        .isEqualTo(before + 3);
+    fixture.write("disk-1", SHARDS, 1);
     assertThat(driver.directoryFlushes.get()).as("leaf").isEqualTo(before + 4);
   }
 
   /// The new disk has the same partition directory.
   @Test
-  void aShardIsNotAcknowledgedIfAnotherDiskTookThePlaceOfItsOwn() throws Exception {
-    var root = house.root("disk-1");
+  void writeFailsAfterDiskIsReplaced() throws Exception {
+    var root = fixture.root("disk-1");
     var driver = new FaultyDriver(root);
-    house.origin("disk-1").start(_ -> driver);
+    fixture.origin("disk-1").start(_ -> driver);
     driver.afterFileFlush =
         () -> {
           try {
             Files.move(root, directory.resolve("elsewhere"));
-            Files.createDirectories(house.path(SHARDS, 0, "disk-1").getParent());
+            Files.createDirectories(fixture.path(SHARDS, 0, "disk-1").getParent());
           } catch (IOException e) {
             throw new UncheckedIOException(e);
           }
         };
-    assertFails(UNAVAILABLE, () -> house.write("disk-1", SHARDS, 0));
+    assertFails(UNAVAILABLE, () -> fixture.write("disk-1", SHARDS, 0));
   }
 
   /// Simulates a live migration: the clone has the same marker and is probed while the shard is
   /// written to the old disk.
   @Test
-  void aShardIsNotAcknowledgedIfACopyOfItsDiskTookItsPlaceAndIsKnownAlready() throws Exception {
-    var root = house.root("disk-1");
+  void writeFailsAfterDiskIsClonedAndProbed() throws Exception {
+    var root = fixture.root("disk-1");
     var driver = new FaultyDriver(root);
-    house.origin("disk-1").start(_ -> driver);
+    fixture.origin("disk-1").start(_ -> driver);
     driver.afterFileFlush =
         () -> {
           try {
             var old = Files.move(root, directory.resolve("elsewhere"));
-            Files.createDirectories(house.path(SHARDS, 0, "disk-1").getParent());
+            Files.createDirectories(fixture.path(SHARDS, 0, "disk-1").getParent());
             Files.copy(old.resolve(OriginMarker.FILE_NAME), root.resolve(OriginMarker.FILE_NAME));
-            assertThat(house.check("disk-1").marker()).isEqualTo("ours");
+            assertThat(fixture.check("disk-1").marker()).isEqualTo("ours");
           } catch (Exception e) {
             throw new IllegalStateException(e);
           }
         };
-    assertFails(UNAVAILABLE, () -> house.write("disk-1", SHARDS, 0));
+    assertFails(UNAVAILABLE, () -> fixture.write("disk-1", SHARDS, 0));
     driver.afterFileFlush = null;
-    house.write("disk-1", SHARDS, 0);
-    assertThat(house.path(SHARDS, 0, "disk-1")).hasBinaryContent(SHARDS.file(0));
+    fixture.write("disk-1", SHARDS, 0);
+    assertThat(fixture.path(SHARDS, 0, "disk-1")).hasBinaryContent(SHARDS.file(0));
   }
 
   @Test
-  void aNameIsWrittenOnceAndOnlyUnderItsRules() throws Exception {
-    house.origin("disk-1").start();
-    house.write("disk-1", SHARDS, 0);
-    assertFails(CONFLICT, () -> house.write("disk-1", SHARDS, 0));
-    assertThat(house.path(SHARDS, 0, "disk-1")).hasBinaryContent(SHARDS.file(0));
+  void duplicateNameInvalidNameAndWrongIncarnationAreRejected() throws Exception {
+    fixture.origin("disk-1").start();
+    fixture.write("disk-1", SHARDS, 0);
+    assertFails(CONFLICT, () -> fixture.write("disk-1", SHARDS, 0));
+    assertThat(fixture.path(SHARDS, 0, "disk-1")).hasBinaryContent(SHARDS.file(0));
     var bytes = new byte[10];
-    var life = house.incarnation("disk-1");
+    var incarnation = fixture.incarnation("disk-1");
     for (var name : List.of("objects/000/../../x", "x", SHARDS.name(0).path() + "x")) {
       assertFails(
           INVALID_REQUEST,
-          () -> house.on(() -> house.begin("disk-1", life, name, bytes, 10, true)));
+          () ->
+              fixture.onContext(
+                  () -> fixture.startWrite("disk-1", incarnation, name, bytes, 10, true)));
     }
     assertFails(
         UNAVAILABLE,
         () ->
-            house.on(() ->
-                house.begin("disk-1", "f".repeat(16), SHARDS.name(1).path(), bytes, 10, true)));
+            fixture.onContext(() ->
+                fixture.startWrite(
+                    "disk-1", "f".repeat(16), SHARDS.name(1).path(), bytes, 10, true)));
   }
 
   @Test
-  void aStreamThatIsShortLongOrBrokenIsNotAcknowledged() throws Exception {
-    house.origin("disk-1").start();
+  void shortLongOrAbortedStreamFailsWrite() throws Exception {
+    fixture.origin("disk-1").start();
     var file = SHARDS.file(0);
-    var life = house.incarnation("disk-1");
+    var incarnation = fixture.incarnation("disk-1");
     assertFails(
         INVALID_REQUEST,
         () ->
-            house.on(() ->
-                house.begin("disk-1", life, SHARDS.name(0).path(), file, file.length + 1L, true)));
+            fixture.onContext(() ->
+                fixture.startWrite(
+                    "disk-1", incarnation, SHARDS.name(0).path(), file, file.length + 1L, true)));
     assertFails(
         INVALID_REQUEST,
         () ->
-            house.on(() ->
-                house.begin("disk-1", life, SHARDS.name(1).path(), file, file.length - 1L, true)));
+            fixture.onContext(() ->
+                fixture.startWrite(
+                    "disk-1", incarnation, SHARDS.name(1).path(), file, file.length - 1L, true)));
     assertFails(
         FailureCode.CANCELLED,
         () ->
-            house.on(() ->
-                house.begin("disk-1", life, SHARDS.name(2).path(), file, file.length + 1L, false)));
+            fixture.onContext(() ->
+                fixture.startWrite(
+                    "disk-1", incarnation, SHARDS.name(2).path(), file, file.length + 1L, false)));
   }
 
   @Test
-  void notFoundIsSaidOnlyUnderAMarkerThatVerifies() throws Exception {
-    house.origin("disk-1").start();
-    assertFails(NOT_FOUND, () -> house.read("disk-1", SHARDS, 0, 0, 10));
-    Files.delete(house.root("disk-1").resolve(OriginMarker.FILE_NAME));
-    assertFails(UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
+  void missingShardIsNotFoundOnlyWithVerifiedMarker() throws Exception {
+    fixture.origin("disk-1").start();
+    assertFails(NOT_FOUND, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
+    Files.delete(fixture.root("disk-1").resolve(OriginMarker.FILE_NAME));
+    assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
   }
 
   @Test
-  void anOriginThatHangsIsRefusedAtOnceAndStopsNoOther() throws Exception {
-    var hung = new FaultyDriver(house.root("disk-1"));
+  void hungOriginFailsFastWithoutAffectingOthers() throws Exception {
+    var hung = new FaultyDriver(fixture.root("disk-1"));
     Function<Path, StorageDriver> drivers =
         root -> root.endsWith("disk-1") ? hung : new FaultyDriver(root);
-    var life = house.origin("disk-1").origin("disk-2").with("threads", 2).start(drivers);
-    house.write("disk-1", SHARDS, 0);
-    house.write("disk-2", SHARDS, 0);
-    house.stop(life);
-    house.with("operationTimeoutMillis", 2_000).start(drivers);
+    var deployment = fixture.origin("disk-1").origin("disk-2").with("threads", 2).start(drivers);
+    fixture.write("disk-1", SHARDS, 0);
+    fixture.write("disk-2", SHARDS, 0);
+    fixture.stop(deployment);
+    fixture.with("operationTimeoutMillis", 2_000).start(drivers);
     var latch = new CountDownLatch(1);
     hung.hangOnRead = latch;
     for (int i = 0; i < 2; i++) {
-      assertFails(UNAVAILABLE, TIMEOUT, () -> house.read("disk-1", SHARDS, 0, 0, 10));
+      assertFails(UNAVAILABLE, TIMEOUT, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
     }
-    assertFails(UNAVAILABLE, UNAVAILABLE, () -> house.read("disk-1", SHARDS, 0, 0, 10));
-    assertThat(house.read("disk-2", SHARDS, 0, 0, 10)).hasSize(10);
-    assertThat(house.check("disk-1").health()).isEqualTo("unhealthy");
-    assertThat(house.check("disk-1").reason()).contains("2 operations are hung");
+    assertFails(UNAVAILABLE, UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
+    assertThat(fixture.read("disk-2", SHARDS, 0, 0, 10)).hasSize(10);
+    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(fixture.check("disk-1").reason()).contains("2 operations are hung");
 
     hung.hangOnRead = null;
     latch.countDown();
-    assertThat(house.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
-    assertThat(house.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
+    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
+    assertThat(fixture.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
   }
 
   /// Hedged reads and client disconnects cancel many reads (B3).
   @Test
-  void whoeverStopsReadingSpeaksNoIllOfTheOrigin() throws Exception {
-    var driver = new FaultyDriver(house.root("disk-1"));
-    house.origin("disk-1").with("threads", 4).start(_ -> driver);
-    house.write("disk-1", SHARDS, 0);
+  void cancelledReadsDoNotAffectHealth() throws Exception {
+    var driver = new FaultyDriver(fixture.root("disk-1"));
+    fixture.origin("disk-1").with("threads", 4).start(_ -> driver);
+    fixture.write("disk-1", SHARDS, 0);
     int length = SHARDS.file(0).length;
     for (int i = 0; i < 3; i++) {
       var latch = new CountDownLatch(1);
       driver.hangOnRead = latch;
-      var source = house.reading("disk-1", SHARDS, 0, length);
+      var source = fixture.startRead("disk-1", SHARDS, 0, length);
       driver.awaitHanging();
-      house.cancel(source);
+      fixture.cancel(source);
       // This round trip ensures that the cancellation has arrived.
-      house.ask(
-          OriginContract.LIST_LEAVES.at("disk-1"), new ListLeaves(house.incarnation("disk-1")));
+      fixture.request(
+          OriginContract.LIST_PARTITIONS.at("disk-1"),
+          new ListPartitions(fixture.incarnation("disk-1")));
       driver.hangOnRead = null;
       latch.countDown();
       driver.awaitClosedReads(1);
-      assertThat(house.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
+      assertThat(fixture.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
       driver.awaitClosedReads(2);
       driver.closedReads.set(0);
     }
-    assertThat(driver.closedUnderWay).hasValue(0);
-    assertThat(house.changes).noneMatch(state -> state.health().equals("unhealthy"));
-    assertThat(house.write("disk-1", SHARDS, 1).sizeBytes()).isPositive();
+    assertThat(driver.closedDuringRead).hasValue(0);
+    assertThat(fixture.changes).noneMatch(state -> state.health().equals("unhealthy"));
+    assertThat(fixture.write("disk-1", SHARDS, 1).sizeBytes()).isPositive();
   }
 
-  private static void assertFails(FailureCode one, FailureCode other, ThrowingCallable work) {
-    assertThatThrownBy(work)
+  private static void assertFails(
+      FailureCode expected, FailureCode alternative, ThrowingCallable task) {
+    assertThatThrownBy(task)
         .isInstanceOfSatisfying(
-            KintsugiException.class, failure -> assertThat(failure.code()).isIn(one, other));
+            KintsugiException.class,
+            failure -> assertThat(failure.code()).isIn(expected, alternative));
   }
 
-  private static void assertFails(FailureCode code, ThrowingCallable work) {
-    assertFails(code, code, work);
+  private static void assertFails(FailureCode code, ThrowingCallable task) {
+    assertFails(code, code, task);
   }
 }

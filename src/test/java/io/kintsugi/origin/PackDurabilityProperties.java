@@ -29,7 +29,7 @@ class PackDurabilityProperties {
   private static final int NO_LAST_STEP = Integer.MAX_VALUE;
 
   /// With a cooldown, a flaky disk would receive almost no writes.
-  private static final JsonObject FORGIVING =
+  private static final JsonObject NO_COOLDOWN =
       new JsonObject().put("local", new JsonObject().put("calmMillis", 1).put("calmMaxMillis", 1));
 
   @TempDir Path directory;
@@ -38,25 +38,23 @@ class PackDurabilityProperties {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12})
-  void whatIsAcknowledgedSurvivesThoughWritesAndFlushesFailNowAndThen(long seed, Vertx vertx)
-      throws Exception {
+  void acknowledgedRecordsSurviveRandomFailures(long seed, Vertx vertx) throws Exception {
     var random = new Random(seed);
     // The driver needs its own generator, because thread order varies between runs.
     var driver = unreliable(new Random(seed), 0.15, NO_LAST_STEP);
-    var house = started(vertx, driver);
-    tryAll(house, driver, random);
+    var fixture = startFixture(vertx, driver);
+    runWorkload(fixture, driver, random);
     assertThat(acknowledged).isPositive();
     assertThat(driver.packs()).hasSizeGreaterThan(1);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 20, 25, 30})
-  void whatIsAcknowledgedSurvivesALossOfPowerAtEachStep(int lastStep, Vertx vertx)
-      throws Exception {
+  void acknowledgedRecordsSurvivePowerLossAtEveryStep(int lastStep, Vertx vertx) throws Exception {
     var random = new Random(lastStep);
-    var driver = unreliable(new Random(lastStep), 0, lastStep + stepsOfAStart());
-    var house = started(vertx, driver);
-    tryAll(house, driver, random);
+    var driver = unreliable(new Random(lastStep), 0, lastStep + countStartupSteps());
+    var fixture = startFixture(vertx, driver);
+    runWorkload(fixture, driver, random);
     assertThat(failed).isPositive();
     // The first record needs five steps: create, two directory syncs, write and flush.
     if (lastStep < 5) {
@@ -66,37 +64,39 @@ class PackDurabilityProperties {
     }
   }
 
-  private UnreliableDriver unreliable(Random random, double failureShare, int lastStep) {
+  private UnreliableDriver unreliable(Random random, double failureRate, int lastStep) {
     return new UnreliableDriver(
-        new LocalDriver(directory.resolve("disk-1")), random, failureShare, lastStep);
+        new LocalDriver(directory.resolve("disk-1")), random, failureRate, lastStep);
   }
 
   /// Initialization also syncs directories and must not fail.
-  private int stepsOfAStart() throws Exception {
+  private int countStartupSteps() throws Exception {
     var driver =
         new UnreliableDriver(
             new LocalDriver(directory.resolve("other/disk-1")), new Random(0), 0, NO_LAST_STEP);
     // Two fake catalogs on one bus would handle each other's requests.
-    var apart = Vertx.vertx();
+    var otherVertx = Vertx.vertx();
     try {
-      var house = new House(apart, Files.createDirectory(directory.resolve("other")));
-      house.stop(house.origin("disk-1").start(_ -> driver));
+      var fixture =
+          new OriginFixture(otherVertx, Files.createDirectory(directory.resolve("other")));
+      fixture.stop(fixture.origin("disk-1").start(_ -> driver));
       return driver.steps();
     } finally {
-      apart.close().await();
+      otherVertx.close().await();
     }
   }
 
-  private House started(Vertx vertx, UnreliableDriver driver) throws Exception {
-    var house = new House(vertx, directory).with("health", FORGIVING).origin("disk-1");
-    house.start(_ -> driver);
-    return house;
+  private OriginFixture startFixture(Vertx vertx, UnreliableDriver driver) throws Exception {
+    var fixture = new OriginFixture(vertx, directory).with("health", NO_COOLDOWN).origin("disk-1");
+    fixture.start(_ -> driver);
+    return fixture;
   }
 
-  private void tryAll(House house, UnreliableDriver driver, Random random) throws Exception {
+  private void runWorkload(OriginFixture fixture, UnreliableDriver driver, Random random)
+      throws Exception {
     int counter = 1;
     for (int round = 0; round < REQUESTS / 4; round++) {
-      var asked = new ArrayList<List<ShardFiles>>();
+      var requests = new ArrayList<List<ShardFiles>>();
       var responses = new ArrayList<Future<RecordsWritten>>();
       for (int i = 0; i < 4; i++) {
         var shards = new ArrayList<ShardFiles>();
@@ -107,37 +107,38 @@ class PackDurabilityProperties {
                   new ErasureGeometry(1, 1),
                   random.nextInt(random.nextInt(8) == 0 ? 1_500_000 : 3000)));
         }
-        asked.add(shards);
+        requests.add(shards);
         var records = shards.stream().map(s -> s.record(0)).toArray(ShardRecord[]::new);
         responses.add(
-            house.on(() -> Future.succeededFuture(house.beginRecords("disk-1", records))));
+            fixture.onContext(
+                () -> Future.succeededFuture(fixture.startWriteRecords("disk-1", records))));
       }
       for (int i = 0; i < 4; i++) {
-        judge(driver, asked.get(i), responses.get(i));
+        assertAcknowledgedAreDurable(driver, requests.get(i), responses.get(i));
       }
-      house.check("disk-1");
+      fixture.check("disk-1");
     }
   }
 
-  private void judge(
+  private void assertAcknowledgedAreDurable(
       UnreliableDriver driver, List<ShardFiles> shards, Future<RecordsWritten> response)
       throws Exception {
     RecordsWritten written;
     try {
-      written = House.await(response);
-    } catch (KintsugiException refused) {
+      written = OriginFixture.await(response);
+    } catch (KintsugiException failure) {
       failed += shards.size();
       return;
     }
     for (int i = 0; i < shards.size(); i++) {
-      var place = written.records().get(i).packed();
-      if (place == null) {
-        assertThat(written.records().get(i).failedCode()).isNotNull();
+      var location = written.records().get(i).packLocation();
+      if (location == null) {
+        assertThat(written.records().get(i).failureCode()).isNotNull();
         failed++;
       } else {
         acknowledged++;
-        assertThat(driver.survives(place.pack(), place.offset(), shards.get(i).packed(0)))
-            .as("%s", place)
+        assertThat(driver.survives(location.pack(), location.offset(), shards.get(i).packed(0)))
+            .as("%s", location)
             .isTrue();
       }
     }

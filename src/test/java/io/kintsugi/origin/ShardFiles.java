@@ -49,32 +49,32 @@ public record ShardFiles(WriteId writeId, List<byte[]> files) {
 
   static ShardFiles of(
       WriteId writeId, ClusterKey key, ErasureGeometry geometry, long segmentBytes) {
-    var draft =
+    var manifest =
         new PartialManifest(
             writeId,
             "photos",
             "a.jpg",
             "v1",
             null,
-            PartialManifest.Segment.only(segmentBytes),
+            PartialManifest.Segment.single(segmentBytes),
             Instant.parse("2026-03-01T12:34:56.789Z"),
             PartialManifest.Attributes.NONE,
             geometry);
     var bodies = new ArrayList<byte[]>();
-    var sums = new ArrayList<String>();
+    var checksums = new ArrayList<String>();
     for (int index = 0; index < geometry.n(); index++) {
-      var body = blocks(draft, index);
-      var digest = new ShardDigest(draft.header(index));
+      var body = blocks(manifest, index);
+      var digest = new ShardDigest(manifest.header(index));
       digest.update(body, 0, body.length);
       bodies.add(body);
-      sums.add(digest.finish());
+      checksums.add(digest.finish());
     }
     var footer =
-        ShardFooter.encode(draft.seal("d41d8cd98f00b204e9800998ecf8427e", null, sums), key);
+        ShardFooter.encode(manifest.seal("d41d8cd98f00b204e9800998ecf8427e", null, checksums), key);
     var files = new ArrayList<byte[]>();
     for (int index = 0; index < geometry.n(); index++) {
       var file = new ByteArrayOutputStream();
-      file.writeBytes(draft.header(index).encodeFileHead());
+      file.writeBytes(manifest.header(index).encodePadded());
       file.writeBytes(bodies.get(index));
       file.writeBytes(footer);
       files.add(file.toByteArray());
@@ -82,16 +82,16 @@ public record ShardFiles(WriteId writeId, List<byte[]> files) {
     return new ShardFiles(writeId, List.copyOf(files));
   }
 
-  private static byte[] blocks(PartialManifest draft, int index) {
-    var random = new Random(draft.writeId().counter() * 31 + index);
+  private static byte[] blocks(PartialManifest manifest, int index) {
+    var random = new Random(manifest.writeId().counter() * 31 + index);
     var out = new ByteArrayOutputStream();
-    for (int block = 0; block < draft.striping().stripes(); block++) {
-      var bytes = new byte[draft.striping().blockBytes(block)];
+    for (int block = 0; block < manifest.layout().stripes(); block++) {
+      var bytes = new byte[manifest.layout().blockBytes(block)];
       random.nextBytes(bytes);
-      int payload = bytes.length - StripeLayout.HEAD_BYTES;
-      var geometry = draft.geometry();
-      ShardBlock.encodeHead(
-          bytes, 0, draft.writeId(), index, geometry.k(), geometry.m(), block, payload);
+      int payload = bytes.length - StripeLayout.BLOCK_HEADER_BYTES;
+      var geometry = manifest.geometry();
+      ShardBlock.encodeHeader(
+          bytes, 0, manifest.writeId(), index, geometry.k(), geometry.m(), block, payload);
       out.writeBytes(bytes);
     }
     return out.toByteArray();

@@ -15,38 +15,38 @@ import java.util.Random;
 /// if later flushes succeed.
 final class UnreliableDriver extends ForwardingDriver {
   private final Random random;
-  private final double failureShare;
+  private final double failureRate;
   private final int lastStep;
   private int steps;
-  private final Map<String, Image> packs = new HashMap<>();
-  private boolean directoryMade;
-  private boolean directoryKept;
+  private final Map<String, PackImage> packs = new HashMap<>();
+  private boolean directoryCreated;
+  private boolean directoryDurable;
 
-  private static final class Image {
+  private static final class PackImage {
     private final Map<Long, byte[]> pending = new HashMap<>();
-    private final Map<Long, byte[]> kept = new HashMap<>();
-    private boolean nameKept;
+    private final Map<Long, byte[]> durable = new HashMap<>();
+    private boolean nameDurable;
   }
 
-  UnreliableDriver(StorageDriver real, Random random, double failureShare, int lastStep) {
-    super(real);
+  UnreliableDriver(StorageDriver delegate, Random random, double failureRate, int lastStep) {
+    super(delegate);
     this.random = random;
-    this.failureShare = failureShare;
+    this.failureRate = failureRate;
     this.lastStep = lastStep;
   }
 
   /// Returns whether these bytes would survive a power loss.
   synchronized boolean survives(String pack, long offset, byte[] bytes) {
     var image = packs.get(pack);
-    if (image == null || !image.nameKept || !directoryKept) {
+    if (image == null || !image.nameDurable || !directoryDurable) {
       return false;
     }
     var found = new byte[bytes.length];
-    image.kept.forEach((position, piece) -> {
+    image.durable.forEach((position, piece) -> {
       for (int i = 0; i < piece.length; i++) {
-        long at = position + i - offset;
-        if (at >= 0 && at < found.length) {
-          found[(int) at] = piece[i];
+        long index = position + i - offset;
+        if (index >= 0 && index < found.length) {
+          found[(int) index] = piece[i];
         }
       }
     });
@@ -55,19 +55,19 @@ final class UnreliableDriver extends ForwardingDriver {
 
   private void step(String name) throws DriverException {
     steps++;
-    if (steps > lastStep || random.nextDouble() < failureShare) {
+    if (steps > lastStep || random.nextDouble() < failureRate) {
       throw new DriverException(new DriverError.Io(name, "Input/output error"));
     }
   }
 
   @Override
-  public synchronized Appending createAppending(String name) throws DriverException {
+  public synchronized AppendHandle createAppending(String name) throws DriverException {
     step(name);
     var file = super.createAppending(name);
-    directoryMade = true;
-    var image = new Image();
+    directoryCreated = true;
+    var image = new PackImage();
     packs.put(name, image);
-    return new Appending() {
+    return new AppendHandle() {
       @Override
       public void write(ByteBuffer bytes, long position) throws DriverException {
         synchronized (UnreliableDriver.this) {
@@ -86,7 +86,7 @@ final class UnreliableDriver extends ForwardingDriver {
           image.pending.clear();
           step(name);
           file.flush();
-          image.kept.putAll(pending);
+          image.durable.putAll(pending);
         }
       }
 
@@ -102,10 +102,10 @@ final class UnreliableDriver extends ForwardingDriver {
     step(directory);
     super.flushDirectory(directory);
     if (directory.equals("packs")) {
-      packs.values().forEach(image -> image.nameKept = true);
+      packs.values().forEach(image -> image.nameDurable = true);
     }
-    if (directory.isEmpty() && directoryMade) {
-      directoryKept = true;
+    if (directory.isEmpty() && directoryCreated) {
+      directoryDurable = true;
     }
   }
 

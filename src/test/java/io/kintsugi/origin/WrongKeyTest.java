@@ -22,43 +22,43 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(VertxExtension.class)
 class WrongKeyTest {
   @TempDir Path directory;
-  private House house;
+  private OriginFixture fixture;
 
   @BeforeEach
-  void build(Vertx vertx) throws Exception {
-    house = new House(vertx, directory);
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory);
   }
 
   @Test
-  void oneDigitThatRottedInOneMarkerKeepsNoNodeFromStarting() throws Exception {
-    house.stop(house.origin("disk-1").origin("disk-2").start());
-    var marker = house.root("disk-2").resolve(OriginMarker.FILE_NAME);
+  void singleCorruptMarkerDoesNotFailStartup() throws Exception {
+    fixture.stop(fixture.origin("disk-1").origin("disk-2").start());
+    var marker = fixture.root("disk-2").resolve(OriginMarker.FILE_NAME);
     var text = Files.readString(marker);
     int digit = text.length() - 3;
     var other = text.charAt(digit) == '0' ? "1" : "0";
     Files.writeString(marker, text.substring(0, digit) + other + text.substring(digit + 1));
 
-    house.start();
+    fixture.start();
 
-    assertThat(house.state("disk-1").marker()).isEqualTo("ours");
-    assertThat(house.state("disk-2").marker()).isEqualTo("unreadable");
-    assertThat(house.state("disk-2").writable()).isFalse();
+    assertThat(fixture.state("disk-1").marker()).isEqualTo("ours");
+    assertThat(fixture.state("disk-2").marker()).isEqualTo("unreadable");
+    assertThat(fixture.state("disk-2").writable()).isFalse();
     Files.writeString(marker, text);
-    assertThat(house.check("disk-2").marker()).isEqualTo("ours");
+    assertThat(fixture.check("disk-2").marker()).isEqualTo("ours");
   }
 
   @Test
-  void theWrongKeyStopsTheStartAlsoWhereNoOriginStandsInTheConfiguration() throws Exception {
-    var running = house.start();
-    house.ask(
+  void wrongKeyFailsStartupWithOnlyRuntimeOrigins() throws Exception {
+    var running = fixture.start();
+    fixture.request(
         OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
-            OriginDefinition.of("late", "local", Map.of("path", house.root("late").toString())),
+            OriginDefinition.of("late", "local", Map.of("path", fixture.root("late").toString())),
             OriginCredentials.NONE));
-    house.stop(running);
+    fixture.stop(running);
     Files.writeString(directory.resolve("cluster.key"), ShardFiles.OTHER_KEY.revealHex() + "\n");
 
-    assertThatThrownBy(() -> house.start())
+    assertThatThrownBy(() -> fixture.start())
         .hasMessageContaining("key does not verify the marker")
         .hasMessageContaining("late");
   }

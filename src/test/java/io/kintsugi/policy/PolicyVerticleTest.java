@@ -45,18 +45,18 @@ import org.junit.jupiter.api.Timeout;
 /// Tests the policy verticle with a fake catalog on the bus (A1, A8, F13).
 @Timeout(60)
 class PolicyVerticleTest {
-  private static final ChangeScanPolicy NOTHING =
+  private static final ChangeScanPolicy EMPTY_CHANGE =
       new ChangeScanPolicy(null, null, null, null, null, null, null, null);
 
   private final Map<String, PolicyRow> rows = new ConcurrentHashMap<>();
   private final BlockingQueue<Policies> published = new ArrayBlockingQueue<>(100);
   private final BlockingQueue<RemapPriorities> remapped = new ArrayBlockingQueue<>(100);
-  private volatile @Nullable KintsugiException saving;
+  private volatile @Nullable KintsugiException saveFailure;
   private final Vertx vertx = Vertx.vertx();
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
 
   @BeforeEach
-  void begin() {
+  void setUp() {
     bus.handle(
         CatalogOriginContract.GET_CLUSTER,
         _ ->
@@ -75,15 +75,15 @@ class PolicyVerticleTest {
   }
 
   private Future<PolicyRow> save(SavePolicyRow request) {
-    var failure = saving;
+    var failure = saveFailure;
     if (failure != null) {
       return Future.failedFuture(failure);
     }
     var old = rows.get(request.name());
-    if ((old == null ? 0 : old.version()) != request.replaces()) {
+    if ((old == null ? 0 : old.version()) != request.expectedVersion()) {
       return Future.failedFuture(KintsugiException.of(FailureCode.CONFLICT, "version conflict"));
     }
-    var row = new PolicyRow(request.name(), request.json(), request.replaces() + 1);
+    var row = new PolicyRow(request.name(), request.json(), request.expectedVersion() + 1);
     rows.put(request.name(), row);
     return Future.succeededFuture(row);
   }
@@ -92,16 +92,17 @@ class PolicyVerticleTest {
     return vertx.deployVerticle(new PolicyVerticle()).await();
   }
 
-  private <Q extends Record> Policies ask(RpcMethod<Q, Policies> call, Q request) {
+  private <Q extends Record> Policies request(RpcMethod<Q, Policies> call, Q request) {
     return bus.request(call, request).await();
   }
 
-  private Policies now() {
-    return ask(PolicyContract.GET_POLICIES, new GetPolicies());
+  private Policies currentPolicies() {
+    return request(PolicyContract.GET_POLICIES, new GetPolicies());
   }
 
-  private <Q extends Record> KintsugiException refused(RpcMethod<Q, Policies> call, Q request) {
-    return KintsugiException.from(catchThrowable(() -> ask(call, request)));
+  private <Q extends Record> KintsugiException expectFailure(
+      RpcMethod<Q, Policies> call, Q request) {
+    return KintsugiException.from(catchThrowable(() -> request(call, request)));
   }
 
   private static ChangeScanPolicy interval(@Nullable Long ifVersion, long millis) {
@@ -115,9 +116,9 @@ class PolicyVerticleTest {
 
   @Test
   @DisplayName("A8: defaults are saved to a new catalog and published")
-  void defaultsAreSavedAndTold() throws InterruptedException {
+  void savesAndPublishesDefaults() throws InterruptedException {
     deploy();
-    var policies = now();
+    var policies = currentPolicies();
     assertThat(policies.scan().defaultScanMode()).isEqualTo("Normal");
     assertThat(policies.heal().priorityMapping())
         .containsEntry("critical_buckets", Priority.EMERGENCY);
@@ -129,11 +130,11 @@ class PolicyVerticleTest {
 
   @Test
   @DisplayName("A8: a partial update keeps other fields, increments the version and is published")
-  void aChangeKeepsTheRest() throws InterruptedException {
+  void partialUpdateKeepsOtherFields() throws InterruptedException {
     deploy();
     published.poll(30, TimeUnit.SECONDS);
-    var before = now().scan();
-    var after = ask(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
+    var before = currentPolicies().scan();
+    var after = request(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
     assertThat(after.scan().defaultScanIntervalMillis()).isEqualTo(43_200_000);
     assertThat(after.scan().version()).isEqualTo(before.version() + 1);
     assertThat(after.scan().concurrentScanners()).isEqualTo(before.concurrentScanners());
@@ -142,34 +143,34 @@ class PolicyVerticleTest {
 
   @Test
   @DisplayName("A8: changes survive a restart")
-  void changesSurviveARestart() {
+  void changesSurviveRestart() {
     var id = deploy();
-    ask(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
-    ask(PolicyContract.STOP_SYSTEM, new StopSystem());
-    var before = now();
+    request(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
+    request(PolicyContract.STOP_SYSTEM, new StopSystem());
+    var before = currentPolicies();
     vertx.undeploy(id).await();
     deploy();
-    assertThat(now()).isEqualTo(before);
+    assertThat(currentPolicies()).isEqualTo(before);
   }
 
   @Test
-  void aChangeOfAnOldVersionIsRefused() {
+  void rejectsStaleVersion() {
     deploy();
-    long version = now().scan().version();
-    ask(PolicyContract.CHANGE_SCAN_POLICY, interval(version, 43_200_000));
-    var failure = refused(PolicyContract.CHANGE_SCAN_POLICY, interval(version, 60_000));
+    long version = currentPolicies().scan().version();
+    request(PolicyContract.CHANGE_SCAN_POLICY, interval(version, 43_200_000));
+    var failure = expectFailure(PolicyContract.CHANGE_SCAN_POLICY, interval(version, 60_000));
     assertThat(failure.code()).isEqualTo(FailureCode.PRECONDITION_FAILED);
-    assertThat(now().scan().defaultScanIntervalMillis()).isEqualTo(43_200_000);
+    assertThat(currentPolicies().scan().defaultScanIntervalMillis()).isEqualTo(43_200_000);
   }
 
   @Test
-  void oneBadFieldAndSeveralAreToldApart() {
+  void failureCodeDependsOnNumberOfInvalidFields() {
     deploy();
-    var one = refused(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 1));
-    assertThat(one.code()).isEqualTo(FailureCode.INVALID_REQUEST);
-    assertThat(one.details()).containsOnlyKeys("default_scan_interval");
+    var single = expectFailure(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 1));
+    assertThat(single.code()).isEqualTo(FailureCode.INVALID_REQUEST);
+    assertThat(single.details()).containsOnlyKeys("default_scan_interval");
     var several =
-        refused(
+        expectFailure(
             PolicyContract.CHANGE_SCAN_POLICY,
             new ChangeScanPolicy(null, "Slow", null, 2.0, -1L, 0, null, List.of("NOT A BUCKET")));
     assertThat(several.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
@@ -180,14 +181,14 @@ class PolicyVerticleTest {
             "bandwidth_limit_mbps",
             "concurrent_scanners",
             "priority_buckets");
-    assertThat(now().scan().version()).isEqualTo(1);
+    assertThat(currentPolicies().scan().version()).isEqualTo(1);
   }
 
   @Test
-  void aNewMappingReordersTheQueue() throws InterruptedException {
+  void mappingChangeReprioritizesQueue() throws InterruptedException {
     deploy();
     remapped.poll(30, TimeUnit.SECONDS);
-    ask(
+    request(
         PolicyContract.CHANGE_HEAL_POLICY,
         new ChangeHealPolicy(
             null, null, null, null, null, Map.of("standard_buckets", Priority.HIGH)));
@@ -197,10 +198,11 @@ class PolicyVerticleTest {
 
   @Test
   @DisplayName("A1: starting a running system applies the settings and keeps started_at")
-  void startOnARunningSystemKeepsItsBeginning() {
+  void startWhileRunningKeepsStartTime() {
     deploy();
-    var before = now();
-    var after = ask(PolicyContract.START_SYSTEM, new StartSystem(7, null, "Deep", null, 4, null));
+    var before = currentPolicies();
+    var after =
+        request(PolicyContract.START_SYSTEM, new StartSystem(7, null, "Deep", null, 4, null));
     assertThat(after.system().startedAt()).isEqualTo(before.system().startedAt());
     assertThat(after.system().eventBufferSize()).isEqualTo(7);
     assertThat(after.scan().defaultScanMode()).isEqualTo("Deep");
@@ -210,36 +212,36 @@ class PolicyVerticleTest {
 
   @Test
   @DisplayName("A1: the system can be stopped and restarted")
-  void stopAndStart() {
+  void stopsAndRestarts() {
     deploy();
-    var first = now().system();
-    assertThat(ask(PolicyContract.STOP_SYSTEM, new StopSystem()).system().status())
+    var first = currentPolicies().system();
+    assertThat(request(PolicyContract.STOP_SYSTEM, new StopSystem()).system().status())
         .isEqualTo("Stopped");
-    var again =
-        ask(PolicyContract.START_SYSTEM, new StartSystem(null, null, null, null, null, null))
+    var restarted =
+        request(PolicyContract.START_SYSTEM, new StartSystem(null, null, null, null, null, null))
             .system();
-    assertThat(again.status()).isEqualTo("Running");
-    assertThat(again.startedAt()).isAfterOrEqualTo(first.startedAt());
+    assertThat(restarted.status()).isEqualTo("Running");
+    assertThat(restarted.startedAt()).isAfterOrEqualTo(first.startedAt());
   }
 
   @Test
-  void whatCouldNotBeSavedIsNotApplied() {
+  void failedSaveIsNotApplied() {
     deploy();
-    saving = KintsugiException.of(FailureCode.UNAVAILABLE, "database unavailable");
-    var failure = refused(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
+    saveFailure = KintsugiException.of(FailureCode.UNAVAILABLE, "database unavailable");
+    var failure = expectFailure(PolicyContract.CHANGE_SCAN_POLICY, interval(null, 43_200_000));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
-    saving = null;
-    assertThat(now().scan().defaultScanIntervalMillis()).isEqualTo(86_400_000);
+    saveFailure = null;
+    assertThat(currentPolicies().scan().defaultScanIntervalMillis()).isEqualTo(86_400_000);
   }
 
   @Test
-  void changesAtTheSameTimeAllCount() {
+  void appliesAllConcurrentChanges() {
     deploy();
     var changes =
         java.util.stream.IntStream.range(0, 20)
-            .mapToObj(_ -> bus.request(PolicyContract.CHANGE_SCAN_POLICY, NOTHING))
+            .mapToObj(_ -> bus.request(PolicyContract.CHANGE_SCAN_POLICY, EMPTY_CHANGE))
             .toList();
     Future.all(changes).await();
-    assertThat(now().scan().version()).isEqualTo(21);
+    assertThat(currentPolicies().scan().version()).isEqualTo(21);
   }
 }

@@ -24,25 +24,27 @@ import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /// Tests the codes and messages of REST errors (F4).
-class RestErrorsTest extends RestHouse {
-  static Stream<Arguments> provoked() {
+class RestErrorsTest extends RestFixture {
+  static Stream<Arguments> busFailures() {
     return Stream.of(
-        at("GET", "/api/v1/buckets/b", FailureCode.NOT_FOUND, 404, "NOT_FOUND"),
-        at("DELETE", "/api/v1/buckets/b", FailureCode.CONFLICT, 409, "CONFLICT"),
-        at("PUT", "/admin/policy/scan", FailureCode.PRECONDITION_FAILED, 412, "CONFLICT"),
-        at("POST", "/admin/heal/request", FailureCode.QUEUE_FULL, 429, "QUEUE_FULL"),
-        at("POST", "/admin/scan/start", FailureCode.UNAVAILABLE, 503, "UNAVAILABLE"),
-        at("POST", "/admin/scan/start", FailureCode.TIMEOUT, 503, "UNAVAILABLE"),
-        at("POST", "/admin/scan/start", FailureCode.CANCELLED, 503, "UNAVAILABLE"),
-        at("GET", "/api/v1/buckets/b", FailureCode.STORAGE_ERROR, 507, "STORAGE_ERROR"),
-        at("GET", "/api/v1/buckets/b", FailureCode.CORRUPT, 500, "CORRUPT"),
-        at("GET", "/api/v1/buckets/b", FailureCode.INTERNAL_ERROR, 500, "INTERNAL_ERROR"),
-        at("GET", "/api/v1/buckets/b", FailureCode.INVALID_RANGE, 400, "INVALID_REQUEST"),
-        at("POST", "/admin/scan/start", FailureCode.INVALID_REQUEST, 400, "INVALID_REQUEST"),
-        at("GET", "/metrics/system", FailureCode.VALIDATION_ERROR, 400, "VALIDATION_ERROR"),
-        at("GET", "/api/v1/buckets/b", FailureCode.AUTH_ERROR, 401, "AUTH_ERROR"),
-        at("GET", "/api/v1/buckets/b", FailureCode.FORBIDDEN, 403, "FORBIDDEN"),
-        at(
+        failureCase("GET", "/api/v1/buckets/b", FailureCode.NOT_FOUND, 404, "NOT_FOUND"),
+        failureCase("DELETE", "/api/v1/buckets/b", FailureCode.CONFLICT, 409, "CONFLICT"),
+        failureCase("PUT", "/admin/policy/scan", FailureCode.PRECONDITION_FAILED, 412, "CONFLICT"),
+        failureCase("POST", "/admin/heal/request", FailureCode.QUEUE_FULL, 429, "QUEUE_FULL"),
+        failureCase("POST", "/admin/scan/start", FailureCode.UNAVAILABLE, 503, "UNAVAILABLE"),
+        failureCase("POST", "/admin/scan/start", FailureCode.TIMEOUT, 503, "UNAVAILABLE"),
+        failureCase("POST", "/admin/scan/start", FailureCode.CANCELLED, 503, "UNAVAILABLE"),
+        failureCase("GET", "/api/v1/buckets/b", FailureCode.STORAGE_ERROR, 507, "STORAGE_ERROR"),
+        failureCase("GET", "/api/v1/buckets/b", FailureCode.CORRUPT, 500, "CORRUPT"),
+        failureCase("GET", "/api/v1/buckets/b", FailureCode.INTERNAL_ERROR, 500, "INTERNAL_ERROR"),
+        failureCase("GET", "/api/v1/buckets/b", FailureCode.INVALID_RANGE, 400, "INVALID_REQUEST"),
+        failureCase(
+            "POST", "/admin/scan/start", FailureCode.INVALID_REQUEST, 400, "INVALID_REQUEST"),
+        failureCase(
+            "GET", "/metrics/system", FailureCode.VALIDATION_ERROR, 400, "VALIDATION_ERROR"),
+        failureCase("GET", "/api/v1/buckets/b", FailureCode.AUTH_ERROR, 401, "AUTH_ERROR"),
+        failureCase("GET", "/api/v1/buckets/b", FailureCode.FORBIDDEN, 403, "FORBIDDEN"),
+        failureCase(
             "GET",
             "/api/v1/buckets/b",
             FailureCode.RATE_LIMIT_EXCEEDED,
@@ -50,12 +52,12 @@ class RestErrorsTest extends RestHouse {
             "RATE_LIMIT_EXCEEDED"));
   }
 
-  private static Arguments at(
+  private static Arguments failureCase(
       String method, String path, FailureCode failure, int status, String code) {
     return arguments(method, path, failure, status, code);
   }
 
-  private static final Map<String, RpcMethod<?, ?>> BEHIND =
+  private static final Map<String, RpcMethod<?, ?>> BUS_CALLS =
       Map.of(
           "GET /api/v1/buckets/b", CatalogContract.GET_BUCKET,
           "DELETE /api/v1/buckets/b", CatalogContract.DELETE_BUCKET,
@@ -65,19 +67,18 @@ class RestErrorsTest extends RestHouse {
           "GET /metrics/system", MetricsContract.QUERY_METRICS);
 
   @ParameterizedTest
-  @MethodSource("provoked")
+  @MethodSource("busFailures")
   @DisplayName("every bus failure maps to its status and code")
-  void everyCodeOfANeighbour(
-      String method, String path, FailureCode failure, int status, String code) {
-    var call = Objects.requireNonNull(BEHIND.get(method + " " + path));
-    neighbours.fail(call, KintsugiException.of(failure, "injected failure", "what", "thing"));
+  void mapsBusFailures(String method, String path, FailureCode failure, int status, String code) {
+    var call = Objects.requireNonNull(BUS_CALLS.get(method + " " + path));
+    stubs.fail(call, KintsugiException.of(failure, "injected failure", "what", "thing"));
     var response = client.call(method, path, BODIES.get(method + " " + path));
-    refused(response, status, code);
+    assertError(response, status, code);
   }
 
-  private void refused(Client.Answer response, int status, String code) {
+  private void assertError(RestTestClient.Response response, int status, String code) {
     assertThat(response.status()).as(response.response().body()).isEqualTo(status);
-    described.holds("GET", "/livez", 599, response.json());
+    openApi.assertConforms("GET", "/livez", 599, response.json());
     assertThat(response.json().getString("code")).isEqualTo(code);
     assertThat(response.json().getString("message"))
         .isNotBlank()
@@ -168,33 +169,33 @@ class RestErrorsTest extends RestHouse {
   }
 
   private static Arguments bad(
-      String method, String path, @Nullable String body, int status, String code, String said) {
-    return arguments(method, path, body, status, code, said);
+      String method, String path, @Nullable String body, int status, String code, String expected) {
+    return arguments(method, path, body, status, code, expected);
   }
 
   @ParameterizedTest
   @MethodSource("badRequests")
   @DisplayName("F4: a bad request gets the right status and a message that helps")
-  void badRequest(
-      String method, String path, @Nullable String body, int status, String code, String said) {
+  void explainsBadRequests(
+      String method, String path, @Nullable String body, int status, String code, String expected) {
     // The JDK client rejects badly encoded URIs.
     if (path.contains("%zz")) {
-      assertThat(raw("GET " + path, "localhost", "")).contains(" 400 ", code, said);
+      assertThat(raw("GET " + path, "localhost", "")).contains(" 400 ", code, expected);
       return;
     }
     var response = client.call(method, path, body);
-    refused(response, status, code);
-    assertThat(response.json().getString("message")).contains(said);
+    assertError(response, status, code);
+    assertThat(response.json().getString("message")).contains(expected);
   }
 
   @Test
-  void aWrongMethodIsToldTheRightOnes() {
+  void unsupportedMethodSetsAllowHeader() {
     assertThat(client.call("DELETE", "/admin/policy/heal", null).header("Allow"))
         .isEqualTo("GET, PUT");
   }
 
   @Test
-  void severalBadFieldsAreAllNamed() {
+  void listsAllInvalidFields() {
     var error =
         client
             .call("POST", "/admin/heal/request", "{\"priority\":\"Urgent\",\"max_retries\":1.5}")
@@ -205,31 +206,31 @@ class RestErrorsTest extends RestHouse {
   }
 
   @Test
-  void aBodyThatIsTooLargeIsRefused() {
+  void rejectsOversizedBody() {
     var response = tooLarge(client);
     assertThat(response.header("Connection")).isEqualTo("close");
   }
 
   @Test
   @DisplayName("HTTP/2 rejects an oversized body without a Connection header")
-  void aBodyThatIsTooLargeIsRefusedByHttp2() {
-    try (var second = Client.http2(port)) {
+  void rejectsOversizedBodyOverHttp2() {
+    try (var second = RestTestClient.http2(port)) {
       var response = tooLarge(second);
       assertThat(response.response().version()).isEqualTo(HttpClient.Version.HTTP_2);
       assertThat(response.header("Connection")).isNull();
     }
   }
 
-  private Client.Answer tooLarge(Client from) {
+  private RestTestClient.Response tooLarge(RestTestClient from) {
     var body = "{\"bucket\":\"" + "x".repeat(1 << 20) + "\"}";
     var response = from.call("POST", "/admin/heal/request", body);
-    refused(response, 413, "INVALID_REQUEST");
+    assertError(response, 413, "INVALID_REQUEST");
     assertThat(response.json().getString("message")).contains("1048576");
     return response;
   }
 
   @Test
-  void aBodyThatDoesNotSayItIsJsonIsRefusedWithAHint() {
+  void rejectsNonJsonContentType() {
     var response =
         client.call(
             "POST",
@@ -237,7 +238,7 @@ class RestErrorsTest extends RestHouse {
             "{}",
             "Content-Type",
             "application/x-www-form-urlencoded");
-    refused(response, 415, "INVALID_REQUEST");
+    assertError(response, 415, "INVALID_REQUEST");
     assertThat(response.json().getString("message")).contains("Content-Type: application/json");
   }
 }

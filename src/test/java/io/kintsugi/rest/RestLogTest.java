@@ -7,7 +7,7 @@ import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.LogLines;
+import io.kintsugi.core.LogCapture;
 import io.vertx.ext.web.RoutingContext;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -15,13 +15,13 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests the logging of failed REST requests (F10).
-class RestLogTest extends RestHouse {
+class RestLogTest extends RestFixture {
   @ParameterizedTest
   @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})
   @DisplayName("F10: a failed PUT logs bucket, code and trace")
-  void theLineOfAFailedPutNamesWhatFailed(FailureCode code, int status) {
-    neighbours.fail(CatalogContract.CHANGE_BUCKET, KintsugiException.of(code, "injected failure"));
-    try (var log = LogLines.of(RestRequestPipeline.class)) {
+  void failedPutLogsBucketCodeAndTrace(FailureCode code, int status) {
+    stubs.fail(CatalogContract.UPDATE_BUCKET, KintsugiException.of(code, "injected failure"));
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
       var response = client.call("PUT", "/api/v1/buckets/photos", "{}");
       assertThat(response.status()).isEqualTo(status);
       var line = log.only("request failed method=PUT path=/api/v1/buckets/photos");
@@ -32,10 +32,9 @@ class RestLogTest extends RestHouse {
   }
 
   @Test
-  void theLineOfAFailedHealRequestNamesTheObject() {
-    neighbours.fail(
-        HealContract.REQUEST_HEAL, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
-    try (var log = LogLines.of(RestRequestPipeline.class)) {
+  void failedHealRequestLogsObject() {
+    stubs.fail(HealContract.REQUEST_HEAL, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
       client.call("POST", "/admin/heal/request", "{\"bucket\":\"photos\",\"object\":\"a/b\"}");
       var line = log.only("request failed method=POST");
       assertThat(line.getString("bucket")).isEqualTo("photos");
@@ -45,21 +44,21 @@ class RestLogTest extends RestHouse {
   }
 
   @Test
-  void theLineOfAFailedLookAtATaskNamesTheTask() {
-    neighbours.fail(ScanContract.GET_SCAN, KintsugiException.of(FailureCode.TIMEOUT, "late"));
-    try (var log = LogLines.of(RestRequestPipeline.class)) {
+  void failedStatusRequestLogsTask() {
+    stubs.fail(ScanContract.GET_SCAN, KintsugiException.of(FailureCode.TIMEOUT, "late"));
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
       client.get("/admin/scan/scan-7/status");
       assertThat(log.only("request failed").getString("task")).isEqualTo("scan-7");
     }
   }
 
   @Test
-  void whatTheCallerDidWrongIsNotLogged() {
-    try (var log = LogLines.of(RestRequestPipeline.class)) {
+  void clientErrorsAreNotLogged() {
+    try (var log = LogCapture.of(RestRequestPipeline.class)) {
       client.call("PUT", "/api/v1/buckets/photos", "{\"colour\":1}");
       assertThat(log.all()).isEmpty();
     }
-    try (var log = LogLines.of(RoutingContext.class)) {
+    try (var log = LogCapture.of(RoutingContext.class)) {
       assertThat(raw("GET /api/v1/trees/photos/files?prefix=%", "localhost", "")).contains(" 400 ");
       assertThat(log.all()).isEmpty();
     }

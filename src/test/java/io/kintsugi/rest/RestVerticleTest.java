@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kintsugi.contract.ScanContract;
-import io.kintsugi.core.LogLines;
+import io.kintsugi.core.LogCapture;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.rest.resource.StaticPageResource;
 import io.vertx.core.DeploymentOptions;
@@ -18,9 +18,9 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 /// Tests the REST server's ports, access control and OpenAPI conformance (F4, F13).
-class RestVerticleTest extends RestHouse {
+class RestVerticleTest extends RestFixture {
   @Test
-  void bothLoopbackAddressesAnswerOnTheSamePort() {
+  void listensOnBothLoopbackAddresses() {
     for (var address : List.of("127.0.0.1", "::1")) {
       var host = address.contains(":") ? "[" + address + "]" : address;
       var request =
@@ -34,8 +34,8 @@ class RestVerticleTest extends RestHouse {
   }
 
   @Test
-  void allInstancesServeOnOneFreePort() {
-    try (var log = LogLines.of(RestVerticle.class)) {
+  void instancesShareOneEphemeralPort() {
+    try (var log = LogCapture.of(RestVerticle.class)) {
       vertx
           .deployVerticle(
               RestVerticle.class, new DeploymentOptions().setInstances(2).setConfig(ANY_PORT))
@@ -43,9 +43,10 @@ class RestVerticleTest extends RestHouse {
       assertThat(log.all())
           .extracting(line -> line.getString("message"))
           .hasSize(2)
-          .allMatch(message -> message.startsWith("REST API listening: port=" + announcedPort() + " "));
+          .allMatch(
+              message -> message.startsWith("REST API listening: port=" + announcedPort() + " "));
       for (int i = 0; i < 4; i++) {
-        try (var other = new Client(announcedPort())) {
+        try (var other = new RestTestClient(announcedPort())) {
           assertThat(other.get("/livez").status()).isEqualTo(200);
         }
       }
@@ -53,7 +54,7 @@ class RestVerticleTest extends RestHouse {
   }
 
   @Test
-  void aPortThatIsTakenStopsTheStartClearly() throws Exception {
+  void startFailsIfPortIsInUse() throws Exception {
     try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       var config = ANY_PORT.copy().put("port", taken.getLocalPort());
       var start =
@@ -61,12 +62,14 @@ class RestVerticleTest extends RestHouse {
       var cause = catchThrowable(start::await);
       assertThat(cause)
           .hasMessage(
-              "port " + taken.getLocalPort() + " is in use by another process; choose another with --http-port");
+              "port "
+                  + taken.getLocalPort()
+                  + " is in use by another process; choose another with --http-port");
     }
   }
 
   @Test
-  void aForeignHostOrPageIsForbidden() {
+  void rejectsForeignHostOrOrigin() {
     assertThat(raw("GET /admin/scan", "evil.example:9000", ""))
         .contains(" 403 ", "\"code\":\"FORBIDDEN\"");
     assertThat(raw("GET /admin/scan", "localhost:" + port, "Origin: http://evil.example\r\n"))
@@ -78,16 +81,16 @@ class RestVerticleTest extends RestHouse {
                 "Origin: http://localhost:" + port + "\r\n"))
         .contains(" 200 ");
     assertThat(raw("GET /livez", "evil.example", "")).contains(" 200 ");
-    assertThat(neighbours.wasAsked(ScanContract.LIST_SCANS)).isTrue();
+    assertThat(stubs.wasCalled(ScanContract.LIST_SCANS)).isTrue();
   }
 
   @Test
-  void whatIsNotHttpIsAnsweredAndClosed() {
+  void rejectsMalformedHttp() {
     assertThat(client.raw("HELLO\r\n\r\n")).contains(" 400 ", "\"code\":\"INVALID_REQUEST\"");
   }
 
   @Test
-  void headIsAnsweredWithoutABody() {
+  void headResponseHasNoBody() {
     var response = client.call("HEAD", "/livez", null);
     assertThat(response.status()).isEqualTo(200);
     assertThat(response.response().body()).isEmpty();
@@ -95,19 +98,19 @@ class RestVerticleTest extends RestHouse {
 
   @Test
   @DisplayName("F4: the routes match the OpenAPI document")
-  void theDocumentAndTheRoutesAreTheSame() {
+  void routesMatchOpenApiDocument() {
     var env = VertxEnvironment.of(vertx, new JsonObject());
     var pages = StaticPageResource.load(vertx, "0.1.0").await();
     var served = new HashSet<String>();
     RestVerticle.routes(env, "0.1.0", pages)
         .forEach(route -> served.add(route.method() + " " + route.path()));
-    assertThat(described.operations()).isEqualTo(served);
+    assertThat(openApi.operations()).isEqualTo(served);
   }
 
   @Test
   @DisplayName("F4: responses conform to the OpenAPI document")
-  void everyAnswerIsAsDescribed() {
-    for (var operation : described.operations()) {
+  void responsesConformToOpenApiDocument() {
+    for (var operation : openApi.operations()) {
       var method = operation.substring(0, operation.indexOf(' '));
       var template = operation.substring(operation.indexOf(' ') + 1);
       if (template.startsWith("/api/v1/blocks") || template.endsWith("/content")) {
@@ -129,7 +132,7 @@ class RestVerticleTest extends RestHouse {
       assertThat(response.status()).as(operation).isEqualTo(status);
       var type = Objects.requireNonNull(response.header("content-type"));
       if (type.equals("application/json")) {
-        described.holds(method, template, status, response.json());
+        openApi.assertConforms(method, template, status, response.json());
       }
     }
   }

@@ -25,12 +25,12 @@ class S3ClientsIT {
   private static final int BIG_BYTES = 20_000_003;
 
   @TempDir private Path temp;
-  private S3Node node;
+  private S3GatewayFixture gateway;
   private Path source;
 
   @BeforeEach
   void start() throws IOException {
-    node = new S3Node();
+    gateway = new S3GatewayFixture();
     source = Files.createDirectories(temp.resolve("source"));
     write("small.txt", "hello".getBytes(StandardCharsets.UTF_8));
     write("empty", new byte[0]);
@@ -41,7 +41,7 @@ class S3ClientsIT {
 
   @AfterEach
   void stop() {
-    node.close();
+    gateway.close();
   }
 
   private static byte[] bytes(int length) {
@@ -63,8 +63,8 @@ class S3ClientsIT {
     var env = builder.environment();
     env.keySet().removeIf(name -> name.startsWith("AWS_") || name.startsWith("RCLONE_"));
     env.put("HOME", temp.toString());
-    env.put("AWS_ACCESS_KEY_ID", S3Node.ACCESS_KEY);
-    env.put("AWS_SECRET_ACCESS_KEY", S3Node.SECRET_KEY);
+    env.put("AWS_ACCESS_KEY_ID", S3GatewayFixture.ACCESS_KEY);
+    env.put("AWS_SECRET_ACCESS_KEY", S3GatewayFixture.SECRET_KEY);
     env.put("AWS_DEFAULT_REGION", "us-east-1");
     env.put("LC_ALL", "C.UTF-8");
     var process = builder.start();
@@ -77,7 +77,7 @@ class S3ClientsIT {
   }
 
   private String aws(String... arguments) throws IOException, InterruptedException {
-    return run("/usr/bin/aws", List.of("--endpoint-url", node.endpoint().toString()), arguments);
+    return run("/usr/bin/aws", List.of("--endpoint-url", gateway.endpoint().toString()), arguments);
   }
 
   private String rclone(String... arguments) throws IOException, InterruptedException {
@@ -87,7 +87,7 @@ class S3ClientsIT {
             "--s3-provider=Other",
             "--s3-env-auth=true",
             "--s3-force-path-style=true",
-            "--s3-endpoint=" + node.endpoint(),
+            "--s3-endpoint=" + gateway.endpoint(),
             "--s3-upload-cutoff=8Mi",
             "--s3-chunk-size=5Mi",
             "--retries=1");
@@ -119,7 +119,7 @@ class S3ClientsIT {
 
   private static String md5(Path file) {
     try {
-      return TwinStorage.md5(Files.readAllBytes(file));
+      return S3FakeStorage.md5(Files.readAllBytes(file));
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
@@ -147,7 +147,7 @@ class S3ClientsIT {
   }
 
   @Test
-  void awsSpeaksTheSmallPrintToo() throws Exception {
+  void awsS3ApiCommandsSucceed() throws Exception {
     aws("s3api", "create-bucket", "--bucket", "b-1");
     var file = source.resolve("small.txt").toString();
     aws("s3api", "put-object", "--bucket", "b-1", "--key", "k", "--body", file);

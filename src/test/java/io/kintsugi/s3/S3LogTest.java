@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.Usage;
-import io.kintsugi.core.LogLines;
+import io.kintsugi.core.LogCapture;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.http.S3Exchange;
 import io.vertx.core.json.JsonObject;
@@ -25,20 +25,20 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 /// Tests the logs and metrics of the S3 gateway (F10).
 class S3LogTest {
   private static final String BUCKET = "logged";
-  private static S3Node node;
+  private static S3GatewayFixture gateway;
   private static S3Client s3;
 
   @BeforeAll
   static void start() {
-    node = new S3Node();
-    s3 = node.client();
+    gateway = new S3GatewayFixture();
+    s3 = gateway.client();
     s3.createBucket(b -> b.bucket(BUCKET));
   }
 
   @AfterAll
   static void stop() {
     s3.close();
-    node.close();
+    gateway.close();
   }
 
   private static void put(String key) {
@@ -46,9 +46,9 @@ class S3LogTest {
   }
 
   @Test
-  void allInstancesServeOnOneFreePort() {
-    try (var log = LogLines.of(S3Verticle.class);
-        var other = new S3Node()) {
+  void instancesShareOnePort() {
+    try (var log = LogCapture.of(S3Verticle.class);
+        var other = new S3GatewayFixture()) {
       assertThat(log.all())
           .extracting(line -> line.getString("message"))
           .hasSize(2)
@@ -59,8 +59,8 @@ class S3LogTest {
   @ParameterizedTest
   @CsvSource({"UNAVAILABLE,503", "STORAGE_ERROR,507", "INTERNAL_ERROR,500"})
   @DisplayName("F10: a failed PUT logs bucket, object, code and trace")
-  void theLineOfAFailedPutNamesWhatFailed(String code, int status) {
-    try (var log = LogLines.of(S3Exchange.class)) {
+  void logsContextOfFailedPut(String code, int status) {
+    try (var log = LogCapture.of(S3Exchange.class)) {
       assertThatThrownBy(() -> put("fault/" + code))
           .isInstanceOfSatisfying(
               S3Exception.class,
@@ -77,13 +77,13 @@ class S3LogTest {
 
   @Test
   @DisplayName("D3: an aborted response counts as a server error")
-  void aBrokenAnswerIsCountedAsOne() throws Exception {
+  void countsAbortedResponseAsError() throws Exception {
     var failed = new LinkedBlockingQueue<Usage>();
-    var bus = VertxEnvironment.of(node.vertx, new JsonObject()).bus();
+    var bus = VertxEnvironment.of(gateway.vertx, new JsonObject()).bus();
     bus.subscribe(
         MetricsContract.USAGE,
         usage -> {
-          if (usage.counts().containsKey("requests_total{method=\"GET\",status=\"5xx\"}")) {
+          if (usage.increments().containsKey("requests_total{method=\"GET\",status=\"5xx\"}")) {
             failed.add(usage);
           }
         });
@@ -96,8 +96,8 @@ class S3LogTest {
   }
 
   @Test
-  void whatTheClientDidWrongIsNotLogged() {
-    try (var log = LogLines.of(S3Exchange.class)) {
+  void doesNotLogClientErrors() {
+    try (var log = LogCapture.of(S3Exchange.class)) {
       assertThatThrownBy(() -> s3.headObject(b -> b.bucket(BUCKET).key("nothing")))
           .isInstanceOf(S3Exception.class);
       assertThat(log.all()).isEmpty();

@@ -29,13 +29,13 @@ import software.amazon.awssdk.services.s3.model.CompletedPart;
 /// Tests part reads, conditional ranges and header parameters (F6).
 class S3ReadsTest {
   private static final int PART_BYTES = 5 * 1024 * 1024;
-  private static S3Node node;
+  private static S3GatewayFixture gateway;
   private static S3Client s3;
 
   @BeforeAll
   static void start() {
-    node = new S3Node();
-    s3 = node.client();
+    gateway = new S3GatewayFixture();
+    s3 = gateway.client();
     s3.createBucket(b -> b.bucket("b-1"));
     s3.putObject(b -> b.bucket("b-1").key("ten"), RequestBody.fromString("0123456789"));
   }
@@ -43,13 +43,13 @@ class S3ReadsTest {
   @AfterAll
   static void stop() {
     s3.close();
-    node.close();
+    gateway.close();
   }
 
-  private static RawClient.Answer ask(String method, String target, Map<String, String> headers)
-      throws IOException {
-    try (var client = new RawClient(node.port)) {
-      client.send(client.head(method, target, Digests.SHA256_OF_NOTHING, headers));
+  private static RawS3Client.Response send(
+      String method, String target, Map<String, String> headers) throws IOException {
+    try (var client = new RawS3Client(gateway.port)) {
+      client.send(client.signedHead(method, target, Digests.EMPTY_SHA256, headers));
       return client.receive(method.equals("HEAD"));
     }
   }
@@ -57,7 +57,7 @@ class S3ReadsTest {
   @ParameterizedTest
   @ValueSource(strings = {"GET", "HEAD"})
   @DisplayName("F6: reading an empty part returns an empty body")
-  void emptyPart(String method) throws IOException {
+  void emptyPartReturnsEmptyBody(String method) throws IOException {
     var upload = s3.createMultipartUpload(b -> b.bucket("b-1").key("parts")).uploadId();
     var parts = new CompletedPart[2];
     for (int i = 0; i < 2; i++) {
@@ -71,7 +71,7 @@ class S3ReadsTest {
     s3.completeMultipartUpload(
         b -> b.bucket("b-1").key("parts").uploadId(upload).multipartUpload(m -> m.parts(parts)));
 
-    var response = ask(method, "/b-1/parts?partNumber=2", Map.of());
+    var response = send(method, "/b-1/parts?partNumber=2", Map.of());
 
     assertThat(response.status()).isEqualTo(200);
     assertThat(response.headers())
@@ -82,56 +82,57 @@ class S3ReadsTest {
   @ParameterizedTest
   @CsvSource({"GET, *, 304", "HEAD, *, 304", "GET, other, 416", "HEAD, other, 416"})
   @DisplayName("F6: preconditions are evaluated before the range")
-  void conditionBeforeRange(String method, String noneOf, int status) throws IOException {
-    var headers = Map.of("Range", "bytes=10-", "If-None-Match", noneOf);
-    assertThat(ask(method, "/b-1/ten", headers).status()).isEqualTo(status);
+  void evaluatesPreconditionsBeforeRange(String method, String ifNoneMatch, int status)
+      throws IOException {
+    var headers = Map.of("Range", "bytes=10-", "If-None-Match", ifNoneMatch);
+    assertThat(send(method, "/b-1/ten", headers).status()).isEqualTo(status);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"GET", "HEAD"})
   @DisplayName("F6: an invalid response header override is rejected")
-  void overrides(String method) throws IOException {
+  void rejectsInvalidHeaderOverride(String method) throws IOException {
     var target = "/b-1/ten?response-content-disposition=a%0Ab";
-    assertThat(ask(method, target, Map.of()).status()).isEqualTo(400);
+    assertThat(send(method, target, Map.of()).status()).isEqualTo(400);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"x-amz-meta-n=a%0Ab", "x-amz-meta-n=a%7Fb", "x-amz-meta-a%20b=c"})
   @DisplayName("F6: presigned metadata that is not a valid header is rejected")
-  void presigned(String metadata) throws Exception {
+  void rejectsInvalidPresignedMetadata(String metadata) throws Exception {
     assertThat(putPresigned("odd", metadata)).isEqualTo(400);
     assertThat(s3.listObjectsV2(b -> b.bucket("b-1").prefix("odd")).contents()).isEmpty();
   }
 
   @Test
   @DisplayName("F6: metadata in a presigned URL is stored")
-  void presignedMetadata() throws Exception {
+  void storesPresignedMetadata() throws Exception {
     assertThat(putPresigned("even", "x-amz-meta-n=v%20w")).isEqualTo(200);
     assertThat(s3.headObject(b -> b.bucket("b-1").key("even")).metadata())
         .containsEntry("n", "v w");
   }
 
-  private static int putPresigned(String key, String more) throws Exception {
-    var stamp = Instant.now().toString().replaceAll("[-:]|\\.\\d+", "");
-    var date = stamp.substring(0, 8);
+  private static int putPresigned(String key, String extraQuery) throws Exception {
+    var timestamp = Instant.now().toString().replaceAll("[-:]|\\.\\d+", "");
+    var date = timestamp.substring(0, 8);
     var scope = date + "/us-east-1/s3/aws4_request";
     var target =
         "/b-1/%s?X-Amz-Algorithm=%s&X-Amz-Credential=%s&X-Amz-Date=%s&X-Amz-Expires=60&X-Amz-SignedHeaders=host&%s"
             .formatted(
                 key,
                 SigV4Signature.ALGORITHM,
-                UriEncoding.encode(S3Node.ACCESS_KEY + "/" + scope, false),
-                stamp,
-                more);
-    var headers = Map.of("host", "127.0.0.1:" + node.port);
-    var unsigned = S3RequestHead.of("PUT", target + "&X-Amz-Signature=x", headers.entrySet());
+                UriEncoding.encode(S3GatewayFixture.ACCESS_KEY + "/" + scope, false),
+                timestamp,
+                extraQuery);
+    var headers = Map.of("host", "127.0.0.1:" + gateway.port);
+    var unsigned = S3RequestHead.parse("PUT", target + "&X-Amz-Signature=x", headers.entrySet());
     var signature = SigV4Signature.parse(unsigned);
     var signed =
         SigV4Signature.sign(
-            S3Credentials.derive(S3Node.SECRET_KEY, date, "us-east-1"),
+            S3Credentials.derive(S3GatewayFixture.SECRET_KEY, date, "us-east-1"),
             signature.stringToSign(signature.canonicalRequest(unsigned, "UNSIGNED-PAYLOAD")));
     try (var client = HttpClient.newHttpClient()) {
-      var uri = URI.create(node.endpoint() + target + "&X-Amz-Signature=" + signed);
+      var uri = URI.create(gateway.endpoint() + target + "&X-Amz-Signature=" + signed);
       return client
           .send(
               HttpRequest.newBuilder(uri).PUT(BodyPublishers.ofString("x")).build(),

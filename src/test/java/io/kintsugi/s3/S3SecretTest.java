@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(VertxExtension.class)
 class S3SecretTest {
   @Test
-  void anEmptyFileIsNoSecretToServeBy(Vertx vertx, @TempDir Path directory) throws Exception {
+  void refusesToStartWithEmptySecretFile(Vertx vertx, @TempDir Path directory) throws Exception {
     var file = Files.writeString(directory.resolve("secret"), "\n");
     var config =
         new JsonObject()

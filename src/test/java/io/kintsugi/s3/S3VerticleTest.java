@@ -35,25 +35,25 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 
 /// Tests the S3 gateway with the AWS SDK for Java against fake storage (F6).
 class S3VerticleTest {
-  private static S3Node node;
+  private static S3GatewayFixture gateway;
   private static S3Client s3;
   private static int buckets;
   private String bucket;
 
   @BeforeAll
   static void start() {
-    node = new S3Node();
-    s3 = node.client();
+    gateway = new S3GatewayFixture();
+    s3 = gateway.client();
   }
 
   @AfterAll
   static void stop() {
     s3.close();
-    node.close();
+    gateway.close();
   }
 
   @BeforeEach
-  void makeBucket() {
+  void createBucket() {
     bucket = "bucket-" + ++buckets;
     s3.createBucket(b -> b.bucket(bucket));
   }
@@ -74,10 +74,10 @@ class S3VerticleTest {
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 4096, 65_536, 131_072, 3_000_001})
-  void whatIsPutIsGot(int length) {
+  void roundTripsObject(int length) {
     var bytes = bytes(length);
     var etag = put("a/b c+d&é/ü.bin", bytes);
-    assertThat(etag).isEqualTo("\"" + TwinStorage.md5(bytes) + "\"");
+    assertThat(etag).isEqualTo("\"" + S3FakeStorage.md5(bytes) + "\"");
     assertThat(get("a/b c+d&é/ü.bin")).isEqualTo(bytes);
   }
 
@@ -85,7 +85,7 @@ class S3VerticleTest {
   @EnumSource(
       value = ChecksumAlgorithm.class,
       names = {"CRC32", "SHA1", "SHA256"})
-  void everyChecksumIsVerifiedAndTold(ChecksumAlgorithm algorithm) {
+  void verifiesAndReturnsChecksum(ChecksumAlgorithm algorithm) {
     var stored =
         s3.putObject(
             b -> b.bucket(bucket).key("k").checksumAlgorithm(algorithm),
@@ -101,32 +101,35 @@ class S3VerticleTest {
 
   @Test
   @DisplayName("F6: downloads return the checksum of the upload")
-  void theChecksumThatCameAheadComesBack() {
+  void returnsStoredChecksum() {
     var bytes = bytes(70_000);
-    var sum = Base64.getEncoder().encodeToString(Digests.of("SHA-256").digest(bytes));
-    s3.putObject(b -> b.bucket(bucket).key("k").checksumSHA256(sum), RequestBody.fromBytes(bytes));
+    var checksum = Base64.getEncoder().encodeToString(Digests.newDigest("SHA-256").digest(bytes));
+    s3.putObject(
+        b -> b.bucket(bucket).key("k").checksumSHA256(checksum), RequestBody.fromBytes(bytes));
     s3.copyObject(
         b -> b.sourceBucket(bucket).sourceKey("k").destinationBucket(bucket).destinationKey("c"));
     for (var key : List.of("k", "c")) {
-      var whole =
+      var fullObject =
           s3.getObjectAsBytes(b -> b.bucket(bucket).key(key).checksumMode(ChecksumMode.ENABLED));
-      assertThat(whole.asByteArray()).isEqualTo(bytes);
-      assertThat(whole.response().checksumSHA256()).isEqualTo(sum);
+      assertThat(fullObject.asByteArray()).isEqualTo(bytes);
+      assertThat(fullObject.response().checksumSHA256()).isEqualTo(checksum);
     }
     var slice =
         s3.getObjectAsBytes(
             b -> b.bucket(bucket).key("k").range("bytes=0-9").checksumMode(ChecksumMode.ENABLED));
-    assertThat(slice.response().checksumSHA256()).as("range responses omit the object checksum").isNull();
+    assertThat(slice.response().checksumSHA256())
+        .as("range responses omit the object checksum")
+        .isNull();
     assertThat(
             s3.getObjectAttributes(
                     b -> b.bucket(bucket).key("k").objectAttributes(ObjectAttributes.CHECKSUM))
                 .checksum()
                 .checksumSHA256())
-        .isEqualTo(sum);
+        .isEqualTo(checksum);
   }
 
   @Test
-  void metadataAndHeadersComeBack() {
+  void returnsMetadataAndHeaders() {
     s3.putObject(
         b ->
             b.bucket(bucket)
@@ -150,7 +153,7 @@ class S3VerticleTest {
   }
 
   @Test
-  void rangesAreSlices() {
+  void servesRanges() {
     var bytes = bytes(300_000);
     put("k", bytes);
     var middle = s3.getObjectAsBytes(b -> b.bucket(bucket).key("k").range("bytes=100-200099"));
@@ -173,7 +176,7 @@ class S3VerticleTest {
   }
 
   @Test
-  void conditionsHoldOnReadAndWrite() {
+  void enforcesReadAndWritePreconditions() {
     var etag = put("k", bytes(10));
     assertThatThrownBy(() -> s3.getObject(b -> b.bucket(bucket).key("k").ifNoneMatch(etag)))
         .satisfies(e -> assertThat(((S3Exception) e).statusCode()).isEqualTo(304));
@@ -191,7 +194,7 @@ class S3VerticleTest {
   }
 
   @Test
-  void multipartUploadsBecomeOneObject() {
+  void completesMultipartUpload() {
     var first = bytes(5 * 1024 * 1024);
     var second = bytes(1000);
     var id =
@@ -226,7 +229,7 @@ class S3VerticleTest {
   }
 
   @Test
-  void partsCanBeCopied() {
+  void copiesPart() {
     put("source", bytes(5000));
     var id = s3.createMultipartUpload(b -> b.bucket(bucket).key("big")).uploadId();
     var copied =
@@ -239,13 +242,13 @@ class S3VerticleTest {
                 .uploadId(id)
                 .partNumber(1));
     var slice = java.util.Arrays.copyOfRange(bytes(5000), 10, 20);
-    assertThat(copied.copyPartResult().eTag()).isEqualTo("\"" + TwinStorage.md5(slice) + "\"");
+    assertThat(copied.copyPartResult().eTag()).isEqualTo("\"" + S3FakeStorage.md5(slice) + "\"");
     s3.abortMultipartUpload(b -> b.bucket(bucket).key("big").uploadId(id));
     assertThat(s3.listMultipartUploads(b -> b.bucket(bucket)).uploads()).isEmpty();
   }
 
   @Test
-  void copiesKeepOrReplaceTheirDescription() {
+  void copyKeepsOrReplacesMetadata() {
     s3.putObject(
         b -> b.bucket(bucket).key("a b+c").metadata(Map.of("x", "1")),
         RequestBody.fromString("hello"));
@@ -278,7 +281,7 @@ class S3VerticleTest {
   }
 
   @Test
-  void listingsPageGroupAndEncode() {
+  void listsWithPagingDelimiterAndEncoding() {
     for (var key : List.of("a", "b/1", "b/2 +%", "c/x/1", "z&<>\"'\r\n\t")) {
       put(key, bytes(3));
     }
@@ -303,7 +306,7 @@ class S3VerticleTest {
   }
 
   @Test
-  void manyKeysAreDeletedAtOnce() {
+  void deletesMultipleObjects() {
     put("a&b", bytes(1));
     put("c", bytes(1));
     var keys =
@@ -322,7 +325,7 @@ class S3VerticleTest {
   }
 
   @Test
-  void bucketsAnswerWhatClientsAsk() {
+  void servesBucketSubResources() {
     put("k", bytes(1));
     assertThat(s3.listBuckets().buckets()).extracting(b -> b.name()).contains(bucket);
     assertThat(s3.getBucketLocation(b -> b.bucket(bucket)).locationConstraintAsString())
@@ -341,7 +344,7 @@ class S3VerticleTest {
   }
 
   @Test
-  void failuresKeepTheirMeaning() {
+  void mapsFailuresToS3Errors() {
     assertThatThrownBy(() -> get("nothing")).satisfies(e -> assertError(e, 404, "NoSuchKey"));
     assertThatThrownBy(() -> s3.listObjectsV2(b -> b.bucket("no-such-bucket")))
         .satisfies(e -> assertError(e, 404, "NoSuchBucket"));
@@ -357,14 +360,14 @@ class S3VerticleTest {
   }
 
   @Test
-  void aReadThatFailsMidwayIsNeverTakenForWhole() {
+  void midStreamFailureFailsDownload() {
     put("fault/midway", bytes(20_000_000));
     assertThatThrownBy(() -> get("fault/midway")).isInstanceOf(SdkClientException.class);
   }
 
   @Test
-  void presignedRequestsWork() throws Exception {
-    try (var presigner = node.presigner();
+  void acceptsPresignedRequests() throws Exception {
+    try (var presigner = gateway.presigner();
         var http = HttpClient.newHttpClient()) {
       var put =
           presigner.presignPutObject(p ->
@@ -381,11 +384,11 @@ class S3VerticleTest {
           presigner.presignGetObject(p ->
               p.signatureDuration(Duration.ofMinutes(5))
                   .getObjectRequest(r -> r.bucket(bucket).key("pre signed")));
-      var got =
+      var downloaded =
           http.send(
               HttpRequest.newBuilder(get.url().toURI()).build(),
               HttpResponse.BodyHandlers.ofString());
-      assertThat(got.body()).isEqualTo("by url");
+      assertThat(downloaded.body()).isEqualTo("by url");
       var forged =
           http.send(
               HttpRequest.newBuilder(
@@ -395,7 +398,7 @@ class S3VerticleTest {
       assertThat(forged.statusCode()).isEqualTo(403);
       assertThat(forged.body())
           .contains("<Code>SignatureDoesNotMatch</Code>")
-          .doesNotContain(S3Node.SECRET_KEY);
+          .doesNotContain(S3GatewayFixture.SECRET_KEY);
     }
   }
 }

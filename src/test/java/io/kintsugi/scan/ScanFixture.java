@@ -2,7 +2,7 @@ package io.kintsugi.scan;
 
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.testing.Disk;
+import io.kintsugi.testing.InMemoryDisk;
 import io.kintsugi.testing.StoredSegment;
 import java.util.stream.IntStream;
 
@@ -16,13 +16,13 @@ public final class ScanFixture {
       String bucket, ErasureLayout layout, int sizeBytes, long counter) {
     var origins =
         IntStream.range(0, layout.shards()).mapToObj(i -> "disk-" + (char) ('a' + i)).toList();
-    return StoredSegment.make(
+    return StoredSegment.create(
         new WriteId(0x1000, counter),
         bucket,
         "key-" + counter,
         layout,
         sizeBytes,
         origins,
-        Disk.INCARNATION);
+        InMemoryDisk.INCARNATION);
   }
 }

@@ -11,15 +11,15 @@ import io.kintsugi.contract.ScanContract.ScanId;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.ScanContract.StartScan;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
-import io.kintsugi.contract.catalog.CatalogPackContract.NotePacksVerified;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ShardLocation;
-import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.testing.Disk;
-import io.kintsugi.testing.Neighbours;
-import io.kintsugi.testing.OriginsTwin;
+import io.kintsugi.testing.FakeServicesVerticle;
+import io.kintsugi.testing.InMemoryDisk;
+import io.kintsugi.testing.InMemoryOrigins;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
@@ -43,18 +43,18 @@ class ScanPacksTest {
   private static final String SECOND = "packs/" + "b".repeat(16) + "-1";
 
   private final Vertx vertx = Vertx.vertx();
-  private final Neighbours near = new Neighbours(3);
+  private final FakeServicesVerticle services = new FakeServicesVerticle(3);
   private final LinkedBlockingQueue<ScanEnded> ended = new LinkedBlockingQueue<>();
-  private final LinkedBlockingQueue<IssueFound> found = new LinkedBlockingQueue<>();
-  private final LinkedBlockingQueue<OriginsTwin.PackLook> looks = new LinkedBlockingQueue<>();
+  private final LinkedBlockingQueue<IssueFound> issueEvents = new LinkedBlockingQueue<>();
+  private final LinkedBlockingQueue<InMemoryOrigins.PackCheck> checks = new LinkedBlockingQueue<>();
   private int counter = 1;
 
   @BeforeEach
-  void deployNeighbours() throws Exception {
-    await(vertx.deployVerticle(near));
-    near.env().bus().subscribe(ScanContract.SCAN_ENDED, ended::add);
-    near.env().bus().subscribe(ScanContract.ISSUE_FOUND, found::add);
-    near.origins.beforePackLook = looks::add;
+  void deployFakes() throws Exception {
+    await(vertx.deployVerticle(services));
+    services.env().bus().subscribe(ScanContract.SCAN_ENDED, ended::add);
+    services.env().bus().subscribe(ScanContract.ISSUE_FOUND, issueEvents::add);
+    services.origins.beforePackCheck = checks::add;
   }
 
   @AfterEach
@@ -70,9 +70,9 @@ class ScanPacksTest {
     return Objects.requireNonNull(queue.poll(20, SECONDS), "timed out waiting for an event");
   }
 
-  private <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request)
+  private <Q extends Record, A extends Record> A call(RpcMethod<Q, A> call, Q request)
       throws Exception {
-    return await(near.env().bus().request(call, request));
+    return await(services.env().bus().request(call, request));
   }
 
   private String deploy() throws Exception {
@@ -86,43 +86,43 @@ class ScanPacksTest {
   private ScanStatus scan(String mode, List<String> buckets, @Nullable Long maxObjects)
       throws Exception {
     var request = new StartScan("Full", mode, buckets, false, maxObjects, Priority.NORMAL);
-    var id = ask(ScanContract.START_SCAN, request).scanId();
+    var id = call(ScanContract.START_SCAN, request).scanId();
     assertThat(next(ended).scanId()).isEqualTo(id);
-    return ask(ScanContract.GET_SCAN, new ScanId(id));
+    return call(ScanContract.GET_SCAN, new ScanId(id));
   }
 
-  private StoredSegment made(String bucket) {
+  private StoredSegment newSegment(String bucket) {
     return ScanFixture.segment(bucket, COPIES, 4_000, counter++);
   }
 
   /// Stores consecutive segments in one pack on each disk.
-  private List<StoredSegment> keep(String bucket, String pack, int count) {
-    var kept = new ArrayList<StoredSegment>();
+  private List<StoredSegment> store(String bucket, String pack, int count) {
+    var segments = new ArrayList<StoredSegment>();
     for (int i = 0; i < count; i++) {
-      kept.add(near.keep(made(bucket).packed(pack, 8192L * counter)));
+      segments.add(services.store(newSegment(bucket).packed(pack, 8192L * counter)));
     }
-    return kept;
+    return segments;
   }
 
-  private Disk disk(String id) {
-    return near.origins.disk(id);
+  private InMemoryDisk disk(String id) {
+    return services.origins.disk(id);
   }
 
   private List<String> damages() {
-    return near.catalog.reports.stream()
+    return services.catalog.reports.stream()
         .flatMap(report -> report.damages().stream())
-        .map(ScanPacksTest::told)
+        .map(ScanPacksTest::describe)
         .distinct()
         .sorted()
         .toList();
   }
 
-  private static String told(Damage damage) {
+  private static String describe(Damage damage) {
     return damage.writeId() + " " + damage.originId() + " " + damage.evidence();
   }
 
   private List<String> issues() {
-    return near.catalog.issues.stream()
+    return services.catalog.issues.stream()
         .map(issue -> issue.writeId() + " " + issue.severity() + " " + issue.description())
         .distinct()
         .sorted()
@@ -130,9 +130,9 @@ class ScanPacksTest {
   }
 
   @Test
-  void aQuickScanAsksEachOriginOnceForItsPacksAndReadsNothing() throws Exception {
-    keep("photos", FIRST, 7);
-    keep("photos", SECOND, 4);
+  void quickScanListsPacksOncePerOriginAndReadsNothing() throws Exception {
+    store("photos", FIRST, 7);
+    store("photos", SECOND, 4);
     deploy();
     var status = scan("Quick");
     assertThat(status.complete()).isTrue();
@@ -140,20 +140,20 @@ class ScanPacksTest {
     assertThat(status.progress().bytesScanned()).isEqualTo(11 * 4_000);
     assertThat(status.progress().physicalBytes()).isZero();
     assertThat(status.progress().issuesDetected()).isZero();
-    assertThat(near.origins.packLists).containsExactlyInAnyOrder("disk-a", "disk-b", "disk-c");
-    assertThat(near.origins.packLooks).isEmpty();
-    assertThat(near.origins.looks).isEmpty();
-    assertThat(near.catalog.packs.coverage)
+    assertThat(services.origins.packLists).containsExactlyInAnyOrder("disk-a", "disk-b", "disk-c");
+    assertThat(services.origins.packChecks).isEmpty();
+    assertThat(services.origins.partitionChecks).isEmpty();
+    assertThat(services.catalog.packs.coverage)
         .hasSize(3)
-        .allMatch(note -> note.packs().equals(List.of(FIRST, SECOND)));
+        .allMatch(coverage -> coverage.packs().equals(List.of(FIRST, SECOND)));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"Quick", "Normal", "Deep"})
   @DisplayName("A3: a lost pack is reported as one missing copy per object")
-  void aLostPackIsFoundInEveryMode(String mode) throws Exception {
-    var lost = keep("photos", FIRST, 5);
-    keep("photos", SECOND, 4);
+  void detectsLostPackInEveryMode(String mode) throws Exception {
+    var lost = store("photos", FIRST, 5);
+    store("photos", SECOND, 4);
     disk("disk-b").lostPacks.add(FIRST);
     deploy();
     var status = scan(mode);
@@ -167,21 +167,21 @@ class ScanPacksTest {
     assertThat(issues())
         .hasSize(5)
         .allMatch(text -> text.endsWith(" HIGH Missing 1 copy (" + FIRST + " on disk-b)"));
-    assertThat(found).hasSize(5);
+    assertThat(issueEvents).hasSize(5);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"Quick", "Normal", "Deep"})
-  void aPackThatWasCutOffLosesOnlyItsEnd(String mode) throws Exception {
-    var kept = keep("photos", FIRST, 5);
-    var third = Objects.requireNonNull(kept.get(2).segment().locations().getFirst().packed());
-    disk("disk-c").packEnds.put(FIRST, third.offset() + third.sizeBytes());
+  void truncatedPackDamagesOnlyTrailingRecords(String mode) throws Exception {
+    var segments = store("photos", FIRST, 5);
+    var third = Objects.requireNonNull(segments.get(2).segment().locations().getFirst().packed());
+    disk("disk-c").truncatedPacks.put(FIRST, third.offset() + third.sizeBytes());
     deploy();
     var status = scan(mode);
     assertThat(status.progress().issuesDetected()).isEqualTo(2);
     assertThat(damages())
         .containsExactlyElementsOf(
-            kept.subList(3, 5).stream()
+            segments.subList(3, 5).stream()
                 .map(s -> s.writeId() + " disk-c CORRUPT")
                 .sorted()
                 .toList());
@@ -189,12 +189,12 @@ class ScanPacksTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"Quick", "Normal", "Deep"})
-  void eachModeSeesAsDeepAsItSays(String mode) throws Exception {
-    var kept = keep("photos", FIRST, 5);
-    var footer = kept.get(1);
-    var block = kept.get(3);
-    disk("disk-a").flip(footer.name(0), footer.segment().shardBytes() - 3);
-    disk("disk-b").flip(block.name(1), 5_000);
+  void modeDeterminesDetectedDamage(String mode) throws Exception {
+    var segments = store("photos", FIRST, 5);
+    var footer = segments.get(1);
+    var block = segments.get(3);
+    disk("disk-a").flipBit(footer.name(0), footer.segment().shardBytes() - 3);
+    disk("disk-b").flipBit(block.name(1), 5_000);
     deploy();
     var status = scan(mode);
     var expected = new ArrayList<String>();
@@ -207,23 +207,23 @@ class ScanPacksTest {
     assertThat(damages()).containsExactlyInAnyOrderElementsOf(expected);
     assertThat(status.progress().physicalBytes() == 0).isEqualTo(mode.equals("Quick"));
     assertThat(status.progress().issuesDetected()).isEqualTo(expected.size());
-    assertThat(near.catalog.packs.coverage)
-        .extracting(NotePacksVerified::originId)
+    assertThat(services.catalog.packs.coverage)
+        .extracting(RecordPacksVerified::originId)
         .containsExactlyInAnyOrder("disk-a", "disk-b", "disk-c");
   }
 
   @Test
-  void aSegmentThatIsDamagedInManyPacksIsOneIssueThatKnowsOfAll() throws Exception {
-    var kept = keep("photos", FIRST, 2).getFirst();
-    disk("disk-a").flip(kept.name(0), 5_000);
-    disk("disk-b").flip(kept.name(1), 5_000);
+  void damageInSeveralPacksIsOneIssue() throws Exception {
+    var segments = store("photos", FIRST, 2).getFirst();
+    disk("disk-a").flipBit(segments.name(0), 5_000);
+    disk("disk-b").flipBit(segments.name(1), 5_000);
     deploy();
     var status = scan("Deep");
     assertThat(status.progress().issuesDetected()).isEqualTo(1);
-    assertThat(found).hasSize(1);
+    assertThat(issueEvents).hasSize(1);
     assertThat(issues())
         .containsExactly(
-            kept.writeId()
+            segments.writeId()
                 + " CRITICAL 2 corrupt copies ("
                 + FIRST
                 + " on disk-a, "
@@ -231,14 +231,14 @@ class ScanPacksTest {
                 + " on disk-b)");
     disk("disk-c").lostPacks.add(FIRST);
     assertThat(scan("Deep").progress().issuesDetected()).isEqualTo(2);
-    assertThat(issues()).anyMatch(text -> text.startsWith(kept.writeId() + " CRITICAL Only 0"));
+    assertThat(issues()).anyMatch(text -> text.startsWith(segments.writeId() + " CRITICAL Only 0"));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"Quick", "Normal"})
   @DisplayName("a down origin makes a scan incomplete but causes no damage report")
-  void anOriginThatIsAwayIsCountedAndNeverDamageNorCovered(String mode) throws Exception {
-    keep("photos", FIRST, 5);
+  void downOriginIsUnreachableAndNotCovered(String mode) throws Exception {
+    store("photos", FIRST, 5);
     disk("disk-b").down = true;
     deploy();
     var status = scan(mode);
@@ -248,17 +248,18 @@ class ScanPacksTest {
     assertThat(status.progress().unreachableShards()).isEqualTo(5);
     assertThat(status.progress().objectsScanned()).isEqualTo(5);
     assertThat(damages()).isEmpty();
-    assertThat(near.catalog.packs.coverage)
-        .extracting(NotePacksVerified::originId)
+    assertThat(services.catalog.packs.coverage)
+        .extracting(RecordPacksVerified::originId)
         .containsExactlyInAnyOrder("disk-a", "disk-c");
-    long asked = near.origins.packLooks.stream().filter(l -> l.originId().equals("disk-b")).count();
-    assertThat(asked).isZero();
+    long requests =
+        services.origins.packChecks.stream().filter(l -> l.originId().equals("disk-b")).count();
+    assertThat(requests).isZero();
   }
 
   @Test
-  void nothingIsMissingOnAnOriginWhoseMarkerDoesNotVerify() throws Exception {
-    keep("photos", FIRST, 5);
-    disk("disk-c").strange = true;
+  void reportsNoDamageWhenMarkerIsUnverified() throws Exception {
+    store("photos", FIRST, 5);
+    disk("disk-c").markerUnverified = true;
     disk("disk-c").lostPacks.add(FIRST);
     deploy();
     assertThat(scan("Quick").progress().unreachableShards()).isEqualTo(5);
@@ -268,47 +269,48 @@ class ScanPacksTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"Quick", "Normal"})
-  void whatLayOnAnOriginThatWasReplacedIsMissing(String mode) throws Exception {
-    var kept = keep("photos", FIRST, 4);
+  void shardsOfReplacedOriginAreMissing(String mode) throws Exception {
+    var segments = store("photos", FIRST, 4);
     deploy();
     disk("disk-a").incarnation = "2".repeat(16);
     var status = scan(mode);
     assertThat(status.complete()).isTrue();
     assertThat(damages())
         .containsExactlyElementsOf(
-            kept.stream().map(s -> s.writeId() + " disk-a MISSING").sorted().toList());
+            segments.stream().map(s -> s.writeId() + " disk-a MISSING").sorted().toList());
   }
 
   @Test
-  void aShardThatAHealMovedMeanwhileIsNotMissing() throws Exception {
-    var kept = keep("photos", FIRST, 1).getFirst();
-    var old = kept.segment().locations().get(2);
+  void concurrentlyHealedShardIsNotMissing() throws Exception {
+    var segments = store("photos", FIRST, 1).getFirst();
+    var old = segments.segment().locations().get(2);
     var moved = new ShardLocation(2, "f".repeat(32), "disk-c", old.incarnation(), true);
-    near.origins.beforePackLook =
-        look -> {
+    services.origins.beforePackCheck =
+        check -> {
           var disk = disk("disk-c");
-          if (look.originId().equals("disk-c")
+          if (check.originId().equals("disk-c")
               && disk.lostPacks.add(FIRST)
-              && near.catalog.swap(kept.writeId(), old.attemptId(), moved)) {
-            var bytes = disk.bytes(kept.name(2));
-            disk.files.put(StoredSegment.name(kept.segment(), moved), bytes);
+              && services.catalog.swap(segments.writeId(), old.attemptId(), moved)) {
+            var bytes = disk.bytes(segments.name(2));
+            disk.files.put(StoredSegment.name(segments.segment(), moved), bytes);
           }
         };
     deploy();
     assertThat(scan("Deep").progress().issuesDetected()).isZero();
     assertThat(damages()).isEmpty();
-    assertThat(near.origins.verified).contains("DEEP " + StoredSegment.name(kept.segment(), moved));
+    assertThat(services.origins.verified)
+        .contains("DEEP " + StoredSegment.name(segments.segment(), moved));
   }
 
   @Test
-  void aSegmentThatIsPartlyInPacksIsJudgedWholeAndCountedOnce() throws Exception {
-    var made = made("photos").packed(FIRST, 0);
-    var places = new ArrayList<>(made.segment().locations());
-    var first = places.getFirst();
-    places.set(0, new ShardLocation(0, first.attemptId(), "disk-a", first.incarnation(), false));
-    var mixed = near.keep(made.with(places));
+  void partlyPackedSegmentIsFullyCheckedAndCountedOnce() throws Exception {
+    var segment = newSegment("photos").packed(FIRST, 0);
+    var locations = new ArrayList<>(segment.segment().locations());
+    var first = locations.getFirst();
+    locations.set(0, new ShardLocation(0, first.attemptId(), "disk-a", first.incarnation(), false));
+    var mixed = services.store(segment.withLocations(locations));
     disk("disk-a").files.clear();
-    disk("disk-b").flip(mixed.name(1), 5_000);
+    disk("disk-b").flipBit(mixed.name(1), 5_000);
     deploy();
     var status = scan("Deep");
     assertThat(status.progress().objectsScanned()).isEqualTo(1);
@@ -317,23 +319,23 @@ class ScanPacksTest {
     assertThat(damages())
         .containsExactlyInAnyOrder(
             mixed.writeId() + " disk-a MISSING", mixed.writeId() + " disk-b CORRUPT");
-    assertThat(near.catalog.unreferenced).isEmpty();
+    assertThat(services.catalog.unreferenced).isEmpty();
     assertThat(issues()).hasSize(2);
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"Quick", "Normal"})
-  void aScopeIsKept(String mode) throws Exception {
-    var photos = keep("photos", FIRST, 4);
-    var other = keep("other", FIRST, 3);
-    keep(".system", SECOND, 2);
+  void respectsScope(String mode) throws Exception {
+    var photos = store("photos", FIRST, 4);
+    var other = store("other", FIRST, 3);
+    store(".system", SECOND, 2);
     disk("disk-a").lostPacks.add(FIRST);
     deploy();
     assertThat(scan(mode, List.of("other"), null).progress().objectsScanned()).isEqualTo(3);
     assertThat(damages())
         .containsExactlyElementsOf(
             other.stream().map(s -> s.writeId() + " disk-a MISSING").sorted().toList());
-    assertThat(near.catalog.packs.coverage).isEmpty();
+    assertThat(services.catalog.packs.coverage).isEmpty();
     assertThat(scan(mode, List.of("photos"), 3L).progress().objectsScanned()).isEqualTo(3);
     assertThat(damages()).hasSize(6);
     assertThat(scan(mode).progress().objectsScanned()).isEqualTo(7);
@@ -343,61 +345,62 @@ class ScanPacksTest {
 
   @Test
   @DisplayName("C4: the block bucket is scanned as user data and does not prevent coverage")
-  void whatPeopleKeepInABucketOfTheSystemIsInScope() throws Exception {
-    keep("photos", FIRST, 2);
-    var block = keep(".blocks", FIRST, 2).getFirst();
-    disk("disk-a").flip(block.name(0), 5_000);
+  void blockBucketIsInScope() throws Exception {
+    store("photos", FIRST, 2);
+    var block = store(".blocks", FIRST, 2).getFirst();
+    disk("disk-a").flipBit(block.name(0), 5_000);
     deploy();
     assertThat(scan("Deep").progress().objectsScanned()).isEqualTo(4);
     assertThat(damages()).containsExactly(block.writeId() + " disk-a CORRUPT");
-    assertThat(near.catalog.packs.coverage)
-        .extracting(NotePacksVerified::originId)
+    assertThat(services.catalog.packs.coverage)
+        .extracting(RecordPacksVerified::originId)
         .containsExactlyInAnyOrder("disk-a", "disk-b", "disk-c");
   }
 
   @Test
   @DisplayName("A7: finished packs are not scanned again after a restart")
-  void theCursorSurvivesARestart() throws Exception {
-    keep("photos", FIRST, 4);
-    keep("photos", SECOND, 4);
-    near.origins.stuckLeaves.put(SECOND, true);
-    near.policy.scan =
+  void resumesFromCheckpointAfterRestart() throws Exception {
+    store("photos", FIRST, 4);
+    store("photos", SECOND, 4);
+    services.origins.hangingUnits.put(SECOND, true);
+    services.policy.scan =
         new ScanPolicy(1, "Normal", Duration.ofDays(100_000).toMillis(), 0, 0, 1, true, List.of());
     var deployment = deploy();
     var request = new StartScan("Full", "Deep", List.of(), false, null, Priority.NORMAL);
-    var id = new ScanId(ask(ScanContract.START_SCAN, request).scanId());
-    for (var look = next(looks); !look.request().pack().equals(SECOND); ) {
-      look = next(looks);
+    var id = new ScanId(call(ScanContract.START_SCAN, request).scanId());
+    for (var check = next(checks); !check.request().pack().equals(SECOND); ) {
+      check = next(checks);
     }
-    assertThat(ask(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
     await(vertx.undeploy(deployment));
-    near.origins.stuckLeaves.clear();
-    long before = looksAt(FIRST);
+    services.origins.hangingUnits.clear();
+    long before = countDeepChecks(FIRST);
     deploy();
-    assertThat(ask(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
+    assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
     var end = next(ended);
     assertThat(end.progress().objectsScanned()).isEqualTo(8);
-    assertThat(looksAt(FIRST)).isEqualTo(before).isEqualTo(6);
-    assertThat(looksAt(SECOND)).isGreaterThanOrEqualTo(6);
+    assertThat(countDeepChecks(FIRST)).isEqualTo(before).isEqualTo(6);
+    assertThat(countDeepChecks(SECOND)).isGreaterThanOrEqualTo(6);
   }
 
-  private long looksAt(String pack) {
-    return near.origins.packLooks.stream()
-        .filter(look -> look.request().pack().equals(pack) && look.request().depth() == Depth.DEEP)
+  private long countDeepChecks(String pack) {
+    return services.origins.packChecks.stream()
+        .filter(check ->
+            check.request().pack().equals(pack) && check.request().depth() == VerifyDepth.DEEP)
         .count();
   }
 
   @Test
-  void priorityBucketsComeFirstAndThePaceIsPassedOn() throws Exception {
-    near.policy.scan =
+  void scansPriorityBucketsFirstAndPassesRateLimit() throws Exception {
+    services.policy.scan =
         new ScanPolicy(
             1, "Normal", Duration.ofDays(100_000).toMillis(), 0, 12, 1, true, List.of("vip"));
-    keep("photos", FIRST, 2);
-    keep("vip", SECOND, 2);
+    store("photos", FIRST, 2);
+    store("vip", SECOND, 2);
     deploy();
     scan("Deep");
-    assertThat(near.origins.packLooks.getFirst().request().pack()).isEqualTo(SECOND);
-    assertThat(near.origins.packLooks)
-        .allMatch(look -> look.request().bytesPerSecond() == 12_000_000);
+    assertThat(services.origins.packChecks.getFirst().request().pack()).isEqualTo(SECOND);
+    assertThat(services.origins.packChecks)
+        .allMatch(check -> check.request().bytesPerSecond() == 12_000_000);
   }
 }

@@ -22,13 +22,13 @@ import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.FilesChanged;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.testing.Neighbours;
-import io.kintsugi.testing.OriginsTwin;
+import io.kintsugi.testing.FakeServicesVerticle;
+import io.kintsugi.testing.InMemoryOrigins;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -54,21 +54,22 @@ class ScanVerticleTest {
   private static final ErasureLayout LAYOUT = new ErasureLayout(4, 2);
 
   private final Vertx vertx = Vertx.vertx();
-  private final Neighbours near = new Neighbours(6);
+  private final FakeServicesVerticle services = new FakeServicesVerticle(6);
   private final LinkedBlockingQueue<ScanEnded> ended = new LinkedBlockingQueue<>();
-  private final LinkedBlockingQueue<IssueFound> found = new LinkedBlockingQueue<>();
-  private final LinkedBlockingQueue<HealContract.DamageReported> hints =
+  private final LinkedBlockingQueue<IssueFound> issueEvents = new LinkedBlockingQueue<>();
+  private final LinkedBlockingQueue<HealContract.DamageReported> damageEvents =
       new LinkedBlockingQueue<>();
-  private final LinkedBlockingQueue<OriginsTwin.Look> looks = new LinkedBlockingQueue<>();
+  private final LinkedBlockingQueue<InMemoryOrigins.PartitionCheck> checks =
+      new LinkedBlockingQueue<>();
 
   @BeforeEach
-  void deployNeighbours() throws Exception {
-    await(vertx.deployVerticle(near));
-    var bus = near.env().bus();
+  void deployFakes() throws Exception {
+    await(vertx.deployVerticle(services));
+    var bus = services.env().bus();
     bus.subscribe(ScanContract.SCAN_ENDED, ended::add);
-    bus.subscribe(ScanContract.ISSUE_FOUND, found::add);
-    bus.subscribe(HealContract.DAMAGE_REPORTED, hints::add);
-    near.origins.beforeLook = looks::add;
+    bus.subscribe(ScanContract.ISSUE_FOUND, issueEvents::add);
+    bus.subscribe(HealContract.DAMAGE_REPORTED, damageEvents::add);
+    services.origins.beforePartitionCheck = checks::add;
   }
 
   @AfterEach
@@ -88,60 +89,62 @@ class ScanVerticleTest {
     return Objects.requireNonNull(queue.poll(20, SECONDS), "timed out waiting for an event");
   }
 
-  private <Q extends Record, A extends Record> A ask(RpcMethod<Q, A> call, Q request)
+  private <Q extends Record, A extends Record> A call(RpcMethod<Q, A> call, Q request)
       throws Exception {
-    return await(near.env().bus().request(call, request));
+    return await(services.env().bus().request(call, request));
   }
 
   private String deploy() throws Exception {
     return await(vertx.deployVerticle(new ScanVerticle()));
   }
 
-  private StoredSegment keep(String bucket, int counter) {
-    return near.keep(ScanFixture.segment(bucket, LAYOUT, 400_000, counter));
+  private StoredSegment store(String bucket, int counter) {
+    return services.store(ScanFixture.segment(bucket, LAYOUT, 400_000, counter));
   }
 
-  private void lose(StoredSegment stored, int index) {
-    near.origins
+  private void deleteShard(StoredSegment stored, int index) {
+    services
+        .origins
         .disk(stored.segment().locations().get(index).originId())
         .files
         .remove(stored.name(index));
   }
 
-  private void flip(StoredSegment stored, int index, long offset) {
-    near.origins
+  private void flipBit(StoredSegment stored, int index, long offset) {
+    services
+        .origins
         .disk(stored.segment().locations().get(index).originId())
-        .flip(stored.name(index), offset);
+        .flipBit(stored.name(index), offset);
   }
 
   private String start(String mode, Priority priority) throws Exception {
     var request = new StartScan("Full", mode, List.of(), false, null, priority);
-    return ask(ScanContract.START_SCAN, request).scanId();
+    return call(ScanContract.START_SCAN, request).scanId();
   }
 
   private ScanStatus scan(String mode) throws Exception {
     var id = start(mode, Priority.NORMAL);
     assertThat(next(ended).scanId()).isEqualTo(id);
-    return ask(ScanContract.GET_SCAN, new ScanId(id));
+    return call(ScanContract.GET_SCAN, new ScanId(id));
   }
 
-  private static ScanPolicy oneLeafAtATime(List<String> priorityBuckets, long limitMbps) {
+  private static ScanPolicy sequentialPolicy(List<String> priorityBuckets, long limitMbps) {
     return new ScanPolicy(
         1, "Normal", Duration.ofDays(100_000).toMillis(), 0, limitMbps, 1, true, priorityBuckets);
   }
 
   private List<Damage> damages() {
-    return near.catalog.reports.stream().flatMap(report -> report.damages().stream()).toList();
+    return services.catalog.reports.stream().flatMap(report -> report.damages().stream()).toList();
   }
 
   @Test
   @DisplayName("A3: a scan completes only after its issues are saved")
-  void anEndIsNotToldBeforeItsIssuesAreSaved() throws Exception {
-    var lost = keep("photos", 2);
-    lose(lost, 1);
+  void completesOnlyAfterIssuesAreSaved() throws Exception {
+    var lost = store("photos", 2);
+    deleteShard(lost, 1);
     var saving = new LinkedBlockingQueue<SaveScan>();
     var gate = Promise.<Void>promise();
-    near.catalog.beforeScanSave =
+    services.catalog.beforeScanSave =
         request -> {
           if (!request.status().equals("Completed")) {
             return Future.succeededFuture();
@@ -152,22 +155,22 @@ class ScanVerticleTest {
     deploy();
     var id = start("Deep", Priority.NORMAL);
     next(saving);
-    assertThat(near.catalog.issues).isEmpty();
-    assertThat(ask(ScanContract.GET_SCAN, new ScanId(id)).status()).isEqualTo("Scanning");
+    assertThat(services.catalog.issues).isEmpty();
+    assertThat(call(ScanContract.GET_SCAN, new ScanId(id)).status()).isEqualTo("Scanning");
     gate.complete();
     next(ended);
-    assertThat(near.catalog.issues).hasSize(1);
-    assertThat(ask(ScanContract.GET_SCAN, new ScanId(id)).status()).isEqualTo("Completed");
+    assertThat(services.catalog.issues).hasSize(1);
+    assertThat(call(ScanContract.GET_SCAN, new ScanId(id)).status()).isEqualTo("Completed");
   }
 
   @Test
-  void aDeepScanFindsEveryDamageAndReportsIt() throws Exception {
-    var sound = keep("photos", 1);
-    var lost = keep("photos", 2);
-    var rotten = keep("photos", 300);
-    lose(lost, 1);
-    flip(rotten, 0, 5_000);
-    flip(rotten, 5, 5_000);
+  void deepScanReportsAllDamage() throws Exception {
+    var intact = store("photos", 1);
+    var lost = store("photos", 2);
+    var corrupt = store("photos", 300);
+    deleteShard(lost, 1);
+    flipBit(corrupt, 0, 5_000);
+    flipBit(corrupt, 5, 5_000);
     deploy();
     var status = scan("Deep");
     assertThat(status.status()).isEqualTo("Completed");
@@ -175,9 +178,9 @@ class ScanVerticleTest {
     assertThat(status.progress().bytesScanned()).isEqualTo(3 * 400_000);
     assertThat(status.progress().physicalBytes())
         .isEqualTo(
-            6 * sound.segment().shardBytes()
+            6 * intact.segment().shardBytes()
                 + 5 * lost.segment().shardBytes()
-                + 6 * rotten.segment().shardBytes());
+                + 6 * corrupt.segment().shardBytes());
     assertThat(status.progress().issuesDetected()).isEqualTo(2);
     assertThat(status.progress().completionPercentage()).isEqualTo(100);
     assertThat(status.complete()).isTrue();
@@ -187,30 +190,32 @@ class ScanVerticleTest {
             damage -> damage.writeId() + " " + damage.shardIndex() + " " + damage.evidence())
         .containsExactlyInAnyOrder(
             lost.writeId() + " 1 MISSING",
-            rotten.writeId() + " 0 CORRUPT",
-            rotten.writeId() + " 5 CORRUPT");
-    assertThat(near.catalog.issues)
+            corrupt.writeId() + " 0 CORRUPT",
+            corrupt.writeId() + " 5 CORRUPT");
+    assertThat(services.catalog.issues)
         .extracting(issue -> issue.type() + " " + issue.severity() + " " + issue.description())
         .containsExactlyInAnyOrder(
             "MISSING_SHARDS HIGH Missing 1 data shard",
             "CORRUPT_SHARDS CRITICAL 2 corrupt shards (1 data, 1 parity)");
-    assertThat(near.catalog.reports).allMatch(r -> status.scanId().equals(r.scanId()));
-    assertThat(found).hasSize(2);
-    assertThat(hints).isNotEmpty();
-    assertThat(near.catalog.coverage).hasSize(12).allMatch(note -> note.depth().equals("deep"));
+    assertThat(services.catalog.reports).allMatch(r -> status.scanId().equals(r.scanId()));
+    assertThat(issueEvents).hasSize(2);
+    assertThat(damageEvents).isNotEmpty();
+    assertThat(services.catalog.coverage)
+        .hasSize(12)
+        .allMatch(coverage -> coverage.depth().equals("deep"));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"Quick", "Normal", "Deep"})
-  void eachModeSeesAsDeepAsItSays(String mode) throws Exception {
-    var shorter = keep("photos", 1);
-    var footer = keep("photos", 2);
-    var block = keep("photos", 3);
-    var disk = near.origins.disk("disk-a");
+  void modeDeterminesDetectedDamage(String mode) throws Exception {
+    var shorter = store("photos", 1);
+    var footer = store("photos", 2);
+    var block = store("photos", 3);
+    var disk = services.origins.disk("disk-a");
     var bytes = disk.bytes(shorter.name(0));
     disk.files.put(shorter.name(0), Arrays.copyOf(bytes, bytes.length - 1));
-    flip(footer, 1, footer.segment().shardBytes() - 3);
-    flip(block, 2, 5_000);
+    flipBit(footer, 1, footer.segment().shardBytes() - 3);
+    flipBit(block, 2, 5_000);
     deploy();
     var status = scan(mode);
     var expected = new ArrayList<>(List.of(shorter.writeId()));
@@ -222,14 +227,15 @@ class ScanVerticleTest {
     }
     assertThat(damages()).extracting(Damage::writeId).containsExactlyInAnyOrderElementsOf(expected);
     assertThat(status.progress().physicalBytes() == 0).isEqualTo(mode.equals("Quick"));
-    assertThat(near.catalog.issues.stream().anyMatch(i -> i.type() == IssueType.CORRUPT_MANIFEST))
+    assertThat(
+            services.catalog.issues.stream().anyMatch(i -> i.type() == IssueType.CORRUPT_MANIFEST))
         .isEqualTo(mode.equals("Deep"));
   }
 
   @Test
-  void anOriginThatIsAwayIsCountedAndNeverDamageNorCovered() throws Exception {
-    keep("photos", 1);
-    near.origins.disk("disk-b").down = true;
+  void downOriginIsUnreachableAndNotCovered() throws Exception {
+    store("photos", 1);
+    services.origins.disk("disk-b").down = true;
     deploy();
     var status = scan("Normal");
     assertThat(status.status()).isEqualTo("Completed");
@@ -237,31 +243,33 @@ class ScanVerticleTest {
     assertThat(status.complete()).isFalse();
     assertThat(status.unreachableOrigins()).containsExactly("disk-b");
     assertThat(status.progress().issuesDetected()).isZero();
-    assertThat(near.catalog.reports).isEmpty();
-    assertThat(near.catalog.coverage).hasSize(5).noneMatch(n -> n.originIds().contains("disk-b"));
+    assertThat(services.catalog.reports).isEmpty();
+    assertThat(services.catalog.coverage)
+        .hasSize(5)
+        .noneMatch(n -> n.originIds().contains("disk-b"));
   }
 
   @Test
-  void nothingIsMissingOnAnOriginWhoseMarkerDoesNotVerify() throws Exception {
-    var stored = keep("photos", 1);
-    lose(stored, 2);
-    near.origins.disk("disk-c").strange = true;
+  void reportsNoDamageWhenMarkerIsUnverified() throws Exception {
+    var stored = store("photos", 1);
+    deleteShard(stored, 2);
+    services.origins.disk("disk-c").markerUnverified = true;
     deploy();
     var status = scan("Normal");
     assertThat(status.progress().unreachableShards()).isEqualTo(1);
-    assertThat(near.catalog.reports).isEmpty();
+    assertThat(services.catalog.reports).isEmpty();
   }
 
   @Test
-  void aShardThatAHealMovedMeanwhileIsNotMissing() throws Exception {
-    var stored = keep("photos", 1);
+  void concurrentlyHealedShardIsNotMissing() throws Exception {
+    var stored = store("photos", 1);
     var old = stored.segment().locations().get(2);
     var moved = new ShardLocation(2, "f".repeat(32), "disk-c", old.incarnation(), true);
-    near.origins.beforeLook =
-        look -> {
-          var disk = near.origins.disk("disk-c");
+    services.origins.beforePartitionCheck =
+        check -> {
+          var disk = services.origins.disk("disk-c");
           var bytes = disk.files.remove(stored.name(2));
-          if (bytes != null && near.catalog.swap(stored.writeId(), old.attemptId(), moved)) {
+          if (bytes != null && services.catalog.swap(stored.writeId(), old.attemptId(), moved)) {
             // The new file appears only after the partition has been listed.
             vertx.runOnContext(
                 _ -> disk.files.put(StoredSegment.name(stored.segment(), moved), bytes));
@@ -270,63 +278,63 @@ class ScanVerticleTest {
     deploy();
     var status = scan("Deep");
     assertThat(status.progress().issuesDetected()).isZero();
-    assertThat(near.catalog.reports).isEmpty();
-    assertThat(near.origins.verified)
+    assertThat(services.catalog.reports).isEmpty();
+    assertThat(services.origins.verified)
         .contains("DEEP " + StoredSegment.name(stored.segment(), moved));
   }
 
   @Test
-  void beyondParityIsSaidToBeUnrecoverable() throws Exception {
-    var stored = keep("photos", 1);
-    lose(stored, 0);
-    lose(stored, 1);
-    lose(stored, 4);
+  void lossExceedingParityIsUnrecoverable() throws Exception {
+    var stored = store("photos", 1);
+    deleteShard(stored, 0);
+    deleteShard(stored, 1);
+    deleteShard(stored, 4);
     deploy();
     scan("Quick");
-    assertThat(near.catalog.issues)
+    assertThat(services.catalog.issues)
         .extracting(issue -> issue.type() + " " + issue.severity())
         .containsExactly("UNRECOVERABLE CRITICAL");
     assertThat(damages()).hasSize(3);
   }
 
   @Test
-  void orphansAreOnlyWhatTheCatalogCallsSo() throws Exception {
-    keep("photos", 1);
+  void reportsOnlyOrphansConfirmedByCatalog() throws Exception {
+    store("photos", 1);
     var orphan = ScanFixture.segment("photos", LAYOUT, 1000, 2);
     var recent = ScanFixture.segment("photos", LAYOUT, 1000, 3);
-    near.origins.keep(orphan);
-    near.origins.keep(recent);
+    services.origins.store(orphan);
+    services.origins.store(recent);
     for (int i = 0; i < LAYOUT.shards(); i++) {
-      near.catalog.orphans.add(orphan.name(i));
+      services.catalog.orphans.add(orphan.name(i));
     }
     deploy();
     scan("Quick");
-    assertThat(near.catalog.unreferenced).hasSize(12);
-    assertThat(near.catalog.issues)
+    assertThat(services.catalog.unreferenced).hasSize(12);
+    assertThat(services.catalog.issues)
         .extracting(issue -> issue.type() + " " + issue.severity() + " " + issue.writeId())
         .containsExactly("ORPHAN_SHARDS LOW " + orphan.writeId());
   }
 
   @Test
-  void aScopeIsKept() throws Exception {
-    keep("photos", 1);
-    keep("other", 300);
-    keep(".system", 301);
-    keep("photos", 600);
+  void respectsScope() throws Exception {
+    store("photos", 1);
+    store("other", 300);
+    store(".system", 301);
+    store("photos", 600);
     deploy();
     var request = new StartScan("Full", "Quick", List.of("photos"), false, null, Priority.HIGH);
-    var first = ask(ScanContract.START_SCAN, request);
+    var first = call(ScanContract.START_SCAN, request);
     assertThat(first.status()).isEqualTo("Started");
     assertThat(next(ended).progress().objectsScanned()).isEqualTo(2);
-    ask(
+    call(
         ScanContract.START_SCAN,
         new StartScan("Full", "Quick", List.of(), false, 1L, Priority.HIGH));
     assertThat(next(ended).progress().objectsScanned()).isEqualTo(1);
-    ask(
+    call(
         ScanContract.START_SCAN,
         new StartScan("Full", "Quick", List.of(), true, null, Priority.HIGH));
     assertThat(next(ended).progress().objectsScanned()).isEqualTo(4);
-    ask(
+    call(
         ScanContract.START_SCAN,
         new StartScan("Full", "Quick", List.of(), false, null, Priority.HIGH));
     assertThat(next(ended).progress().objectsScanned()).isEqualTo(3);
@@ -334,105 +342,108 @@ class ScanVerticleTest {
 
   @Test
   @DisplayName("A3: a scan of an unknown bucket is rejected")
-  void aScanOfWhatIsNotThereIsRefused() throws Exception {
-    keep("photos", 1);
+  void rejectsUnknownBucket() throws Exception {
+    store("photos", 1);
     deploy();
-    var slip =
+    var misspelled =
         new StartScan("Full", "Deep", List.of("photos", "phtos"), false, null, Priority.NORMAL);
-    assertThatThrownBy(() -> ask(ScanContract.START_SCAN, slip))
+    assertThatThrownBy(() -> call(ScanContract.START_SCAN, misspelled))
         .isInstanceOfSatisfying(
             KintsugiException.class,
             failure -> assertThat(failure.code()).isEqualTo(FailureCode.NOT_FOUND))
         .hasMessageContaining("phtos");
-    assertThat(near.catalog.scans).isEmpty();
+    assertThat(services.catalog.scans).isEmpty();
   }
 
   @Test
-  void pauseResumeAndCancelSpeakTheWordsOfTheReference() throws Exception {
-    var stored = keep("photos", 1);
-    near.origins.stuckLeaves.put(stored.leaf(), true);
+  void pauseResumeAndCancelReturnSpecifiedStatuses() throws Exception {
+    var stored = store("photos", 1);
+    services.origins.hangingUnits.put(stored.partition(), true);
     deploy();
     var id = new ScanId(start("Deep", Priority.NORMAL));
-    next(looks);
-    assertThat(ask(ScanContract.GET_SCAN, id).status()).isEqualTo("Scanning");
-    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).status()).isEqualTo("Scanning");
-    assertThat(ask(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
-    assertThat(ask(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
-    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).status()).isEqualTo("Paused");
-    assertThat(ask(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
-    assertThat(ask(ScanContract.CANCEL_SCAN, id).status()).isEqualTo("Cancelled");
+    next(checks);
+    assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo("Scanning");
+    assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
+        .isEqualTo("Scanning");
+    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
+        .isEqualTo("Paused");
+    assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
+    assertThat(call(ScanContract.CANCEL_SCAN, id).status()).isEqualTo("Cancelled");
     assertThat(next(ended).status()).isEqualTo("Cancelled");
-    assertThat(ask(ScanContract.CANCEL_SCAN, id).status()).isEqualTo("Cancelled");
-    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).status()).isEqualTo("Idle");
-    assertThatThrownBy(() -> ask(ScanContract.RESUME_SCAN, id))
+    assertThat(call(ScanContract.CANCEL_SCAN, id).status()).isEqualTo("Cancelled");
+    assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
+        .isEqualTo("Idle");
+    assertThatThrownBy(() -> call(ScanContract.RESUME_SCAN, id))
         .isInstanceOfSatisfying(
             KintsugiException.class, f -> assertThat(f.code()).isEqualTo(FailureCode.CONFLICT));
   }
 
   @Test
-  void theCursorSurvivesARestart() throws Exception {
-    var first = keep("photos", 1);
-    var second = keep("photos", 300);
-    near.origins.stuckLeaves.put(second.leaf(), true);
-    near.policy.scan = oneLeafAtATime(List.of(), 0);
+  void resumesFromCheckpointAfterRestart() throws Exception {
+    var first = store("photos", 1);
+    var second = store("photos", 300);
+    services.origins.hangingUnits.put(second.partition(), true);
+    services.policy.scan = sequentialPolicy(List.of(), 0);
     var deployment = deploy();
     var id = new ScanId(start("Deep", Priority.NORMAL));
     for (int i = 0; i < 12; i++) {
-      next(looks);
+      next(checks);
     }
-    assertThat(ask(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
     await(vertx.undeploy(deployment));
-    near.origins.stuckLeaves.clear();
+    services.origins.hangingUnits.clear();
     deploy();
-    assertThat(ask(ScanContract.GET_SCAN, id).status()).isEqualTo("Paused");
-    assertThat(ask(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
+    assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
     var end = next(ended);
     assertThat(end.status()).isEqualTo("Completed");
     assertThat(end.progress().objectsScanned()).isEqualTo(2);
-    assertThat(near.origins.looksAt(first.leaf(), Depth.DEEP)).isEqualTo(6);
-    assertThat(near.origins.looksAt(second.leaf(), Depth.DEEP)).isGreaterThan(6);
+    assertThat(services.origins.countChecks(first.partition(), VerifyDepth.DEEP)).isEqualTo(6);
+    assertThat(services.origins.countChecks(second.partition(), VerifyDepth.DEEP)).isGreaterThan(6);
   }
 
   @Test
-  void aStoppedSystemScansNothingUntilItIsStarted() throws Exception {
-    near.policy.status = "Stopped";
-    keep("photos", 1);
+  void stoppedSystemScansOnlyAfterStart() throws Exception {
+    services.policy.status = "Stopped";
+    store("photos", 1);
     deploy();
     var id = new ScanId(start("Quick", Priority.NORMAL));
-    assertThat(looks.poll(300, MILLISECONDS)).isNull();
-    assertThat(ask(ScanContract.GET_SCAN, id).status()).isEqualTo("Started");
-    near.policy.status = "Running";
-    near.policy.publish(near.env());
+    assertThat(checks.poll(300, MILLISECONDS)).isNull();
+    assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo("Started");
+    services.policy.status = "Running";
+    services.policy.publish(services.env());
     assertThat(next(ended).status()).isEqualTo("Completed");
   }
 
   @Test
-  void aReplacedOriginIsFoundOutByAQuickScanOfItsOwn() throws Exception {
-    var stored = keep("photos", 1);
+  void originReplacementTriggersQuickScan() throws Exception {
+    var stored = store("photos", 1);
     deploy();
     scan("Quick");
-    var disk = near.origins.disk("disk-d");
+    var disk = services.origins.disk("disk-d");
     disk.files.clear();
     disk.incarnation = "2".repeat(16);
     var changed =
-        ask(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins()).origins().get(3);
-    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
-    near.env().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
+        call(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins()).origins().get(3);
+    services.env().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
+    services.env().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
     assertThat(next(ended).status()).isEqualTo("Completed");
     assertThat(damages()).hasSize(1);
     assertThat(damages().getFirst().evidence()).isEqualTo(ShardStatus.MISSING);
     assertThat(damages().getFirst().attemptId())
         .isEqualTo(stored.segment().locations().get(3).attemptId());
-    assertThat(near.catalog.scans).hasSize(2);
+    assertThat(services.catalog.scans).hasSize(2);
   }
 
   @Test
-  void anOriginReplacedWhileNobodyLookedIsFoundOutAtTheStart() throws Exception {
-    keep("photos", 1);
+  void detectsOfflineReplacementAtStartup() throws Exception {
+    store("photos", 1);
     var deployment = deploy();
     scan("Quick");
     await(vertx.undeploy(deployment));
-    var disk = near.origins.disk("disk-d");
+    var disk = services.origins.disk("disk-d");
     disk.files.clear();
     disk.incarnation = "2".repeat(16);
     deploy();
@@ -441,13 +452,13 @@ class ScanVerticleTest {
   }
 
   @Test
-  void aScanThatNobodyAskedForBeginsWhenItsTimeHasCome() throws Exception {
-    keep("photos", 1);
-    near.policy.scan =
+  void startsPeriodicScanWhenDue() throws Exception {
+    store("photos", 1);
+    services.policy.scan =
         new ScanPolicy(1, "Normal", Duration.ofHours(12).toMillis(), 1, 0, 4, true, List.of());
     deploy();
     var end = next(ended);
-    var status = ask(ScanContract.GET_SCAN, new ScanId(end.scanId()));
+    var status = call(ScanContract.GET_SCAN, new ScanId(end.scanId()));
     assertThat(status.mode()).isEqualTo("Deep");
     assertThat(status.status()).isEqualTo("Completed");
     assertThat(ended.poll(1_500, MILLISECONDS)).isNull();
@@ -455,52 +466,52 @@ class ScanVerticleTest {
 
   @Test
   @DisplayName("A2: a paused scan is reported once it blocks a periodic scan")
-  void aPausedScanKeepsOthersFromBeginningAndSaysSo() throws Exception {
-    var stored = keep("photos", 1);
-    near.origins.stuckLeaves.put(stored.leaf(), true);
-    near.policy.scan =
+  void reportsPausedScanThatBlocksPeriodicScan() throws Exception {
+    var stored = store("photos", 1);
+    services.origins.hangingUnits.put(stored.partition(), true);
+    services.policy.scan =
         new ScanPolicy(1, "Normal", Duration.ofHours(12).toMillis(), 0, 0, 4, true, List.of());
     deploy();
-    next(looks);
-    var id = near.catalog.scans.keySet().iterator().next();
-    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).errorMessage()).isNull();
-    assertThat(ask(ScanContract.PAUSE_SCAN, new ScanId(id)).status()).isEqualTo("Paused");
-    assertThat(ask(ScanContract.STATUS, new SubsystemStatus.Ask()).errorMessage())
+    next(checks);
+    var id = services.catalog.scans.keySet().iterator().next();
+    assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).errorMessage()).isNull();
+    assertThat(call(ScanContract.PAUSE_SCAN, new ScanId(id)).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).errorMessage())
         .startsWith(id + " is paused and blocks periodic scans");
   }
 
   @Test
-  void priorityBucketsComeFirstAndBandwidthIsNeverExceeded() throws Exception {
-    near.policy.scan = oneLeafAtATime(List.of("vip"), 12);
-    keep("photos", 1);
-    var vip = keep("vip", 900);
+  void scansPriorityBucketsFirstWithinBandwidthLimit() throws Exception {
+    services.policy.scan = sequentialPolicy(List.of("vip"), 12);
+    store("photos", 1);
+    var vip = store("vip", 900);
     deploy();
     scan("Deep");
-    assertThat(next(looks).request().leaf()).isEqualTo(vip.leaf());
-    assertThat(near.origins.looks)
-        .allMatch(look -> look.request().bytesPerSecond() == 12_000_000 / 6);
+    assertThat(next(checks).request().partition()).isEqualTo(vip.partition());
+    assertThat(services.origins.partitionChecks)
+        .allMatch(check -> check.request().bytesPerSecond() == 12_000_000 / 6);
   }
 
   @Test
-  void ofTwoScansTheMoreUrgentRunsFirst() throws Exception {
-    keep("photos", 1);
-    near.policy.status = "Stopped";
+  void higherPriorityScanRunsFirst() throws Exception {
+    store("photos", 1);
+    services.policy.status = "Stopped";
     deploy();
     start("Quick", Priority.LOW);
     var urgent = start("Quick", Priority.CRITICAL);
-    near.policy.scan = oneLeafAtATime(List.of(), 0);
-    near.policy.status = "Running";
-    near.policy.publish(near.env());
+    services.policy.scan = sequentialPolicy(List.of(), 0);
+    services.policy.status = "Running";
+    services.policy.publish(services.env());
     assertThat(next(ended).scanId()).isEqualTo(urgent);
     assertThat(next(ended).status()).isEqualTo("Completed");
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"Incremental", "Smart", "Targeted", "Sideways"})
-  void otherStrategiesAreRefusedByName(String strategy) throws Exception {
+  void rejectsUnsupportedStrategies(String strategy) throws Exception {
     deploy();
     var request = new StartScan(strategy, "Quick", List.of(), false, null, Priority.LOW);
-    assertThatThrownBy(() -> ask(ScanContract.START_SCAN, request))
+    assertThatThrownBy(() -> call(ScanContract.START_SCAN, request))
         .isInstanceOfSatisfying(
             KintsugiException.class,
             failure -> {
@@ -510,46 +521,48 @@ class ScanVerticleTest {
             });
   }
 
-  private void touched(
-      String originId, List<String> changed, List<String> vanished, List<String> unsure) {
-    var life = Objects.requireNonNull(near.origins.disk(originId).state().incarnation());
-    near.env()
+  private void publishChanges(
+      String originId, List<String> changed, List<String> vanished, List<String> overflowed) {
+    var incarnation = Objects.requireNonNull(services.origins.disk(originId).state().incarnation());
+    services
+        .env()
         .bus()
         .publish(
             OriginContract.FILES_CHANGED,
-            new FilesChanged(originId, life, changed, vanished, unsure));
+            new FilesChanged(originId, incarnation, changed, vanished, overflowed));
   }
 
   @Test
   @DisplayName("B8: externally changed shards are verified immediately and damage is reported")
-  void whatOthersTouchedIsLookedAtAtOnce() throws Exception {
-    var sound = keep("photos", 1);
-    var lost = keep("photos", 2);
-    lose(lost, 1);
+  void verifiesExternallyChangedShards() throws Exception {
+    var intact = store("photos", 1);
+    var lost = store("photos", 2);
+    deleteShard(lost, 1);
     deploy();
-    var first = sound.segment().locations().getFirst().originId();
+    var first = intact.segment().locations().getFirst().originId();
     var second = lost.segment().locations().get(1).originId();
-    touched(first, List.of(sound.name(0)), List.of(), List.of());
-    touched(second, List.of(), List.of(lost.name(1)), List.of());
-    assertThat(next(hints).segments()).isEqualTo(1);
+    publishChanges(first, List.of(intact.name(0)), List.of(), List.of());
+    publishChanges(second, List.of(), List.of(lost.name(1)), List.of());
+    assertThat(next(damageEvents).segments()).isEqualTo(1);
     assertThat(damages())
         .extracting(
             damage -> damage.writeId() + " " + damage.shardIndex() + " " + damage.evidence())
         .containsExactly(lost.writeId() + " 1 MISSING");
-    assertThat(near.origins.verified).contains("DEEP " + sound.name(0), "DEEP " + lost.name(1));
+    assertThat(services.origins.verified)
+        .contains("DEEP " + intact.name(0), "DEEP " + lost.name(1));
     assertThat(ended).isEmpty();
   }
 
   @Test
   @DisplayName("B8: lost change events trigger one full scan")
-  void anOverflowIsAScan() throws Exception {
-    keep("photos", 1);
+  void watchOverflowTriggersOneScan() throws Exception {
+    store("photos", 1);
     deploy();
     for (int i = 0; i < 3; i++) {
-      touched("disk-a", List.of(), List.of(), List.of("objects"));
+      publishChanges("disk-a", List.of(), List.of(), List.of("objects"));
     }
     assertThat(next(ended).status()).isEqualTo("Completed");
-    assertThat(ask(ScanContract.LIST_SCANS, new ScanContract.ListScans(null, null, 10)).scans())
+    assertThat(call(ScanContract.LIST_SCANS, new ScanContract.ListScans(null, null, 10)).scans())
         .hasSize(1);
   }
 }

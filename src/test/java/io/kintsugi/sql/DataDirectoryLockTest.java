@@ -14,20 +14,20 @@ class DataDirectoryLockTest {
   @TempDir Path data;
 
   @Test
-  void aSecondHolderInThisProcessIsRefusedAndBreaksNothing() throws IOException {
-    try (var _ = DataDirectoryLock.take(data)) {
-      assertThatThrownBy(() -> DataDirectoryLock.take(data))
-          .isInstanceOfSatisfying(DatabaseSetupException.class, DataDirectoryLockTest::isInUse)
+  void secondAcquireInSameProcessFailsAndKeepsLock() throws IOException {
+    try (var _ = DataDirectoryLock.acquire(data)) {
+      assertThatThrownBy(() -> DataDirectoryLock.acquire(data))
+          .isInstanceOfSatisfying(DatabaseSetupException.class, DataDirectoryLockTest::assertInUse)
           .hasMessageContaining("this process");
       // The lock would be lost if the second attempt had opened and closed the file.
       var inode = Files.getAttribute(data.resolve("node.lock"), "unix:ino");
       assertThat(Files.readString(Path.of("/proc/locks"))).contains(":" + inode + " ");
     }
-    DataDirectoryLock.take(data).close();
+    DataDirectoryLock.acquire(data).close();
   }
 
   @Test
-  void anotherProcessIsNamedAndItsDeathFreesTheDirectory() throws Exception {
+  void reportsHolderProcessAndSucceedsAfterItExits() throws Exception {
     var java = Path.of(System.getProperty("java.home"), "bin", "java").toString();
     var holder =
         new ProcessBuilder(
@@ -35,22 +35,22 @@ class DataDirectoryLockTest {
                 "-XX:TieredStopAtLevel=1",
                 "-cp",
                 System.getProperty("java.class.path"),
-                LockHolder.class.getName(),
+                LockHolderProcess.class.getName(),
                 data.toString())
             .redirectError(ProcessBuilder.Redirect.INHERIT)
             .start();
     try {
       assertThat(holder.getInputStream().read()).isEqualTo('!');
-      assertThatThrownBy(() -> DataDirectoryLock.take(data))
-          .isInstanceOfSatisfying(DatabaseSetupException.class, DataDirectoryLockTest::isInUse)
+      assertThatThrownBy(() -> DataDirectoryLock.acquire(data))
+          .isInstanceOfSatisfying(DatabaseSetupException.class, DataDirectoryLockTest::assertInUse)
           .hasMessageContaining("process " + holder.pid());
     } finally {
       holder.destroyForcibly().waitFor();
     }
-    DataDirectoryLock.take(data).close();
+    DataDirectoryLock.acquire(data).close();
   }
 
-  private static void isInUse(DatabaseSetupException failure) {
+  private static void assertInUse(DatabaseSetupException failure) {
     assertThat(failure.code()).isEqualTo(DatabaseSetupException.Code.DATA_IN_USE);
   }
 }

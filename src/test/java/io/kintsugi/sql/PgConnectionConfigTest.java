@@ -11,19 +11,19 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Tests parsing and formatting of PostgreSQL URIs.
 class PgConnectionConfigTest {
   @Test
-  void readsAFullAddress() {
+  void parsesFullUri() {
     assertThat(PgConnectionConfig.parse("postgres://ann:secret@db.example:6432/store"))
         .isEqualTo(new PgConnectionConfig("db.example", 6432, "store", "ann", "secret"));
   }
 
   @Test
-  void fillsInWhatLibpqFillsIn() {
+  void appliesLibpqDefaults() {
     assertThat(PgConnectionConfig.parse("postgresql://ann@db"))
         .isEqualTo(new PgConnectionConfig("db", 5432, "ann", "ann", ""));
   }
 
   @Test
-  void decodesPercentSignsAndLeavesPlusAlone() {
+  void decodesPercentEscapesButNotPlus() {
     var address = PgConnectionConfig.parse("postgres://a%40b:p%2Fq%3A+%25@my_db/sto%20re");
     assertThat(address).isEqualTo(new PgConnectionConfig("my_db", 5432, "sto re", "a@b", "p/q:+%"));
     assertThat(address.jdbcUrl())
@@ -31,14 +31,14 @@ class PgConnectionConfigTest {
   }
 
   @Test
-  void readsIpv6InBrackets() {
+  void parsesBracketedIpv6Address() {
     var address = PgConnectionConfig.parse("postgres://ann:secret@[::1]:6432/store");
     assertThat(address.host()).isEqualTo("::1");
     assertThat(address.jdbcUrl()).startsWith("jdbc:postgresql://[::1]:6432/store");
   }
 
   @Test
-  void carriesTheProtectionIntoBothClients() {
+  void appliesTlsModeToJdbcAndVertx() {
     var address = PgConnectionConfig.parse("postgres://ann:secret@db/store?sslmode=verify-full");
     assertThat(address.jdbcUrl()).contains("sslmode=verify-full");
     assertThat(address.connectOptions().getSslMode()).isEqualTo(SslMode.VERIFY_FULL);
@@ -50,7 +50,7 @@ class PgConnectionConfigTest {
   }
 
   @Test
-  void preparesOnceAndPipelines() {
+  void enablesStatementCacheAndPipelining() {
     var options = PgConnectionConfig.parse("postgres://ann:secret@db/store").connectOptions();
     assertThat(options.getCachePreparedStatements()).isTrue();
     assertThat(options.getPipeliningLimit()).isGreaterThan(1);
@@ -58,7 +58,7 @@ class PgConnectionConfigTest {
   }
 
   @Test
-  void neverShowsThePassword() {
+  void hidesPassword() {
     var address = PgConnectionConfig.parse("postgres://ann:secret@db/store");
     assertThat(address.toString()).isEqualTo("postgres://ann@db:5432/store");
     assertThat(address.jdbcUrl()).doesNotContain("secret");
@@ -84,7 +84,7 @@ class PgConnectionConfigTest {
         "postgres://ann:secret@db/store?sslmode=verify-ca",
         "postgres://ann:secret@db/store?options=secret",
       })
-  void refusesWhatItDoesNotUnderstandWithoutRepeatingIt(String uri) {
+  void rejectsInvalidUriWithoutLeakingIt(String uri) {
     assertThatThrownBy(() -> PgConnectionConfig.parse(uri))
         .isInstanceOfSatisfying(
             DatabaseSetupException.class,

@@ -13,13 +13,13 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /// Tests migrations and the connection pool against a real server.
 @ExtendWith(VertxExtension.class)
 class PgPoolFactoryIT {
-  private static final String TRIAL = "classpath:db/trial";
+  private static final String TEST_MIGRATIONS = "classpath:db/trial";
 
   @Test
-  void theSchemaIsMadeOnceAndThePoolWorksOnIt(Vertx vertx) throws Exception {
+  void migratesOnceAndServesQueries(Vertx vertx) throws Exception {
     var address = TestPostgres.freshDatabase();
-    assertThat(SchemaMigrator.apply(address, TRIAL)).isEqualTo(2);
-    assertThat(SchemaMigrator.apply(address, TRIAL)).isZero();
+    assertThat(SchemaMigrator.migrate(address, TEST_MIGRATIONS)).isEqualTo(2);
+    assertThat(SchemaMigrator.migrate(address, TEST_MIGRATIONS)).isZero();
 
     var pool = PgPoolFactory.open(vertx, address, 4);
     var rows =
@@ -33,20 +33,20 @@ class PgPoolFactoryIT {
   }
 
   @Test
-  void everyFreshDatabaseIsEmptyAndItsOwn() throws Exception {
-    var one = TestPostgres.freshDatabase();
-    var other = TestPostgres.freshDatabase();
-    SchemaMigrator.apply(one, TRIAL);
-    try (var connection = other.connect();
+  void freshDatabasesAreIsolated() throws Exception {
+    var first = TestPostgres.freshDatabase();
+    var second = TestPostgres.freshDatabase();
+    SchemaMigrator.migrate(first, TEST_MIGRATIONS);
+    try (var connection = second.connect();
         var tables = connection.getMetaData().getTables(null, "public", "%", null)) {
       assertThat(tables.next()).isFalse();
     }
   }
 
   @Test
-  void aBrokenScriptLeavesNothingBehindAndSaysWhich() throws Exception {
+  void failedMigrationRollsBackAndNamesScript() throws Exception {
     var address = TestPostgres.freshDatabase();
-    assertThatThrownBy(() -> SchemaMigrator.apply(address, "classpath:db/broken"))
+    assertThatThrownBy(() -> SchemaMigrator.migrate(address, "classpath:db/broken"))
         .isInstanceOfSatisfying(
             DatabaseSetupException.class,
             failure ->
@@ -60,10 +60,10 @@ class PgPoolFactoryIT {
   }
 
   @Test
-  void anOldProgramRefusesANewerSchema() {
+  void rejectsNewerSchema() {
     var address = TestPostgres.freshDatabase();
-    SchemaMigrator.apply(address, TRIAL);
-    assertThatThrownBy(() -> SchemaMigrator.apply(address, "classpath:db/trial_older"))
+    SchemaMigrator.migrate(address, TEST_MIGRATIONS);
+    assertThatThrownBy(() -> SchemaMigrator.migrate(address, "classpath:db/trial_older"))
         .isInstanceOfSatisfying(
             DatabaseSetupException.class,
             failure ->
@@ -71,16 +71,16 @@ class PgPoolFactoryIT {
   }
 
   @Test
-  void noScriptsAtAllIsAnError() {
+  void failsWithoutMigrations() {
     var address = TestPostgres.freshDatabase();
-    assertThatThrownBy(() -> SchemaMigrator.apply(address, "classpath:db/nowhere"))
+    assertThatThrownBy(() -> SchemaMigrator.migrate(address, "classpath:db/nowhere"))
         .isInstanceOf(DatabaseSetupException.class);
   }
 
   @Test
-  void aServerThatIsNotThereIsATypedFailure() {
+  void reportsMissingDatabaseAsUnreachable() {
     var address = TestPostgres.freshDatabase().withDatabase("missing");
-    assertThatThrownBy(() -> SchemaMigrator.apply(address, TRIAL))
+    assertThatThrownBy(() -> SchemaMigrator.migrate(address, TEST_MIGRATIONS))
         .isInstanceOfSatisfying(
             DatabaseSetupException.class,
             failure ->

@@ -23,16 +23,16 @@ public final class TestPostgres {
 
   /// Creates an empty database.
   public static PgConnectionConfig freshDatabase() {
-    return copied("template1");
+    return createDatabase("template1");
   }
 
   /// Creates a database with the current schema.
   public static PgConnectionConfig freshCatalog() {
-    return copied(Schema.DATABASE);
+    return createDatabase(Schema.DATABASE);
   }
 
-  private static PgConnectionConfig copied(String template) {
-    var server = Holder.SERVER.address();
+  private static PgConnectionConfig createDatabase(String template) {
+    var server = SharedServer.SERVER.address();
     var name = "test_" + COUNT.incrementAndGet();
     try (var connection = server.connect();
         var statement = connection.createStatement()) {
@@ -45,7 +45,7 @@ public final class TestPostgres {
 
   /// Copies a migrated database into a data directory and links the binaries, to speed up the first
   /// start.
-  public static void provide(Path data) {
+  public static void installTemplate(Path data) {
     try {
       var home = Files.createDirectories(data).resolve("postgres");
       copy(Template.DATA.resolve("postgres"), home);
@@ -59,10 +59,10 @@ public final class TestPostgres {
   }
 
   /// Removes the link created by [#installTemplate]. The server must be stopped.
-  public static void withdraw(Path data) throws IOException {
-    var programs = data.resolve("postgres").resolve(PgBinaries.VERSION);
-    if (Files.isSymbolicLink(programs)) {
-      Files.delete(programs);
+  public static void unlinkBinaries(Path data) throws IOException {
+    var binaries = data.resolve("postgres").resolve(PgBinaries.VERSION);
+    if (Files.isSymbolicLink(binaries)) {
+      Files.delete(binaries);
     }
   }
 
@@ -83,13 +83,13 @@ public final class TestPostgres {
   }
 
   private static final class Template {
-    static final Path DATA = made();
+    static final Path DATA = create();
 
-    private static Path made() {
+    private static Path create() {
       try {
         var data = Files.createTempDirectory("kintsugi-template-");
         var server = EmbeddedPgServer.start(EmbeddedPgConfig.of(data).withBinaries(BINARIES));
-        SchemaMigrator.apply(server.address());
+        SchemaMigrator.migrate(server.address());
         server.stop();
         Runtime.getRuntime().addShutdownHook(new Thread(() -> remove(data)));
         return data;
@@ -101,30 +101,30 @@ public final class TestPostgres {
 
   public static void remove(Path data) {
     try {
-      OwnerOnlyFiles.deleteTree(data);
+      OwnerOnlyFiles.deleteRecursively(data);
     } catch (IOException failure) {
       throw new UncheckedIOException(failure);
     }
   }
 
   private static final class Schema {
-    static final String DATABASE = made();
+    static final String DATABASE = create();
 
-    private static String made() {
+    private static String create() {
       var address = freshDatabase();
-      SchemaMigrator.apply(address);
+      SchemaMigrator.migrate(address);
       return address.database();
     }
   }
 
-  private static final class Holder {
-    static final EmbeddedPgServer SERVER = started();
+  private static final class SharedServer {
+    static final EmbeddedPgServer SERVER = start();
 
-    private static EmbeddedPgServer started() {
+    private static EmbeddedPgServer start() {
       try {
         var data = Files.createTempDirectory("kintsugi-postgres-");
         var server = EmbeddedPgServer.start(EmbeddedPgConfig.of(data).withBinaries(BINARIES));
-        quieten(server.address());
+        disableAutovacuum(server.address());
         Runtime.getRuntime()
             .addShutdownHook(
                 new Thread(() -> {
@@ -139,7 +139,7 @@ public final class TestPostgres {
 
     /// A transaction in one database is visible in the snapshots of all others, so background
     /// activity would disturb tests.
-    private static void quieten(PgConnectionConfig address) {
+    private static void disableAutovacuum(PgConnectionConfig address) {
       try (var connection = address.connect();
           var statement = connection.createStatement()) {
         statement.execute("ALTER SYSTEM SET autovacuum = off");

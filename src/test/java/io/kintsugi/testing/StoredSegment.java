@@ -34,7 +34,7 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
   /// Creates a segment with deterministic random content.
   ///
   /// @param origins origin ids by shard index
-  public static StoredSegment make(
+  public static StoredSegment create(
       WriteId writeId,
       String bucket,
       String key,
@@ -50,25 +50,25 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
             key,
             writeId.toString(),
             null,
-            PartialManifest.Segment.only(sizeBytes),
+            PartialManifest.Segment.single(sizeBytes),
             CREATED,
             Attributes.NONE,
             geometry);
     var data = new byte[sizeBytes];
     new Random(writeId.counter()).nextBytes(data);
-    var bodies = bodies(draft, data);
-    var sums = new ArrayList<String>();
+    var bodies = encodeBodies(draft, data);
+    var checksums = new ArrayList<String>();
     for (int i = 0; i < geometry.n(); i++) {
       var digest = new ShardDigest(draft.header(i));
       digest.update(bodies.get(i), 0, bodies.get(i).length);
-      sums.add(digest.finish());
+      checksums.add(digest.finish());
     }
-    var footer = ShardFooter.encode(draft.seal("0".repeat(32), null, sums), KEY);
+    var footer = ShardFooter.encode(draft.seal("0".repeat(32), null, checksums), KEY);
     var files = new ArrayList<byte[]>();
     var locations = new ArrayList<ShardLocation>();
     for (int i = 0; i < geometry.n(); i++) {
       var file = new ByteArrayOutputStream();
-      file.writeBytes(draft.header(i).encodeFileHead());
+      file.writeBytes(draft.header(i).encodePadded());
       file.writeBytes(bodies.get(i));
       file.writeBytes(footer);
       files.add(file.toByteArray());
@@ -83,7 +83,7 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
             layout,
             footer.length,
             ShardDigest.ofFooter(footer),
-            sums,
+            checksums,
             files.getFirst().length,
             locations);
     var row = new SegmentRow(bucket, "standard", key, writeId.toString(), 1, segment, CREATED);
@@ -97,18 +97,18 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
   /// Returns a copy whose shards are at the given pack and offset on each origin.
   public StoredSegment packed(String pack, long offset) {
     var old = segment();
-    var places = new ArrayList<ShardLocation>();
-    for (var at : old.locations()) {
-      places.add(
+    var locations = new ArrayList<ShardLocation>();
+    for (var location : old.locations()) {
+      locations.add(
           new ShardLocation(
-              at.index(),
-              at.attemptId(),
-              at.originId(),
-              at.incarnation(),
-              at.landed(),
+              location.index(),
+              location.attemptId(),
+              location.originId(),
+              location.incarnation(),
+              location.durable(),
               new PackLocation(pack, offset, recordBytes())));
     }
-    return with(places);
+    return withLocations(locations);
   }
 
   /// Returns the size of one shard as a pack record.
@@ -116,10 +116,10 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
     return segment().shardBytes() - StripeLayout.FILE_HEADER_BYTES + ShardHeader.BYTES;
   }
 
-  public StoredSegment with(List<ShardLocation> locations) {
+  public StoredSegment withLocations(List<ShardLocation> locations) {
     var old = segment();
     var segment = old.withLocations(locations);
-    var whole =
+    var updated =
         new SegmentRow(
             row.bucket(),
             row.bucketClass(),
@@ -128,11 +128,11 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
             row.segmentsInVersion(),
             segment,
             row.created());
-    return new StoredSegment(whole, files);
+    return new StoredSegment(updated, files);
   }
 
-  private static List<byte[]> bodies(PartialManifest draft, byte[] data) {
-    var striping = draft.striping();
+  private static List<byte[]> encodeBodies(PartialManifest draft, byte[] data) {
+    var striping = draft.layout();
     var geometry = draft.geometry();
     var bodies = new ArrayList<ByteArrayOutputStream>();
     for (int i = 0; i < geometry.n(); i++) {
@@ -145,12 +145,13 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
         long from = striping.stripeOffset(s) + (long) i * cell;
         int bytes = striping.dataBytes(s, i);
         if (bytes > 0) {
-          System.arraycopy(data, (int) from, blocks[i], StripeLayout.HEAD_BYTES, bytes);
+          System.arraycopy(data, (int) from, blocks[i], StripeLayout.BLOCK_HEADER_BYTES, bytes);
         }
       }
-      ReedSolomonCodec.of(geometry.k(), geometry.m()).encode(blocks, StripeLayout.HEAD_BYTES, cell);
+      ReedSolomonCodec.of(geometry.k(), geometry.m())
+          .encode(blocks, StripeLayout.BLOCK_HEADER_BYTES, cell);
       for (int i = 0; i < geometry.n(); i++) {
-        ShardBlock.encodeHead(
+        ShardBlock.encodeHeader(
             blocks[i], 0, draft.writeId(), i, geometry.k(), geometry.m(), s, cell);
         bodies.get(i).writeBytes(blocks[i]);
       }
@@ -171,11 +172,11 @@ public record StoredSegment(SegmentRow row, List<byte[]> files) {
   }
 
   public static String name(Segment segment, ShardLocation location) {
-    return StoragePaths.shard(
+    return StoragePaths.shardPath(
         WriteId.parse(segment.writeId()), location.index(), WriteId.parse(location.attemptId()));
   }
 
-  public String leaf() {
-    return StoragePaths.leaf(WriteId.parse(writeId()));
+  public String partition() {
+    return StoragePaths.partition(WriteId.parse(writeId()));
   }
 }

@@ -23,7 +23,7 @@ class DurationFormatTest {
     "90s, 90000",
     "1m1m, 120000"
   })
-  void whatPeopleWriteIsRead(String text, long millis) {
+  void parsesValidDurations(String text, long millis) {
     assertThat(DurationFormat.parseMillis(text)).hasValue(millis);
   }
 
@@ -43,7 +43,7 @@ class DurationFormatTest {
         "999999999999d",
         "\u0665m"
       })
-  void anythingElseIsRefused(String text) {
+  void rejectsInvalidDurations(String text) {
     assertThat(DurationFormat.parseMillis(text)).isEmpty();
   }
 
@@ -62,14 +62,14 @@ class DurationFormatTest {
     "86400000, 24h",
     "172800000, 2d"
   })
-  void measuredTimesReadAsInTheSeed(long millis, String text) {
+  void roundsMeasuredDurations(long millis, String text) {
     assertThat(DurationFormat.format(millis)).isEqualTo(text);
   }
 
   @Test
-  void settingsReadBackAsTheyWere() {
+  void exactFormatRoundTrips() {
     for (long millis = 1; millis < 1L << 45; millis = millis * 3 + 7) {
-      assertThat(DurationFormat.parseMillis(DurationFormat.exact(millis))).hasValue(millis);
+      assertThat(DurationFormat.parseMillis(DurationFormat.formatExact(millis))).hasValue(millis);
     }
   }
 }

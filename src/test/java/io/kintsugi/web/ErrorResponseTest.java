@@ -18,7 +18,7 @@ class ErrorResponseTest {
   private static final Instant NOW = Instant.parse("2024-01-15T10:30:00.123Z");
 
   @Test
-  void theCodesAreExactlyTheSettledOnes() {
+  void errorCodesMatchSpecification() {
     var codes = new LinkedHashMap<String, Integer>();
     for (var code : RestErrorCode.values()) {
       codes.put(code.name(), code.status());
@@ -60,7 +60,7 @@ class ErrorResponseTest {
     "CANCELLED, 503, UNAVAILABLE",
     "STORAGE_ERROR, 507, STORAGE_ERROR"
   })
-  void everyFailureHasItsAnswer(FailureCode failure, int status, RestErrorCode code) {
+  void mapsEveryFailureCode(FailureCode failure, int status, RestErrorCode code) {
     var response = ErrorResponse.of(KintsugiException.of(failure, "said"));
     assertThat(response.status()).isEqualTo(status);
     assertThat(response.code()).isEqualTo(code);
@@ -68,8 +68,8 @@ class ErrorResponseTest {
 
   @ParameterizedTest
   @EnumSource(FailureCode.class)
-  void everyBodyHasTheSameForm(FailureCode code) {
-    var body = ErrorResponse.of(KintsugiException.of(code, "said", "what", "thing")).body(NOW);
+  void allErrorBodiesHaveSameFields(FailureCode code) {
+    var body = ErrorResponse.of(KintsugiException.of(code, "said", "what", "thing")).toJson(NOW);
     assertThat(body.fieldNames())
         .containsExactly("success", "error", "code", "message", "details", "timestamp");
     assertThat(body.getBoolean("success")).isFalse();
@@ -78,7 +78,7 @@ class ErrorResponseTest {
   }
 
   @Test
-  void failuresOfConsensusHaveTheirOwnCode() {
+  void consensusFailureMapsToRaftError() {
     var response =
         ErrorResponse.of(
             KintsugiException.of(FailureCode.UNAVAILABLE, "no leader now", "what", "raft"));
@@ -87,7 +87,7 @@ class ErrorResponseTest {
   }
 
   @Test
-  void whoeverIsTurnedAwayForNowIsToldWhenToComeAgain() {
+  void retryableErrorsSetRetryAfter() {
     for (var code :
         EnumSet.of(
             FailureCode.QUEUE_FULL, FailureCode.RATE_LIMIT_EXCEEDED, FailureCode.UNAVAILABLE)) {
@@ -97,23 +97,23 @@ class ErrorResponseTest {
   }
 
   @Test
-  void nothingOfTheInsideShows() {
+  void hidesInternalDetails() {
     var unexpected = ErrorResponse.of(new IllegalStateException("password=secret at Foo.java:12"));
-    assertThat(unexpected.body(NOW).encode()).doesNotContain("secret", "Foo", "IllegalState");
-    var silent =
+    assertThat(unexpected.toJson(NOW).encode()).doesNotContain("secret", "Foo", "IllegalState");
+    var unreachable =
         ErrorResponse.of(
             KintsugiException.of(
                 FailureCode.UNAVAILABLE, "nobody answers catalog.call.get-bucket.v1"));
-    assertThat(silent.message()).doesNotContain("catalog.call");
+    assertThat(unreachable.message()).doesNotContain("catalog.call");
   }
 
   @Test
-  void severalBadFieldsAreListed() {
+  void listsAllInvalidFields() {
     var body =
         ErrorResponse.of(
                 new KintsugiException(
                     FailureCode.VALIDATION_ERROR, "a is bad", Map.of("b", "worse", "a", "bad")))
-            .body(NOW);
+            .toJson(NOW);
     assertThat(body.getJsonObject("details").getJsonArray("fields").encode())
         .isEqualTo("[{\"field\":\"a\",\"error\":\"bad\"},{\"field\":\"b\",\"error\":\"worse\"}]");
   }

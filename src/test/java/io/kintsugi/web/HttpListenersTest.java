@@ -30,7 +30,7 @@ class HttpListenersTest {
 
   private final Vertx vertx = Vertx.vertx();
   private final Queue<Integer> ports = new ConcurrentLinkedQueue<>();
-  private final Queue<Edge> edges = new ConcurrentLinkedQueue<>();
+  private final Queue<NamedServer> servers = new ConcurrentLinkedQueue<>();
 
   @AfterEach
   void close() {
@@ -38,13 +38,13 @@ class HttpListenersTest {
   }
 
   /// Responds to every request with its instance name.
-  private final class Edge extends VerticleBase {
-    private final String name = "edge-" + (edges.size() + 1);
+  private final class NamedServer extends VerticleBase {
+    private final String name = "edge-" + (servers.size() + 1);
     private final int port;
 
-    Edge(int port) {
+    NamedServer(int port) {
       this.port = port;
-      edges.add(this);
+      servers.add(this);
     }
 
     @Override
@@ -62,11 +62,11 @@ class HttpListenersTest {
   }
 
   private void deploy(int instances, int port) {
-    Supplier<Edge> edge = () -> new Edge(port);
-    vertx.deployVerticle(edge, new DeploymentOptions().setInstances(instances)).await();
+    Supplier<NamedServer> factory = () -> new NamedServer(port);
+    vertx.deployVerticle(factory, new DeploymentOptions().setInstances(instances)).await();
   }
 
-  private Set<String> answerers(String host, int port) {
+  private Set<String> respondingInstances(String host, int port) {
     var names = new HashSet<String>();
     for (int i = 0; i < 8; i++) {
       var client = vertx.createHttpClient(new HttpClientOptions().setKeepAlive(false));
@@ -83,19 +83,19 @@ class HttpListenersTest {
   }
 
   @Test
-  void allInstancesShareOneFreePortOnEveryAddressAndAllServe() {
+  void instancesShareOneEphemeralPort() {
     deploy(2, 0);
     assertThat(ports).hasSize(2);
     assertThat(new HashSet<>(ports)).hasSize(1);
     for (var host : HOSTS) {
-      assertThat(answerers(host, ports.element()))
+      assertThat(respondingInstances(host, ports.element()))
           .as(host)
           .containsExactlyInAnyOrder("edge-1", "edge-2");
     }
   }
 
   @Test
-  void twoDeploymentsOnFreePortsDoNotShareOne() {
+  void deploymentsGetDistinctPorts() {
     deploy(2, 0);
     deploy(2, 0);
     assertThat(ports).hasSize(4);
@@ -103,7 +103,7 @@ class HttpListenersTest {
   }
 
   @Test
-  void aPortThatIsTakenIsNamedWithTheFlagThatChoosesAnother() throws Exception {
+  void portInUseErrorNamesOption() throws Exception {
     try (var taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
       assertThatThrownBy(() -> deploy(1, taken.getLocalPort()))
           .hasMessageContainingAll("port " + taken.getLocalPort() + " is in use", "--port");

@@ -27,20 +27,22 @@ class HttpRequestMetricsTest {
 
   @Test
   @DisplayName("D3: sub-millisecond request durations accumulate")
-  void whatTakesLessThanAMillisecondCounts() throws Exception {
+  void accumulatesSubMillisecondDurations() throws Exception {
     var time = new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()));
-    var told = new LinkedBlockingQueue<Usage>();
-    time.bus().subscribe(MetricsContract.USAGE, told::add);
+    var published = new LinkedBlockingQueue<Usage>();
+    time.bus().subscribe(MetricsContract.USAGE, published::add);
     time.bus().registered().await();
-    var tally = new HttpRequestMetrics(time, "s3");
+    var metrics = new HttpRequestMetrics(time, "s3");
     long millis = 0;
     for (int second = 0; second < 2; second++) {
       for (int i = 0; i < 1_001; i++) {
-        tally.request("GET", 200, 999_000);
+        metrics.recordRequest("GET", 200, 999_000);
       }
-      time.pass(Duration.ofSeconds(1));
-      var usage = Objects.requireNonNull(told.poll(20, TimeUnit.SECONDS), "no metrics were published");
-      millis += usage.counts().getOrDefault("request_duration_millis_total{method=\"GET\"}", 0L);
+      time.advance(Duration.ofSeconds(1));
+      var usage =
+          Objects.requireNonNull(published.poll(20, TimeUnit.SECONDS), "no metrics were published");
+      millis +=
+          usage.increments().getOrDefault("request_duration_millis_total{method=\"GET\"}", 0L);
     }
     assertThat(millis).isEqualTo(1_999);
   }

@@ -23,45 +23,46 @@ class JsonFieldReaderTest {
     return JsonFieldReader.read(JsonBodyParser.parse(Buffer.buffer(json)), reader);
   }
 
-  private static KintsugiException refused(
+  private static KintsugiException readFailure(
       String json, Function<JsonFieldReader, @Nullable Object> reader) {
     return catchThrowableOfType(
         KintsugiException.class, () -> JsonFieldReaderTest.<@Nullable Object>read(json, reader));
   }
 
   @Test
-  void anUnknownFieldIsNamedWithTheKnownOnes() {
+  void unknownFieldErrorListsAllowedFields() {
     var failure =
-        refused("{\"colour\":1}", body -> body.text("mode") + body.whole("max_objects", 0, 9));
+        readFailure(
+            "{\"colour\":1}", body -> body.text("mode") + body.longValue("max_objects", 0, 9));
     assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
     assertThat(failure.text()).contains("colour", "mode", "max_objects");
   }
 
   @Test
-  void anUnknownFieldInsideIsNamedWithItsPath() {
+  void nestedUnknownFieldErrorIncludesPath() {
     var failure =
-        refused(
+        readFailure(
             "{\"scope\":{\"x\":1}}",
             body -> Objects.requireNonNull(body.object("scope")).flag("all"));
     assertThat(failure.text()).startsWith("scope.x is unknown");
   }
 
   @Test
-  void whatIsTextAnyhowNeedNotBeQuoted() {
-    var told =
+  void scalarAcceptsNumbersAndBooleans() {
+    var result =
         read(
             "{\"a\":true,\"b\":2026,\"c\":\"x\"}",
             body -> body.scalar("a") + body.scalar("b") + body.scalar("c"));
-    assertThat(told).isEqualTo("true2026x");
-    assertThat(refused("{\"a\":[1]}", f -> f.scalar("a")).text()).contains("a must be text");
+    assertThat(result).isEqualTo("true2026x");
+    assertThat(readFailure("{\"a\":[1]}", f -> f.scalar("a")).text()).contains("a must be text");
   }
 
   @Test
-  void everythingThatIsWrongIsSaidAtOnce() {
+  void reportsAllErrorsTogether() {
     var failure =
-        refused(
+        readFailure(
             "{\"a\":-1,\"b\":\"x\",\"c\":3}",
-            body -> body.whole("a", 0, 9) + body.choice("b", List.of("Full", "Smart")));
+            body -> body.longValue("a", 0, 9) + body.choice("b", List.of("Full", "Smart")));
     assertThat(failure.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
     assertThat(failure.details()).containsOnlyKeys("a", "b", "c");
     assertThat(failure.details().get("b")).contains("Full, Smart", "'x'");
@@ -80,17 +81,17 @@ class JsonFieldReaderTest {
         "{\"a\":{}}|a whole number, not an object",
         "{\"a\":123456789012345678901234567890}|from 0 to 9, not 123456789012345678901234567890"
       })
-  void aWrongNumberIsExplained(String json, String said) {
-    assertThat(refused(json, body -> body.whole("a", 0, 9)).text()).contains(said);
+  void explainsInvalidNumber(String json, String expected) {
+    assertThat(readFailure(json, body -> body.longValue("a", 0, 9)).text()).contains(expected);
   }
 
   @Test
-  void wordsAreReadInAnyCaseAndNullIsAbsent() {
-    @Nullable String word =
+  void choicesIgnoreCaseAndNullIsAbsent() {
+    @Nullable String choice =
         read("{\"m\":\"dEEp\"}", body -> body.choice("m", List.of("Quick", "Deep")));
-    assertThat(word).isEqualTo("Deep");
-    Boolean there = read("{\"m\":null}", body -> body.has("m"));
-    assertThat(there).isFalse();
+    assertThat(choice).isEqualTo("Deep");
+    Boolean present = read("{\"m\":null}", body -> body.has("m"));
+    assertThat(present).isFalse();
   }
 
   @ParameterizedTest
@@ -105,21 +106,21 @@ class JsonFieldReaderTest {
         "{a:1}",
         "{\"a\":NaN}"
       })
-  void whatIsNotOneJsonObjectIsRefused(String json) {
-    var failure = refused(json, body -> body.whole("a", 0, 9));
+  void rejectsAnythingButOneJsonObject(String json) {
+    var failure = readFailure(json, body -> body.longValue("a", 0, 9));
     assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
     assertThat(failure.text()).doesNotContain("Source", "com.fasterxml", "byte[]");
   }
 
   @Test
-  void unreadableJsonIsShownByLineAndColumn() {
-    var failure = refused("{\n  \"a\": 1,\n  oops\n}", body -> body.whole("a", 0, 9));
+  void syntaxErrorIncludesLineAndColumn() {
+    var failure = readFailure("{\n  \"a\": 1,\n  oops\n}", body -> body.longValue("a", 0, 9));
     assertThat(failure.details()).containsEntry("line", "3");
     assertThat(failure.text()).contains("line 3, column ");
   }
 
   @Test
-  void bytesThatAreNotUtf8AndDeepNestingAreRefused() {
+  void rejectsInvalidUtf8AndDeepNesting() {
     for (var bytes :
         List.of(
             Buffer.buffer(new byte[] {'{', '"', (byte) 0xff, '"', ':', '1', '}'}),
@@ -131,17 +132,17 @@ class JsonFieldReaderTest {
   }
 
   @Test
-  void anEmptyBodyIsAnEmptyObject() {
+  void emptyBodyIsEmptyObject() {
     assertThat(JsonBodyParser.parse(Buffer.buffer())).isEmpty();
   }
 
   @Test
-  void aQueryIsReadAsStrictly() {
+  void validatesQueryParameters() {
     var query = MultiMap.caseInsensitiveMultiMap().add("limit", "x").add("colour", "red");
     var failure =
         catchThrowableOfType(
             KintsugiException.class,
-            () -> QueryParameterReader.read(query, q -> q.whole("limit", 1, 10, 5)));
+            () -> QueryParameterReader.read(query, q -> q.longValue("limit", 1, 10, 5)));
     assertThat(failure.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
     assertThat(failure.details()).containsOnlyKeys("limit", "colour");
   }

@@ -24,8 +24,9 @@ class LocalAccessPolicyTest {
     "localhost, 80, http://localhost",
     "localhost, -1, http://localhost"
   })
-  void programsHereAndOurOwnPagesMay(String host, int port, @Nullable String origin) {
-    assertThatCode(() -> LocalAccessPolicy.requireOurs(HostAndPort.create(host, port), origin))
+  void allowsLocalSameOriginRequests(String host, int port, @Nullable String origin) {
+    assertThatCode(() ->
+            LocalAccessPolicy.requireLocalHostAndOrigin(HostAndPort.create(host, port), origin))
         .doesNotThrowAnyException();
   }
 
@@ -40,21 +41,24 @@ class LocalAccessPolicyTest {
     "localhost, 9000, null",
     "127.0.0.1, 9000, http://localhost:9000"
   })
-  void pagesOfOthersMayNot(String host, int port, @Nullable String origin) {
-    assertThatThrownBy(() -> LocalAccessPolicy.requireOurs(HostAndPort.create(host, port), origin))
+  void rejectsForeignHostOrOrigin(String host, int port, @Nullable String origin) {
+    assertThatThrownBy(() ->
+            LocalAccessPolicy.requireLocalHostAndOrigin(HostAndPort.create(host, port), origin))
         .isInstanceOf(KintsugiException.class);
   }
 
   @Test
-  void aRequestWithoutAHostMayNot() {
-    assertThatThrownBy(() -> LocalAccessPolicy.requireOurs(null, null))
+  void rejectsMissingHost() {
+    assertThatThrownBy(() -> LocalAccessPolicy.requireLocalHostAndOrigin(null, null))
         .isInstanceOf(KintsugiException.class);
   }
 
   @Test
-  void whoMistypesIsShownTheNearest() {
+  void suggestsClosestPaths() {
     var paths = List.of("/admin/scan", "/admin/scan/start", "/admin/heal", "/metrics");
-    assertThat(PathSuggester.to("/admin/scna/start", paths)).first().isEqualTo("/admin/scan/start");
-    assertThat(PathSuggester.to("/", paths)).hasSize(3);
+    assertThat(PathSuggester.suggest("/admin/scna/start", paths))
+        .first()
+        .isEqualTo("/admin/scan/start");
+    assertThat(PathSuggester.suggest("/", paths)).hasSize(3);
   }
 }

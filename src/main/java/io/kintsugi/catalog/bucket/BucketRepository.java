@@ -8,11 +8,11 @@ import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.object.MultipartUploadRepository;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
-import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.FailureCode;
@@ -31,7 +31,7 @@ public final class BucketRepository {
       "name, k, m, class, strategy, on_shortage, created, version, versioning, region";
 
   /// The change log payload for a created or updated bucket.
-  public record Noted(
+  public record BucketChange(
       String name,
       ErasureLayout layout,
       String bucketClass,
@@ -57,14 +57,14 @@ public final class BucketRepository {
     BucketValidator.requireName(request.name());
     SqlIds.requireText("region", request.region());
     var layout =
-        request.layout() == null ? BucketValidator.layoutFor(originCount) : request.layout();
+        request.layout() == null ? BucketValidator.defaultLayout(originCount) : request.layout();
     var bucketClass = request.bucketClass() == null ? "standard" : request.bucketClass();
     BucketValidator.requireClass(bucketClass);
-    return db.tx(tx ->
-        TreeRepository.requireNone(tx, request.name())
+    return db.inTransaction(tx ->
+        TreeRepository.requireNameUnused(tx, request.name())
             .compose(_ -> insert(tx, request, layout, bucketClass))
-            .compose(rows -> noted(tx, created(rows, request.name()), "bucket-created"))
-            .map(BucketRepository::bucket));
+            .compose(rows -> logChange(tx, requireInserted(rows, request.name()), "bucket-created"))
+            .map(BucketRepository::toBucket));
   }
 
   private Future<RowSet<Row>> insert(
@@ -85,27 +85,29 @@ public final class BucketRepository {
   }
 
   public Future<Bucket> get(GetBucket request) {
-    return db.query("SELECT " + COLUMNS + " FROM bucket WHERE name = $1", sound(request.name()))
-        .map(rows -> only(rows, request.name()));
+    return db.query(
+            "SELECT " + COLUMNS + " FROM bucket WHERE name = $1",
+            requireStorableName(request.name()))
+        .map(rows -> toSingleBucket(rows, request.name()));
   }
 
-  public Future<CatalogContract.Buckets> list(ListBuckets request) {
+  public Future<CatalogContract.BucketList> list(ListBuckets request) {
     return db.query("SELECT " + COLUMNS + " FROM bucket ORDER BY name")
         .map(rows -> {
           var buckets = new ArrayList<Bucket>();
-          rows.forEach(row -> buckets.add(bucket(row)));
-          return new CatalogContract.Buckets(buckets);
+          rows.forEach(row -> buckets.add(toBucket(row)));
+          return new CatalogContract.BucketList(buckets);
         });
   }
 
-  public Future<Bucket> change(ChangeBucket request) {
-    BucketValidator.requireChange(request);
+  public Future<Bucket> update(UpdateBucket request) {
+    BucketValidator.requireValidUpdate(request);
     var layout = request.layout();
     // A versioning change waits for running commits, so that no version is overwritten under the
     // old mode after the response.
     var lock = request.versioning() == null ? "FOR NO KEY UPDATE" : "FOR UPDATE";
-    return db.tx(tx -> {
-      AdvisoryLocks.take(tx, sound(request.name()));
+    return db.inTransaction(tx -> {
+      AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
       return Database.run(tx, "SELECT version FROM bucket WHERE name = $1 " + lock, request.name())
           .compose(rows -> {
             requireVersion(rows, request);
@@ -125,29 +127,29 @@ public final class BucketRepository {
                 request.onShortage(),
                 request.versioning());
           })
-          .compose(rows -> noted(tx, first(rows, request.name()), "bucket-changed"))
-          .map(BucketRepository::bucket);
+          .compose(rows -> logChange(tx, requireRow(rows, request.name()), "bucket-changed"))
+          .map(BucketRepository::toBucket);
     });
   }
 
   /// Deletes an empty bucket. The row lock waits for running commits, so the emptiness check cannot
   /// race with them.
   public Future<EmptyResponse> delete(DeleteBucket request) {
-    return db.tx(tx -> {
-      AdvisoryLocks.take(tx, sound(request.name()));
+    return db.inTransaction(tx -> {
+      AdvisoryLocks.lockExclusive(tx, requireStorableName(request.name()));
       return Database.run(
               tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", request.name())
           .compose(rows -> {
             if (rows.size() == 0) {
-              throw SqlIds.noBucket(request.name());
+              throw SqlIds.bucketNotFound(request.name());
             }
-            return deleteEmpty(tx, rows.iterator().next().getInteger(0), request);
+            return deleteIfEmpty(tx, rows.iterator().next().getInteger(0), request);
           });
     });
   }
 
   /// Open multipart uploads do not prevent deletion; they are aborted.
-  private static Future<EmptyResponse> deleteEmpty(
+  private static Future<EmptyResponse> deleteIfEmpty(
       SqlConnection tx, int bucketId, DeleteBucket request) {
     return Database.run(
             tx,
@@ -159,17 +161,17 @@ public final class BucketRepository {
             throw SqlIds.conflict(
                 "bucket-not-empty", "Cannot delete bucket " + request.name() + ": it is not empty");
           }
-          var tick = new ChangeSequencer();
-          return MultipartUploadRepository.abandonAll(tx, tick, bucketId, request.name())
+          var sequencer = new ChangeSequencer();
+          return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
               .compose(_ -> {
-                tick.change("bucket-deleted", request);
-                return tick.take(tx);
+                sequencer.addChange("bucket-deleted", request);
+                return sequencer.append(tx);
               })
               .map(_ -> new EmptyResponse());
         });
   }
 
-  static Bucket bucket(Row row) {
+  static Bucket toBucket(Row row) {
     var layout = new ErasureLayout(row.getInteger("k"), row.getInteger("m"));
     return new Bucket(
         row.getString("name"),
@@ -177,18 +179,18 @@ public final class BucketRepository {
         row.getString("class"),
         row.getString("strategy"),
         row.getString("on_shortage"),
-        BucketValidator.warning(layout),
+        BucketValidator.layoutWarning(layout),
         row.getOffsetDateTime("created").toInstant(),
         row.getLong("version"),
         row.getString("versioning"));
   }
 
-  private static Future<Row> noted(SqlConnection tx, Row row, String kind) {
-    var bucket = bucket(row);
-    var tick = new ChangeSequencer();
-    tick.change(
+  private static Future<Row> logChange(SqlConnection tx, Row row, String kind) {
+    var bucket = toBucket(row);
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(
         kind,
-        new Noted(
+        new BucketChange(
             bucket.name(),
             bucket.layout(),
             bucket.bucketClass(),
@@ -198,46 +200,51 @@ public final class BucketRepository {
             bucket.created(),
             bucket.version(),
             bucket.versioning()));
-    return tick.take(tx).map(_ -> row);
+    return sequencer.append(tx).map(_ -> row);
   }
 
-  private static Row created(RowSet<Row> rows, String name) {
+  private static Row requireInserted(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
       throw SqlIds.conflict("bucket", "Bucket " + name + " already exists");
     }
     return rows.iterator().next();
   }
 
-  private static Bucket only(RowSet<Row> rows, String name) {
-    return bucket(first(rows, name));
+  private static Bucket toSingleBucket(RowSet<Row> rows, String name) {
+    return toBucket(requireRow(rows, name));
   }
 
-  private static Row first(RowSet<Row> rows, String name) {
+  private static Row requireRow(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
-      throw SqlIds.noBucket(name);
+      throw SqlIds.bucketNotFound(name);
     }
     return rows.iterator().next();
   }
 
-  private static void requireVersion(RowSet<Row> rows, ChangeBucket request) {
+  private static void requireVersion(RowSet<Row> rows, UpdateBucket request) {
     if (rows.size() == 0) {
-      throw SqlIds.noBucket(request.name());
+      throw SqlIds.bucketNotFound(request.name());
     }
-    @Nullable Long wanted = request.ifVersion();
+    @Nullable Long expectedVersion = request.ifVersion();
     long version = rows.iterator().next().getLong(0);
-    if (wanted != null && wanted != version) {
+    if (expectedVersion != null && expectedVersion != version) {
       throw KintsugiException.of(
           FailureCode.PRECONDITION_FAILED,
-          "Cannot update bucket " + request.name() + ": expected version " + wanted + " but found " + version,
+          "Cannot update bucket "
+              + request.name()
+              + ": expected version "
+              + expectedVersion
+              + " but found "
+              + version,
           "version",
           String.valueOf(version));
     }
   }
 
   /// A name that PostgreSQL cannot store cannot belong to any bucket.
-  private static String sound(String name) {
-    if (!SqlIds.isSound(name)) {
-      throw SqlIds.noBucket("(invalid name)");
+  private static String requireStorableName(String name) {
+    if (!SqlIds.isStorable(name)) {
+      throw SqlIds.bucketNotFound("(invalid name)");
     }
     return name;
   }

@@ -1,7 +1,7 @@
 package io.kintsugi.catalog.bucket;
 
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.Pure;
 import java.util.Set;
@@ -14,15 +14,15 @@ public final class BucketValidator {
   private static final Pattern NAME = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
 
   /// Bucket names must be usable in host names.
-  private static final Pattern NO_HOST = Pattern.compile("\\.\\.|\\.-|-\\.");
+  private static final Pattern INVALID_IN_HOSTNAME = Pattern.compile("\\.\\.|\\.-|-\\.");
 
   private static final Pattern IPV4 = Pattern.compile("[0-9]+(\\.[0-9]+){3}");
 
   /// Internal buckets. Clients cannot create other names that start with a dot.
-  private static final Set<String> SYSTEM = Set.of(".blocks", ".trees");
+  private static final Set<String> SYSTEM_BUCKETS = Set.of(".blocks", ".trees");
 
   private static final Set<String> CLASSES = Set.of("critical", "important", "standard");
-  private static final Set<String> SHORTAGES = Set.of("degrade", "refuse");
+  private static final Set<String> SHORTAGE_POLICIES = Set.of("degrade", "refuse");
   private static final Set<String> STRATEGIES =
       Set.of(
           "RoundRobin",
@@ -35,7 +35,7 @@ public final class BucketValidator {
 
   private BucketValidator() {}
 
-  public static ErasureLayout layoutFor(int originCount) {
+  public static ErasureLayout defaultLayout(int originCount) {
     return switch (originCount) {
       case 0, 1 -> new ErasureLayout(1, 0);
       case 2 -> new ErasureLayout(1, 1);
@@ -47,19 +47,21 @@ public final class BucketValidator {
     };
   }
 
-  static @Nullable String warning(ErasureLayout layout) {
+  static @Nullable String layoutWarning(ErasureLayout layout) {
     return layout.m() == 0 ? "Layout " + layout + " has no redundancy" : null;
   }
 
   public static void requireName(String name) {
-    boolean good =
-        SYSTEM.contains(name)
+    boolean valid =
+        SYSTEM_BUCKETS.contains(name)
             || (NAME.matcher(name).matches()
-                && !NO_HOST.matcher(name).find()
+                && !INVALID_IN_HOSTNAME.matcher(name).find()
                 && !IPV4.matcher(name).matches());
-    if (!good) {
+    if (!valid) {
       throw SqlIds.invalid(
-          "Invalid bucket name: use 3 to 63 characters from a-z, 0-9, '.' and '-'. Each dot-separated label must start and end with a letter or digit, and the name must not be an IP address.");
+          "Invalid bucket name: use 3 to 63 characters from a-z, 0-9, '.' and '-'. Each"
+              + " dot-separated label must start and end with a letter or digit, and the name must"
+              + " not be an IP address.");
     }
   }
 
@@ -67,22 +69,22 @@ public final class BucketValidator {
     requireOneOf("class", bucketClass, CLASSES);
   }
 
-  static void requireChange(ChangeBucket change) {
-    VersioningMode.requireWord(change.versioning());
-    if (change.bucketClass() != null) {
-      requireClass(change.bucketClass());
+  static void requireValidUpdate(UpdateBucket update) {
+    VersioningMode.requireValidStatus(update.versioning());
+    if (update.bucketClass() != null) {
+      requireClass(update.bucketClass());
     }
-    if (change.strategy() != null) {
-      requireOneOf("strategy", change.strategy(), STRATEGIES);
+    if (update.strategy() != null) {
+      requireOneOf("strategy", update.strategy(), STRATEGIES);
     }
-    if (change.onShortage() != null) {
-      requireOneOf("on_shortage", change.onShortage(), SHORTAGES);
+    if (update.onShortage() != null) {
+      requireOneOf("on_shortage", update.onShortage(), SHORTAGE_POLICIES);
     }
   }
 
-  private static void requireOneOf(String what, String word, Set<String> words) {
-    if (!words.contains(word)) {
-      throw SqlIds.invalid(what + " must be one of " + words.stream().sorted().toList());
+  private static void requireOneOf(String field, String value, Set<String> allowed) {
+    if (!allowed.contains(value)) {
+      throw SqlIds.invalid(field + " must be one of " + allowed.stream().sorted().toList());
     }
   }
 }

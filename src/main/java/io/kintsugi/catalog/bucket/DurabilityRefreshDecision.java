@@ -6,29 +6,29 @@ import io.kintsugi.core.Pure;
 /// always recomputed. An expensive one is cached for ten times its query duration.
 @Pure
 enum DurabilityRefreshDecision {
-  NEEDED,
+  RECOMPUTE,
   /// Waits for the query that is already running.
-  JOIN,
+  JOIN_RUNNING,
   /// Reuses the last report unless a heal task shows lower redundancy.
-  UNLESS_WORSE;
+  REUSE_UNLESS_WORSE;
 
   /// Queries up to this duration are never cached.
   static final long CHEAP_NANOS = 250_000_000;
 
   /// Above this duration, callers get the previous report while a new one is computed.
-  static final long LONG_NANOS = 10_000_000_000L;
+  static final long SLOW_NANOS = 10_000_000_000L;
 
-  private static final int REST = 10;
+  private static final int MAX_AGE_FACTOR = 10;
 
   /// Decides based on the latest query for the same set of origins.
   ///
   /// @param ageNanos the time since that query started
   /// @param durationNanos negative while it is running
-  static DurabilityRefreshDecision decide(long ageNanos, long tookNanos) {
-    if (tookNanos < 0) {
-      return ageNanos > CHEAP_NANOS ? JOIN : NEEDED;
+  static DurabilityRefreshDecision decide(long ageNanos, long durationNanos) {
+    if (durationNanos < 0) {
+      return ageNanos > CHEAP_NANOS ? JOIN_RUNNING : RECOMPUTE;
     }
-    boolean old = tookNanos <= CHEAP_NANOS || ageNanos > REST * tookNanos;
-    return old ? NEEDED : UNLESS_WORSE;
+    boolean expired = durationNanos <= CHEAP_NANOS || ageNanos > MAX_AGE_FACTOR * durationNanos;
+    return expired ? RECOMPUTE : REUSE_UNLESS_WORSE;
   }
 }

@@ -1,9 +1,9 @@
 package io.kintsugi.catalog.bucket;
 
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.contract.catalog.CatalogContract.BucketStanding;
-import io.kintsugi.contract.catalog.CatalogContract.GetStanding;
-import io.kintsugi.contract.catalog.CatalogContract.Standing;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -104,7 +104,7 @@ public final class DurabilityReportQuery {
 
   /// Finds, per bucket, the unreachable origins with shards that are not already known to be
   /// damaged.
-  private static final String AWAY =
+  private static final String UNREACHABLE_ORIGINS =
       """
       SELECT b.name, array_agg(DISTINCT l.origin_id ORDER BY l.origin_id) AS origins
         FROM location l JOIN segment s USING (write_id)
@@ -121,17 +121,17 @@ public final class DurabilityReportQuery {
        GROUP BY b.name
       """;
 
-  private static final String WEAKEST =
+  private static final String MIN_TASK_REDUNDANCY =
       "SELECT min(redundancy) FROM heal_task WHERE state = 'open' AND completed IS NULL";
 
-  private static final long ORIGINS_MILLIS = 5_000;
+  private static final long LIST_ORIGINS_TIMEOUT_MILLIS = 5_000;
 
   private final Database db;
   private final RuntimeEnvironment env;
-  private @Nullable Counting last;
+  private @Nullable Computation latest;
 
   /// The last successful computation; cleared when the set of readable origins changes.
-  private @Nullable Counting whole;
+  private @Nullable Computation lastSuccessful;
 
   public DurabilityReportQuery(Database db, RuntimeEnvironment env) {
     this.db = db;
@@ -139,96 +139,98 @@ public final class DurabilityReportQuery {
   }
 
   /// A running or finished report query and the origins that were readable when it started.
-  private static final class Counting {
-    final List<OriginState> present;
-    final long beganNanos;
-    Future<Standing> outcome = Future.failedFuture("Not started");
-    long tookNanos = -1;
+  private static final class Computation {
+    final List<OriginState> readableOrigins;
+    final long startNanos;
+    Future<DurabilityReport> report = Future.failedFuture("Not started");
+    long durationNanos = -1;
 
-    Counting(List<OriginState> present, long beganNanos) {
-      this.present = present;
-      this.beganNanos = beganNanos;
+    Computation(List<OriginState> readableOrigins, long startNanos) {
+      this.readableOrigins = readableOrigins;
+      this.startNanos = startNanos;
     }
   }
 
   /// Returns the report for the currently readable origins. An expensive report is reused while
   /// those origins are unchanged and no heal task shows lower redundancy than its weakest bucket.
-  public Future<Standing> get(GetStanding request) {
+  public Future<DurabilityReport> get(GetDurability request) {
     return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins(), ORIGINS_MILLIS)
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins(), LIST_ORIGINS_TIMEOUT_MILLIS)
         .compose(origins -> {
-          var present = present(origins);
-          var counted = last;
-          if (counted == null || !names(counted.present).equals(names(present))) {
-            whole = null;
-            return count(present);
+          var readableOrigins = filterReadable(origins);
+          var cached = latest;
+          if (cached == null
+              || !identities(cached.readableOrigins).equals(identities(readableOrigins))) {
+            lastSuccessful = null;
+            return compute(readableOrigins);
           }
-          var recount =
-              counted.outcome.failed()
-                  ? DurabilityRefreshDecision.NEEDED
+          var decision =
+              cached.report.failed()
+                  ? DurabilityRefreshDecision.RECOMPUTE
                   : DurabilityRefreshDecision.decide(
-                      env.nanos() - counted.beganNanos, counted.tookNanos);
-          return switch (recount) {
-            case NEEDED -> meanwhile(count(present));
-            case JOIN -> meanwhile(counted.outcome);
-            case UNLESS_WORSE ->
-                isWorse(counted.outcome.result())
-                    .compose(worse -> worse ? count(present) : counted.outcome);
+                      env.nanos() - cached.startNanos, cached.durationNanos);
+          return switch (decision) {
+            case RECOMPUTE -> usePreviousIfSlow(compute(readableOrigins));
+            case JOIN_RUNNING -> usePreviousIfSlow(cached.report);
+            case REUSE_UNLESS_WORSE ->
+                hasRedundancyDropped(cached.report.result())
+                    .compose(worse -> worse ? compute(readableOrigins) : cached.report);
           };
         });
   }
 
-  private Future<Standing> meanwhile(Future<Standing> running) {
-    var before = whole;
-    return before == null || before.tookNanos < DurabilityRefreshDecision.LONG_NANOS
+  private Future<DurabilityReport> usePreviousIfSlow(Future<DurabilityReport> running) {
+    var previous = lastSuccessful;
+    return previous == null || previous.durationNanos < DurabilityRefreshDecision.SLOW_NANOS
         ? running
-        : isWorse(before.outcome.result()).compose(worse -> worse ? running : before.outcome);
+        : hasRedundancyDropped(previous.report.result())
+            .compose(worse -> worse ? running : previous.report);
   }
 
-  private Future<Boolean> isWorse(Standing counted) {
-    return db.query(WEAKEST)
+  private Future<Boolean> hasRedundancyDropped(DurabilityReport cached) {
+    return db.query(MIN_TASK_REDUNDANCY)
         .map(rows -> {
-          var weakest = rows.iterator().next().getInteger(0);
-          return weakest != null && weakest < weakest(counted);
+          var minRedundancy = rows.iterator().next().getInteger(0);
+          return minRedundancy != null && minRedundancy < minRedundancy(cached);
         });
   }
 
-  private static int weakest(Standing standing) {
-    return standing.buckets().stream()
-        .mapToInt(BucketStanding::survivesLosses)
+  private static int minRedundancy(DurabilityReport report) {
+    return report.buckets().stream()
+        .mapToInt(BucketDurability::survivesLosses)
         .min()
         .orElse(Integer.MAX_VALUE);
   }
 
-  private Future<Standing> count(List<OriginState> present) {
-    var counting = new Counting(present, env.nanos());
-    last = counting;
-    Object origins = present.stream().map(OriginState::id).toArray(String[]::new);
-    var domains = present.stream().map(OriginState::domain).toArray(String[]::new);
-    boolean apart = new HashSet<>(List.of(domains)).size() == domains.length;
-    var rows = apart ? db.query(SQL, origins) : db.query(SQL_BY_DOMAIN, origins, domains);
-    var away = db.query(AWAY, origins);
-    var at = env.clock().instant();
-    counting.outcome =
-        Future.all(rows, away)
-            .map(_ -> standing(rows.result(), away.result(), at))
-            .onComplete(done -> {
-              counting.tookNanos = env.nanos() - counting.beganNanos;
-              if (done.succeeded() && last == counting) {
-                whole = counting;
+  private Future<DurabilityReport> compute(List<OriginState> readableOrigins) {
+    var computation = new Computation(readableOrigins, env.nanos());
+    latest = computation;
+    Object origins = readableOrigins.stream().map(OriginState::id).toArray(String[]::new);
+    var domains = readableOrigins.stream().map(OriginState::domain).toArray(String[]::new);
+    boolean distinctDomains = new HashSet<>(List.of(domains)).size() == domains.length;
+    var rows = distinctDomains ? db.query(SQL, origins) : db.query(SQL_BY_DOMAIN, origins, domains);
+    var unreachable = db.query(UNREACHABLE_ORIGINS, origins);
+    var computedAt = env.clock().instant();
+    computation.report =
+        Future.all(rows, unreachable)
+            .map(_ -> toReport(rows.result(), unreachable.result(), computedAt))
+            .onComplete(result -> {
+              computation.durationNanos = env.nanos() - computation.startNanos;
+              if (result.succeeded() && latest == computation) {
+                lastSuccessful = computation;
               }
             });
-    return counting.outcome;
+    return computation.report;
   }
 
-  private static List<OriginState> present(Origins origins) {
+  private static List<OriginState> filterReadable(Origins origins) {
     return origins.origins().stream()
         .filter(origin -> origin.marker().equals("ours") && isReadable(origin.health()))
         .toList();
   }
 
   /// An origin's identity changes when it is replaced or moved to another failure domain.
-  private static Set<String> names(List<OriginState> origins) {
+  private static Set<String> identities(List<OriginState> origins) {
     return origins.stream()
         .map(origin -> origin.id() + "/" + origin.incarnation() + "/" + origin.domain())
         .collect(Collectors.toSet());
@@ -239,16 +241,16 @@ public final class DurabilityReportQuery {
   }
 
   /// Accumulates a bucket's result rows, of which there is one per redundancy level.
-  private static final class Sum {
+  private static final class BucketTotals {
     final ErasureLayout layout;
-    final Map<String, Long> bySpare = new HashMap<>();
+    final Map<String, Long> objectsByRedundancy = new HashMap<>();
     long objects;
     long bytes;
     long unverified;
-    int weakest = Integer.MAX_VALUE;
-    Instant oldest = Instant.MAX;
+    int minRedundancy = Integer.MAX_VALUE;
+    Instant oldestVerified = Instant.MAX;
 
-    Sum(ErasureLayout layout) {
+    BucketTotals(ErasureLayout layout) {
       this.layout = layout;
     }
 
@@ -258,50 +260,51 @@ public final class DurabilityReportQuery {
         return;
       }
       // An object without segments is unreadable.
-      int spare = row.getInteger("spare") == null ? -1 : Math.max(-1, row.getInteger("spare"));
+      int redundancy = row.getInteger("spare") == null ? -1 : Math.max(-1, row.getInteger("spare"));
       objects += count;
       bytes += row.getLong("bytes");
       unverified += row.getLong("unverified");
-      weakest = Math.min(weakest, spare);
-      bySpare.merge(String.valueOf(spare), count, Long::sum);
+      minRedundancy = Math.min(minRedundancy, redundancy);
+      objectsByRedundancy.merge(String.valueOf(redundancy), count, Long::sum);
       var verified = row.getOffsetDateTime("verified");
-      if (verified != null && verified.toInstant().isBefore(oldest)) {
-        oldest = verified.toInstant();
+      if (verified != null && verified.toInstant().isBefore(oldestVerified)) {
+        oldestVerified = verified.toInstant();
       }
     }
 
-    BucketStanding standing(String name, List<String> away) {
+    BucketDurability toDurability(String name, List<String> unreachable) {
       boolean verified = objects > 0 && unverified == 0;
-      return new BucketStanding(
+      return new BucketDurability(
           name,
           layout,
           objects,
           bytes,
-          objects == 0 ? layout.m() : weakest,
-          bySpare,
-          verified ? oldest : null,
-          away);
+          objects == 0 ? layout.m() : minRedundancy,
+          objectsByRedundancy,
+          verified ? oldestVerified : null,
+          unreachable);
     }
   }
 
-  private static Standing standing(RowSet<Row> rows, RowSet<Row> absences, Instant now) {
-    var away = new HashMap<String, List<String>>();
-    absences.forEach(
-        row -> away.put(row.getString("name"), List.of(row.getArrayOfStrings("origins"))));
-    var sums = new TreeMap<String, Sum>();
+  private static DurabilityReport toReport(
+      RowSet<Row> rows, RowSet<Row> unreachableRows, Instant now) {
+    var unreachable = new HashMap<String, List<String>>();
+    unreachableRows.forEach(
+        row -> unreachable.put(row.getString("name"), List.of(row.getArrayOfStrings("origins"))));
+    var totals = new TreeMap<String, BucketTotals>();
     for (var row : rows) {
       var layout = new ErasureLayout(row.getInteger("k"), row.getInteger("m"));
-      sums.computeIfAbsent(row.getString("name"), _ -> new Sum(layout)).add(row);
+      totals.computeIfAbsent(row.getString("name"), _ -> new BucketTotals(layout)).add(row);
     }
-    var buckets = new ArrayList<BucketStanding>();
+    var buckets = new ArrayList<BucketDurability>();
     long objects = 0;
     long bytes = 0;
-    for (var sum : sums.entrySet()) {
-      var name = sum.getKey();
-      buckets.add(sum.getValue().standing(name, away.getOrDefault(name, List.of())));
-      objects += sum.getValue().objects;
-      bytes += sum.getValue().bytes;
+    for (var entry : totals.entrySet()) {
+      var name = entry.getKey();
+      buckets.add(entry.getValue().toDurability(name, unreachable.getOrDefault(name, List.of())));
+      objects += entry.getValue().objects;
+      bytes += entry.getValue().bytes;
     }
-    return new Standing(buckets, objects, bytes, now);
+    return new DurabilityReport(buckets, objects, bytes, now);
   }
 }

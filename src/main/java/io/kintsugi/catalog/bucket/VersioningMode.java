@@ -1,7 +1,7 @@
 package io.kintsugi.catalog.bucket;
 
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.catalog.object.CommitDecision.Head;
+import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.core.Pure;
 import java.util.List;
 import java.util.UUID;
@@ -20,43 +20,44 @@ public enum VersioningMode {
   /// The S3 id of the *null version*, which is written while versioning is off or suspended.
   public static final String NULL_ID = "null";
 
-  private final @Nullable String word;
+  private final @Nullable String status;
 
-  VersioningMode(@Nullable String word) {
-    this.word = word;
+  VersioningMode(@Nullable String status) {
+    this.status = status;
   }
 
   /// The effect of a new version on the existing versions of its key.
   ///
   /// @param nullVersion whether the new version is the null version
   /// @param superseded the version that is retained as noncurrent
-  public record Succession(boolean nullVersion, @Nullable UUID past, List<UUID> dead) {
-    public Succession {
-      dead = List.copyOf(dead);
+  public record VersionTransition(
+      boolean nullVersion, @Nullable UUID superseded, List<UUID> deleted) {
+    public VersionTransition {
+      deleted = List.copyOf(deleted);
     }
   }
 
-  public static VersioningMode of(@Nullable String word) {
+  public static VersioningMode fromStatus(@Nullable String status) {
     for (var versioning : values()) {
-      if (versioning.word != null && versioning.word.equals(word)) {
+      if (versioning.status != null && versioning.status.equals(status)) {
         return versioning;
       }
     }
     return NEVER;
   }
 
-  static void requireWord(@Nullable String word) {
-    if (word != null && of(word) == NEVER) {
+  static void requireValidStatus(@Nullable String status) {
+    if (status != null && fromStatus(status) == NEVER) {
       throw SqlIds.invalid("versioning must be one of [Enabled, Suspended]");
     }
   }
 
   /// Returns the version id shown to clients, or null if the bucket is unversioned.
   public @Nullable String publicId(UUID versionId, boolean nullVersion) {
-    return this == NEVER ? null : anyId(versionId, nullVersion);
+    return this == NEVER ? null : formatId(versionId, nullVersion);
   }
 
-  public static String anyId(UUID versionId, boolean nullVersion) {
+  public static String formatId(UUID versionId, boolean nullVersion) {
     return nullVersion ? NULL_ID : SqlIds.hex(versionId);
   }
 
@@ -64,16 +65,17 @@ public enum VersioningMode {
   ///
   /// @param head the current version
   /// @param noncurrentNull the key's null version if it exists and is not current
-  public Succession succeed(@Nullable Head head, @Nullable Head pastNull) {
+  public VersionTransition transition(
+      @Nullable VersionRef head, @Nullable VersionRef noncurrentNull) {
     if (this == ENABLED) {
-      return new Succession(false, head == null ? null : head.versionId(), List.of());
+      return new VersionTransition(false, head == null ? null : head.versionId(), List.of());
     }
     if (head != null && head.nullVersion()) {
-      return new Succession(true, null, List.of(head.versionId()));
+      return new VersionTransition(true, null, List.of(head.versionId()));
     }
-    return new Succession(
+    return new VersionTransition(
         true,
         head == null ? null : head.versionId(),
-        pastNull == null ? List.of() : List.of(pastNull.versionId()));
+        noncurrentNull == null ? List.of() : List.of(noncurrentNull.versionId()));
   }
 }

@@ -4,8 +4,8 @@ import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
-import io.kintsugi.contract.catalog.CatalogJournalContract.GuardState;
-import io.kintsugi.contract.catalog.CatalogJournalContract.SetGuard;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -25,83 +25,88 @@ public final class CatalogFence {
 
   private final Database db;
   private final RuntimeEnvironment env;
-  private final CatalogRollbackDetector progress;
-  private GuardState state;
+  private final CatalogRollbackDetector rollbackDetector;
+  private FenceState state;
 
   /// @param startFenced whether the journal will compare the catalog with the origins and unfence
-  ///     it
+  ///   it
   public CatalogFence(
-      Database db, RuntimeEnvironment env, CatalogRollbackDetector progress, boolean guarded) {
+      Database db,
+      RuntimeEnvironment env,
+      CatalogRollbackDetector rollbackDetector,
+      boolean startFenced) {
     this.db = db;
     this.env = env;
-    this.progress = progress;
+    this.rollbackDetector = rollbackDetector;
     state =
-        guarded
-            ? new GuardState("unexamined", "it has not been compared with the origins yet")
-            : new GuardState("free", null);
+        startFenced
+            ? new FenceState("unexamined", "it has not been compared with the origins yet")
+            : new FenceState("free", null);
   }
 
-  public GuardState state() {
-    var older = progress.older();
-    return older == null ? state : new GuardState("behind", older);
+  public FenceState state() {
+    var rollbackReason = rollbackDetector.rollbackReason();
+    return rollbackReason == null ? state : new FenceState("behind", rollbackReason);
   }
 
   /// Throws UNAVAILABLE if the catalog is fenced.
-  public void require() {
-    var now = state();
-    if (!now.isFree()) {
+  public void requireUnfenced() {
+    var current = state();
+    if (!current.isUnfenced()) {
       throw new KintsugiException(
           FailureCode.UNAVAILABLE,
-          "The catalog is fenced (" + now.code() + "): " + now.reason(),
-          Map.of("what", "catalog", "code", now.code(), "hint", hint(now.code())));
+          "The catalog is fenced (" + current.code() + "): " + current.reason(),
+          Map.of("what", "catalog", "code", current.code(), "hint", recoveryHint(current.code())));
     }
   }
 
   /// Throws CONFLICT unless the catalog is fenced, which protects a live catalog from a rebuild.
-  public void requireHeld() {
-    if (state.isFree()) {
+  public void requireFenced() {
+    if (state.isUnfenced()) {
       throw SqlIds.conflict("catalog", "Cannot rebuild the catalog while it is in use");
     }
   }
 
-  private static String hint(String code) {
+  private static String recoveryHint(String code) {
     return switch (code) {
       case "unexamined" -> "The node is starting. Try again shortly.";
       case "other-cluster" -> "Restore this cluster's database, or remove the wrong one.";
       case "forked" ->
-          "Run 'bin/kintsugi rebuild-catalog --from-empty' to discard this catalog and rebuild it from the origins.";
+          "Run 'bin/kintsugi rebuild-catalog --from-empty' to discard this catalog and rebuild it"
+              + " from the origins.";
       default ->
-          "Run 'bin/kintsugi rebuild-catalog' to restore it from the origins; add --dry-run for a preview.";
+          "Run 'bin/kintsugi rebuild-catalog' to restore it from the origins; add --dry-run for a"
+              + " preview.";
     };
   }
 
-  public Future<GuardState> set(SetGuard request) {
+  public Future<FenceState> set(SetFence request) {
     if (!CODES.contains(request.code())) {
       throw SqlIds.invalid("Unknown fence state: " + request.code());
     }
-    progress.end();
-    var id = request.clusterId();
-    Future<?> adopted = id == null ? Future.succeededFuture() : adopt(id);
+    rollbackDetector.disable();
+    var clusterId = request.clusterId();
+    Future<?> adopted = clusterId == null ? Future.succeededFuture() : adoptClusterId(clusterId);
     return adopted.map(_ -> {
-      var next = new GuardState(request.code(), request.reason());
-      if (next.isFree()) {
-        progress.begin();
+      var next = new FenceState(request.code(), request.reason());
+      if (next.isUnfenced()) {
+        rollbackDetector.enable();
       }
       if (!next.equals(state)) {
         state = next;
-        if (next.isFree()) {
+        if (next.isUnfenced()) {
           LOG.info("Catalog unfenced");
         } else {
           LOG.error("Catalog fenced code={} reason={}", next.code(), next.reason());
         }
-        env.bus().publish(CatalogJournalContract.GUARD_MOVED, next);
+        env.bus().publish(CatalogJournalContract.FENCE_CHANGED, next);
       }
       return state;
     });
   }
 
   /// Only a catalog with no changes can adopt another cluster id.
-  private Future<?> adopt(String clusterId) {
+  private Future<?> adoptClusterId(String clusterId) {
     return db.query(
             "UPDATE cluster SET cluster_id = $1"
                 + " WHERE cluster_id = $1 OR (SELECT seq FROM clock) = 0",

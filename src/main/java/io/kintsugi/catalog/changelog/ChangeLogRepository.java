@@ -4,11 +4,11 @@ import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.JournalContract;
-import io.kintsugi.contract.JournalContract.Reach;
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.JournalContract.SyncJournal;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
-import io.kintsugi.contract.catalog.CatalogJournalContract.ChangesMade;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ChangesAvailable;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
@@ -30,10 +30,10 @@ import org.slf4j.LoggerFactory;
 /// Serves the change log to the journal, and notifies or waits for the journal after a change.
 public final class ChangeLogRepository {
   private static final Logger LOG = LoggerFactory.getLogger(ChangeLogRepository.class);
-  private static final int MAX = 10_000;
+  private static final int MAX_PAGE_SIZE = 10_000;
 
   /// Changes within this window share one notification. They are journaled within a second.
-  private static final Duration HINT_DELAY = Duration.ofMillis(200);
+  private static final Duration NOTIFY_DELAY = Duration.ofMillis(200);
 
   private static final String STATE =
       "SELECT c.cluster_id, k.seq, (SELECT coalesce(min(h.seq), k.seq + 1) FROM change h),"
@@ -45,25 +45,25 @@ public final class ChangeLogRepository {
 
   private final Database db;
   private final RuntimeEnvironment env;
-  private final CatalogFence guard;
-  private final CatalogRollbackDetector progress;
-  private final boolean journalled;
-  private boolean hinting;
+  private final CatalogFence fence;
+  private final CatalogRollbackDetector rollbackDetector;
+  private final boolean journalEnabled;
+  private boolean notificationScheduled;
 
   public ChangeLogRepository(
       Database db,
       RuntimeEnvironment env,
-      CatalogFence guard,
-      CatalogRollbackDetector progress,
-      boolean journalled) {
+      CatalogFence fence,
+      CatalogRollbackDetector rollbackDetector,
+      boolean journalEnabled) {
     this.db = db;
     this.env = env;
-    this.guard = guard;
-    this.progress = progress;
-    this.journalled = journalled;
+    this.fence = fence;
+    this.rollbackDetector = rollbackDetector;
+    this.journalEnabled = journalEnabled;
   }
 
-  public Future<JournalState> state(GetJournalState request) {
+  public Future<JournalState> getState(GetJournalState request) {
     return db.query(STATE)
         .map(rows -> {
           var row = rows.iterator().next();
@@ -73,56 +73,57 @@ public final class ChangeLogRepository {
               row.getLong(2),
               row.getInteger(3),
               row.getBoolean(4),
-              guard.state());
+              fence.state());
         });
   }
 
-  public Future<CatalogJournalContract.Changes> read(ReadChanges request) {
-    if (request.max() < 1 || request.max() > MAX || request.bytesMax() < 1) {
-      throw SqlIds.invalid("max must be 1 to " + MAX);
+  public Future<CatalogJournalContract.ChangePage> read(ReadChanges request) {
+    if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
+      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
     // The cursor proves that this sequence number was once committed.
-    progress.made(request.afterSeq(), progress.known());
+    rollbackDetector.recordCommit(request.afterSeq(), rollbackDetector.watermark());
     return db.query(READ, request.afterSeq(), request.max() + 1L)
-        .compose(rows -> rows.size() == 0 ? end() : Future.succeededFuture(page(request, rows)));
+        .compose(rows ->
+            rows.size() == 0 ? verifyEndOfLog() : Future.succeededFuture(toPage(request, rows)));
   }
 
   /// Returns an empty page after checking that a rollback is not the reason it is empty.
-  private Future<CatalogJournalContract.Changes> end() {
-    var known = progress.known();
+  private Future<CatalogJournalContract.ChangePage> verifyEndOfLog() {
+    var watermark = rollbackDetector.watermark();
     return db.query("SELECT seq FROM clock")
         .map(rows -> {
-          progress.met(rows.iterator().next().getLong(0), known);
-          progress.requireCurrent();
-          return new CatalogJournalContract.Changes(List.of(), false);
+          rollbackDetector.checkDatabaseSeq(rows.iterator().next().getLong(0), watermark);
+          rollbackDetector.requireNoRollback();
+          return new CatalogJournalContract.ChangePage(List.of(), false);
         });
   }
 
-  private static CatalogJournalContract.Changes page(ReadChanges request, RowSet<Row> rows) {
+  private static CatalogJournalContract.ChangePage toPage(ReadChanges request, RowSet<Row> rows) {
     var changes = new ArrayList<Change>();
     long bytes = 0;
     for (var row : rows) {
       var body = row.getString(3);
       if (changes.size() == request.max()
-          || (bytes + body.length() > request.bytesMax() && !changes.isEmpty())) {
-        return new CatalogJournalContract.Changes(changes, true);
+          || (bytes + body.length() > request.maxBytes() && !changes.isEmpty())) {
+        return new CatalogJournalContract.ChangePage(changes, true);
       }
       bytes += body.length();
       changes.add(
           new Change(row.getLong(0), row.getString(1), row.getOffsetDateTime(2).toInstant(), body));
     }
-    return new CatalogJournalContract.Changes(changes, false);
+    return new CatalogJournalContract.ChangePage(changes, false);
   }
 
   /// Schedules a notification to the journal and returns `response` unchanged.
-  public <A> A hinted(A response) {
-    if (journalled && !hinting) {
-      hinting = true;
+  public <A> A notifyJournal(A response) {
+    if (journalEnabled && !notificationScheduled) {
+      notificationScheduled = true;
       env.after(
-          HINT_DELAY,
+          NOTIFY_DELAY,
           () -> {
-            hinting = false;
-            env.bus().publish(CatalogJournalContract.CHANGES_MADE, new ChangesMade());
+            notificationScheduled = false;
+            env.bus().publish(CatalogJournalContract.CHANGES_AVAILABLE, new ChangesAvailable());
           });
     }
     return response;
@@ -130,25 +131,26 @@ public final class ChangeLogRepository {
 
   /// Propagates a commit rejection only after it is journaled. Otherwise a rebuild could import the
   /// rejected write's shards as a version.
-  public Future<Committed> refused(Throwable cause) {
+  public Future<CommitResult> failAfterJournal(Throwable cause) {
     var failure = KintsugiException.from(cause);
     return switch (failure.code()) {
       case PRECONDITION_FAILED, CONFLICT, NOT_FOUND ->
-          reached(new EmptyResponse()).compose(_ -> Future.<Committed>failedFuture(failure));
+          awaitJournal(new EmptyResponse())
+              .compose(_ -> Future.<CommitResult>failedFuture(failure));
       default -> Future.failedFuture(failure);
     };
   }
 
   /// Returns `response` once all committed changes are journaled on enough origins, or fails with
   /// TIMEOUT.
-  public <A> Future<A> reached(A response) {
-    if (!journalled) {
+  public <A> Future<A> awaitJournal(A response) {
+    if (!journalEnabled) {
       return Future.succeededFuture(response);
     }
     return env.bus()
-        .request(JournalContract.REACH, new Reach())
+        .request(JournalContract.SYNC, new SyncJournal())
         .map(_ -> {
-          CrashPoint.JOURNAL_REACHED.pass();
+          CrashPoint.JOURNAL_REACHED.hit();
           return response;
         })
         .recover(cause -> {
@@ -157,7 +159,9 @@ public final class ChangeLogRepository {
           return Future.failedFuture(
               new KintsugiException(
                   FailureCode.TIMEOUT,
-                  "The change is committed to the catalog but not yet journaled on the origins (" + failure.text() + "). Retry the request.",
+                  "The change is committed to the catalog but not yet journaled on the origins ("
+                      + failure.text()
+                      + "). Retry the request.",
                   Map.of("what", "journal")));
         });
   }

@@ -42,7 +42,7 @@ public final class ChangeSequencer {
       SELECT base FROM tick
       """;
 
-  private static final String SQL_WITH_DEATHS =
+  private static final String SQL_WITH_DELETIONS =
       SQL.replace(
           ")\nSELECT base",
           """
@@ -56,7 +56,7 @@ public final class ChangeSequencer {
 
   private final UnnestParameters changes =
       new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT);
-  private final UnnestParameters births =
+  private final UnnestParameters newVersions =
       new UnnestParameters(
           UnnestParameters.Type.ID,
           UnnestParameters.Type.INT,
@@ -72,12 +72,12 @@ public final class ChangeSequencer {
           UnnestParameters.Type.BOOL,
           UnnestParameters.Type.BOOL,
           UnnestParameters.Type.INT);
-  private final UnnestParameters deaths =
+  private final UnnestParameters deletedVersions =
       new UnnestParameters(UnnestParameters.Type.ID, UnnestParameters.Type.INT);
-  private boolean written;
+  private boolean dataWritten;
 
   /// A version or delete marker to insert.
-  public record Birth(
+  public record NewVersion(
       UUID versionId,
       int bucketId,
       String key,
@@ -89,38 +89,40 @@ public final class ChangeSequencer {
 
   /// Adds a change and returns its 1-based position. Versions added or deleted next get its
   /// sequence number.
-  public int change(String kind, Record body) {
-    changes.add(kind, JsonCodec.text(body));
+  public int addChange(String kind, Record body) {
+    changes.add(kind, JsonCodec.encodeToString(body));
     return changes.size();
   }
 
-  public void birth(Birth birth) {
-    written |= !birth.marker();
-    var info = birth.info();
-    births.add(
-        birth.versionId(),
-        birth.bucketId(),
-        birth.key(),
+  public void addVersion(NewVersion newVersion) {
+    dataWritten |= !newVersion.marker();
+    var info = newVersion.info();
+    newVersions.add(
+        newVersion.versionId(),
+        newVersion.bucketId(),
+        newVersion.key(),
         info.sizeBytes(),
         info.etag(),
         info.contentType(),
-        canonical(info.headers()),
-        canonical(info.metadata()),
+        toSortedJson(info.headers()),
+        toSortedJson(info.metadata()),
         info.created().atOffset(ZoneOffset.UTC),
-        birth.segments(),
-        birth.partSizes().stream().map(String::valueOf).collect(Collectors.joining(",", "{", "}")),
-        birth.marker(),
-        birth.nullVersion(),
+        newVersion.segments(),
+        newVersion.partSizes().stream()
+            .map(String::valueOf)
+            .collect(Collectors.joining(",", "{", "}")),
+        newVersion.marker(),
+        newVersion.nullVersion(),
         changes.size());
   }
 
-  public void death(UUID versionId) {
-    deaths.add(versionId, changes.size());
+  public void deleteVersion(UUID versionId) {
+    deletedVersions.add(versionId, changes.size());
   }
 
   /// Marks the catalog as containing data, for changes that add segments but no version.
-  public void segmentsWritten() {
-    written = true;
+  public void markDataWritten() {
+    dataWritten = true;
   }
 
   public boolean isEmpty() {
@@ -128,18 +130,18 @@ public final class ChangeSequencer {
   }
 
   /// Writes the changes and returns the sequence number that precedes the first one.
-  public Future<Long> take(SqlConnection connection) {
-    var values = births.values(changes.values(changes.size(), written));
+  public Future<Long> append(SqlConnection connection) {
+    var values = newVersions.values(changes.values(changes.size(), dataWritten));
     var rows =
-        deaths.isEmpty()
+        deletedVersions.isEmpty()
             ? Database.run(connection, SQL, values)
-            : Database.run(connection, SQL_WITH_DEATHS, deaths.values(values));
-    return rows.map(found -> found.iterator().next().getLong(0));
+            : Database.run(connection, SQL_WITH_DELETIONS, deletedVersions.values(values));
+    return rows.map(result -> result.iterator().next().getLong(0));
   }
 
-  public static String canonical(java.util.Map<String, String> texts) {
+  public static String toSortedJson(java.util.Map<String, String> entries) {
     var json = new JsonObject();
-    texts.entrySet().stream()
+    entries.entrySet().stream()
         .sorted(Comparator.comparing(java.util.Map.Entry::getKey))
         .forEach(entry -> json.put(entry.getKey(), entry.getValue()));
     return json.encode();

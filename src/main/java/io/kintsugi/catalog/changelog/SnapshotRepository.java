@@ -3,13 +3,13 @@ package io.kintsugi.catalog.changelog;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.recovery.CatalogRebuildRepository;
-import io.kintsugi.contract.catalog.CatalogJournalContract.ForgetChanges;
+import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
-import io.kintsugi.contract.catalog.CatalogJournalContract.MakeSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
-import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotMade;
+import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotCreated;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -42,18 +42,18 @@ public final class SnapshotRepository {
           "tree_deed",
           "collected");
 
-  private static final int PAGE_MAX = 10_000;
+  private static final int MAX_PAGE_SIZE = 10_000;
 
   /// Limits the duration of one statement, so that a large table does not trigger the idle timeout.
-  private static final int BLOCKS_AT_ONCE = 2048;
+  private static final int COPY_BATCH_BLOCKS = 2048;
 
-  private static final int CHANGES_AT_ONCE = 10_000;
+  private static final int DELETE_BATCH_SIZE = 10_000;
 
-  private static final String BLOCKS =
+  private static final String COUNT_BLOCKS =
       "SELECT pg_relation_size($1::text::regclass)" + " / current_setting('block_size')::bigint";
 
   /// Deletes from the start of the log, so that the remainder has no gap.
-  private static final String FORGET =
+  private static final String DELETE_OLDEST_CHANGES =
       "DELETE FROM change WHERE seq <= least($1, (SELECT min(seq) FROM change) + $2)";
 
   /// Lists the columns of the snapshot row `$2`: all of them, and those that table `$1` lacks.
@@ -67,47 +67,47 @@ public final class SnapshotRepository {
       """;
 
   private final Database db;
-  private final CatalogFence guard;
+  private final CatalogFence fence;
 
-  public SnapshotRepository(Database db, CatalogFence guard) {
+  public SnapshotRepository(Database db, CatalogFence fence) {
     this.db = db;
-    this.guard = guard;
+    this.fence = fence;
   }
 
   /// Copies the tables under repeatable read, so that the rows match the returned sequence number.
-  public Future<SnapshotMade> make(MakeSnapshot request) {
-    return db.unchanging()
-        .tx(tx ->
+  public Future<SnapshotCreated> create(CreateSnapshot request) {
+    return db.withRepeatableRead()
+        .inTransaction(tx ->
             Database.run(tx, "TRUNCATE snapshot_row")
                 .compose(_ -> Database.run(tx, "SELECT seq FROM clock"))
                 .compose(rows -> {
                   long seq = rows.iterator().next().getLong(0);
                   var copied = Future.succeededFuture(0L);
                   for (var table : TABLES) {
-                    copied = copied.compose(before -> copy(tx, table, before));
+                    copied = copied.compose(rowCount -> copyTable(tx, table, rowCount));
                   }
-                  return copied.map(count -> new SnapshotMade(seq, count));
+                  return copied.map(count -> new SnapshotCreated(seq, count));
                 }));
   }
 
-  private static Future<Long> copy(SqlConnection tx, String table, long before) {
-    return Database.run(tx, BLOCKS, table)
-        .compose(rows -> copy(tx, table, before, 0, rows.iterator().next().getLong(0)));
+  private static Future<Long> copyTable(SqlConnection tx, String table, long rowCount) {
+    return Database.run(tx, COUNT_BLOCKS, table)
+        .compose(rows -> copyBlocks(tx, table, rowCount, 0, rows.iterator().next().getLong(0)));
   }
 
   /// Returns the total number of rows in the snapshot so far.
-  private static Future<Long> copy(
-      SqlConnection tx, String table, long before, long block, long end) {
-    if (block >= end) {
-      return Future.succeededFuture(before);
+  private static Future<Long> copyBlocks(
+      SqlConnection tx, String table, long rowCount, long block, long endBlock) {
+    if (block >= endBlock) {
+      return Future.succeededFuture(rowCount);
     }
-    long next = block + BLOCKS_AT_ONCE;
+    long next = block + COPY_BATCH_BLOCKS;
     return Database.run(
-            tx, piece(table), before, "(%d,0)".formatted(block), "(%d,0)".formatted(next))
-        .compose(rows -> copy(tx, table, before + rows.rowCount(), next, end));
+            tx, copyStatement(table), rowCount, "(%d,0)".formatted(block), "(%d,0)".formatted(next))
+        .compose(rows -> copyBlocks(tx, table, rowCount + rows.rowCount(), next, endBlock));
   }
 
-  private static String piece(String table) {
+  private static String copyStatement(String table) {
     return "INSERT INTO snapshot_row (number, table_name, body)"
         + " SELECT $1 + row_number() OVER (), '%s', to_jsonb(r) FROM %s r".formatted(table, table)
         + " WHERE ctid >= $2::text::tid AND ctid < $3::text::tid"
@@ -115,22 +115,22 @@ public final class SnapshotRepository {
   }
 
   public Future<SnapshotPage> read(ReadSnapshot request) {
-    if (request.max() < 1 || request.max() > PAGE_MAX || request.bytesMax() < 1) {
-      throw SqlIds.invalid("max must be 1 to " + PAGE_MAX);
+    if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
+      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
     return db.query(
             "SELECT number, table_name, body::text FROM snapshot_row WHERE number > $1"
                 + " ORDER BY number LIMIT $2",
             request.after(),
             request.max() + 1L)
-        .map(found -> {
+        .map(result -> {
           var rows = new ArrayList<SnapshotRow>();
           long bytes = 0;
           long last = request.after();
-          for (var row : found) {
+          for (var row : result) {
             var body = row.getString(2);
             if (rows.size() == request.max()
-                || (bytes + body.length() > request.bytesMax() && !rows.isEmpty())) {
+                || (bytes + body.length() > request.maxBytes() && !rows.isEmpty())) {
               return new SnapshotPage(rows, last);
             }
             last = row.getLong(0);
@@ -141,19 +141,21 @@ public final class SnapshotRepository {
         });
   }
 
-  public Future<EmptyResponse> forget(ForgetChanges request) {
-    return db.tx(tx -> Database.run(tx, "TRUNCATE snapshot_row"))
-        .compose(_ -> forgetFirst(request.upToSeq()))
+  public Future<EmptyResponse> truncateChanges(TruncateChanges request) {
+    return db.inTransaction(tx -> Database.run(tx, "TRUNCATE snapshot_row"))
+        .compose(_ -> deleteChangesUpTo(request.upToSeq()))
         .map(_ -> new EmptyResponse());
   }
 
-  private Future<Void> forgetFirst(long upToSeq) {
-    return db.tx(tx -> Database.run(tx, FORGET, upToSeq, (long) CHANGES_AT_ONCE))
-        .compose(rows -> rows.rowCount() == 0 ? Future.succeededFuture() : forgetFirst(upToSeq));
+  private Future<Void> deleteChangesUpTo(long upToSeq) {
+    return db.inTransaction(
+            tx -> Database.run(tx, DELETE_OLDEST_CHANGES, upToSeq, (long) DELETE_BATCH_SIZE))
+        .compose(
+            rows -> rows.rowCount() == 0 ? Future.succeededFuture() : deleteChangesUpTo(upToSeq));
   }
 
   public Future<EmptyResponse> load(LoadSnapshot request) {
-    guard.requireHeld();
+    fence.requireFenced();
     var byTable = new LinkedHashMap<String, List<String>>();
     for (var row : request.rows()) {
       if (!TABLES.contains(row.table())) {
@@ -162,12 +164,13 @@ public final class SnapshotRepository {
       byTable.computeIfAbsent(row.table(), _ -> new ArrayList<>()).add(row.rowJson());
     }
     var seq = request.seq();
-    return db.tx(tx -> {
-      Future<?> done = Future.succeededFuture();
+    return db.inTransaction(tx -> {
+      Future<?> chain = Future.succeededFuture();
       for (var table : byTable.entrySet()) {
-        done = done.compose(_ -> load(tx, table.getKey(), table.getValue()));
+        chain = chain.compose(_ -> loadTable(tx, table.getKey(), table.getValue()));
       }
-      return (seq == null ? done : done.compose(_ -> end(tx, seq))).map(_ -> new EmptyResponse());
+      return (seq == null ? chain : chain.compose(_ -> finishLoad(tx, seq)))
+          .map(_ -> new EmptyResponse());
     });
   }
 
@@ -176,10 +179,10 @@ public final class SnapshotRepository {
   /// Columns added since the snapshot get their defaults. An unknown column is an error, because
   /// skipping it would silently lose data. A migration that drops or renames a column of one of
   /// [#TABLES] must therefore also translate older snapshot rows here.
-  private static Future<?> load(SqlConnection tx, String table, List<String> rows) {
+  private static Future<?> loadTable(SqlConnection tx, String table, List<String> rows) {
     return Database.run(tx, COLUMNS, table, rows.getFirst())
-        .compose(found -> {
-          var row = found.iterator().next();
+        .compose(result -> {
+          var row = result.iterator().next();
           var columns = row.getString(0);
           var unknown = row.getString(1);
           if (unknown != null) {
@@ -198,10 +201,10 @@ public final class SnapshotRepository {
         });
   }
 
-  private static Future<?> end(SqlConnection tx, long seq) {
+  private static Future<?> finishLoad(SqlConnection tx, long seq) {
     return Future.all(
         Database.run(tx, "UPDATE clock SET seq = $1, written = EXISTS (SELECT FROM segment)", seq),
-        Database.run(tx, CatalogRebuildRepository.SET_BUCKET_IDS),
-        Database.run(tx, CatalogRebuildRepository.SET_BRAKES));
+        Database.run(tx, CatalogRebuildRepository.RESET_BUCKET_SEQUENCE),
+        Database.run(tx, CatalogRebuildRepository.REBASE_SAFE_MODE));
   }
 }

@@ -10,12 +10,12 @@ public final class AdvisoryLocks {
   private AdvisoryLocks() {}
 
   /// Must be the first statement of a transaction that takes a shared lock on the row.
-  public static void share(SqlClient tx, String what) {
-    Database.run(tx, "SELECT pg_advisory_xact_lock_shared" + KEY, what);
+  public static void lockShared(SqlClient tx, String name) {
+    Database.run(tx, "SELECT pg_advisory_xact_lock_shared" + KEY, name);
   }
 
   /// Must be the first statement of a transaction that updates the row.
-  public static void take(SqlClient tx, String what) {
-    Database.run(tx, "SELECT pg_advisory_xact_lock" + KEY, what);
+  public static void lockExclusive(SqlClient tx, String name) {
+    Database.run(tx, "SELECT pg_advisory_xact_lock" + KEY, name);
   }
 }

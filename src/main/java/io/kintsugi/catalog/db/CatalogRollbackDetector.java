@@ -12,60 +12,63 @@ public final class CatalogRollbackDetector {
   /// The detector's state, captured before a query because responses can arrive out of order.
   ///
   /// @param generation incremented whenever detection is enabled or disabled; results from earlier
-  ///     generations are ignored
-  public record Known(long seq, long use) {}
+  ///   generations are ignored
+  public record Watermark(long seq, long generation) {}
 
-  private long use;
-  private boolean watched;
+  private long generation;
+  private boolean enabled;
   private long seq;
-  private @Nullable String older;
+  private @Nullable String rollbackReason;
 
   /// Starts detection from the database's current state.
-  public void begin() {
-    end();
-    watched = true;
+  public void enable() {
+    disable();
+    enabled = true;
   }
 
   /// Suspends detection while the catalog is fenced, since a rebuild may lower the sequence number.
-  public void end() {
-    use++;
-    watched = false;
+  public void disable() {
+    generation++;
+    enabled = false;
     seq = 0;
-    older = null;
+    rollbackReason = null;
   }
 
-  public Known known() {
-    return new Known(seq, use);
+  public Watermark watermark() {
+    return new Watermark(seq, generation);
   }
 
   /// Advances the watermark; `before` must have been captured before the commit.
-  public void made(long change, Known before) {
-    if (watched && before.use() == use) {
-      seq = Math.max(seq, change);
+  public void recordCommit(long committedSeq, Watermark before) {
+    if (enabled && before.generation() == generation) {
+      seq = Math.max(seq, committedSeq);
     }
   }
 
   /// Compares the database's last sequence number with the watermark captured before it was
   /// queried.
-  public void met(long last, Known asked) {
-    if (watched && asked.use() == use && last < asked.seq() && older == null) {
-      older =
+  public void checkDatabaseSeq(long databaseSeq, Watermark before) {
+    if (enabled
+        && before.generation() == generation
+        && databaseSeq < before.seq()
+        && rollbackReason == null) {
+      rollbackReason =
           "the database was rolled back while in use: its last change is %d, but change %d was committed"
-              .formatted(last, asked.seq());
+              .formatted(databaseSeq, before.seq());
     }
-    made(last, asked);
+    recordCommit(databaseSeq, before);
   }
 
   /// Returns a description of the detected rollback, or null if there is none.
-  public @Nullable String older() {
-    return older;
+  public @Nullable String rollbackReason() {
+    return rollbackReason;
   }
 
-  public void requireCurrent() {
-    var why = older;
-    if (why != null) {
+  public void requireNoRollback() {
+    var reason = rollbackReason;
+    if (reason != null) {
       throw KintsugiException.of(
-          FailureCode.UNAVAILABLE, "The catalog is fenced: " + why, "what", "behind");
+          FailureCode.UNAVAILABLE, "The catalog is fenced: " + reason, "what", "behind");
     }
   }
 }

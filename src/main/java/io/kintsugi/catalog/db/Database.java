@@ -24,7 +24,7 @@ import org.slf4j.LoggerFactory;
 /// must be idempotent.
 public final class Database {
   private static final Logger LOG = LoggerFactory.getLogger(Database.class);
-  private static final List<Duration> PAUSES =
+  private static final List<Duration> RETRY_DELAYS =
       List.of(Duration.ofMillis(20), Duration.ofMillis(200), Duration.ofMillis(1000));
 
   /// Forces index access. These transactions touch few rows, but before its first ANALYZE the
@@ -35,93 +35,98 @@ public final class Database {
 
   private final Pool pool;
   private final RuntimeEnvironment env;
-  private final CatalogRollbackDetector progress;
-  private final String begin;
+  private final CatalogRollbackDetector rollbackDetector;
+  private final String beginSql;
 
-  public Database(Pool pool, RuntimeEnvironment env, CatalogRollbackDetector progress) {
-    this(pool, env, progress, BEGIN);
+  public Database(Pool pool, RuntimeEnvironment env, CatalogRollbackDetector rollbackDetector) {
+    this(pool, env, rollbackDetector, BEGIN);
   }
 
   private Database(
-      Pool pool, RuntimeEnvironment env, CatalogRollbackDetector progress, String begin) {
+      Pool pool,
+      RuntimeEnvironment env,
+      CatalogRollbackDetector rollbackDetector,
+      String beginSql) {
     this.pool = pool;
     this.env = env;
-    this.progress = progress;
-    this.begin = begin;
+    this.rollbackDetector = rollbackDetector;
+    this.beginSql = beginSql;
   }
 
   /// Returns a view whose commits do not wait for the disk, for work that is redone if lost in a
   /// power failure.
-  public Database relaxed() {
-    return with("synchronous_commit = off");
+  public Database withAsyncCommit() {
+    return withSetting("synchronous_commit = off");
   }
 
   /// Returns a view that caches plans, for frequent transactions that access rows only by key.
-  public Database keyed() {
-    return with("plan_cache_mode = force_generic_plan");
+  public Database withGenericPlans() {
+    return withSetting("plan_cache_mode = force_generic_plan");
   }
 
   /// Returns a view whose transactions read from a single snapshot.
-  public Database unchanging() {
-    return with("transaction_isolation = 'repeatable read'");
+  public Database withRepeatableRead() {
+    return withSetting("transaction_isolation = 'repeatable read'");
   }
 
-  private Database with(String setting) {
-    return new Database(pool, env, progress, begin + "; SET LOCAL " + setting);
+  private Database withSetting(String setting) {
+    return new Database(pool, env, rollbackDetector, beginSql + "; SET LOCAL " + setting);
   }
 
-  public CatalogRollbackDetector progress() {
-    return progress;
+  public CatalogRollbackDetector rollbackDetector() {
+    return rollbackDetector;
   }
 
   /// Runs one idempotent statement in its own transaction.
   public Future<RowSet<Row>> query(String sql, @Nullable Object... values) {
-    return repeated(_ -> current(run(pool, sql, values)), new Attempts());
+    return withRetries(_ -> failIfRolledBack(run(pool, sql, values)), new RetryState());
   }
 
   /// Returns the segments of a version or part that overlap the inclusive byte range.
-  public Future<List<Segment>> segments(UUID owner, long first, long last) {
-    return repeated(
-        _ -> current(SegmentRowMapper.ofOwner(pool, owner, first, last)), new Attempts());
+  public Future<List<Segment>> findSegments(UUID owner, long first, long last) {
+    return withRetries(
+        _ -> failIfRolledBack(SegmentRowMapper.findByOwner(pool, owner, first, last)),
+        new RetryState());
   }
 
-  private <T> Future<T> current(Future<T> response) {
-    return response.map(told -> {
-      progress.requireCurrent();
-      return told;
+  private <T> Future<T> failIfRolledBack(Future<T> response) {
+    return response.map(result -> {
+      rollbackDetector.requireNoRollback();
+      return result;
     });
   }
 
-  public <T> Future<T> tx(Function<SqlConnection, Future<T>> work) {
-    return repeated(attempts -> attempt(work, attempts), new Attempts());
+  public <T> Future<T> inTransaction(Function<SqlConnection, Future<T>> work) {
+    return withRetries(retryState -> runTransaction(work, retryState), new RetryState());
   }
 
   /// Runs a non-idempotent transaction. It is retried once, and only after a conflict rolled it
   /// back.
-  public <T> Future<T> once(Function<SqlConnection, Future<T>> work) {
-    var attempts = new Attempts();
-    return attempt(work, attempts)
+  public <T> Future<T> inTransactionAtMostOnce(Function<SqlConnection, Future<T>> work) {
+    var retryState = new RetryState();
+    return runTransaction(work, retryState)
         .recover(cause ->
-            SqlErrorKind.of(cause) == SqlErrorKind.COLLISION && !attempts.unknown
-                ? attempt(work, attempts)
+            SqlErrorKind.classify(cause) == SqlErrorKind.TRANSACTION_CONFLICT
+                    && !retryState.commitInDoubt
+                ? runTransaction(work, retryState)
                 : Future.failedFuture(cause))
-        .recover(cause -> told(cause, attempts));
+        .recover(cause -> logAndFail(cause, retryState));
   }
 
   /// Disables cached plans for the rest of the transaction, as they may date from nearly empty
   /// tables.
-  public static void planAnew(SqlConnection tx) {
+  public static void useCustomPlans(SqlConnection tx) {
     tx.query("SET LOCAL plan_cache_mode = force_custom_plan").execute();
   }
 
   /// Enables cached plans for the rest of the transaction, which must access rows only by key.
-  public static void planOnce(SqlConnection tx) {
+  public static void useGenericPlans(SqlConnection tx) {
     tx.query("SET LOCAL plan_cache_mode = force_generic_plan").execute();
   }
 
   /// Disables bitmap scans for the rest of the transaction. With stale statistics, `ORDER BY ...
   /// LIMIT` would otherwise fetch and sort all rows.
-  public static void inOrder(SqlClient tx) {
+  public static void preferIndexOrder(SqlClient tx) {
     tx.query("SET LOCAL enable_bitmapscan = off").execute();
   }
 
@@ -129,54 +134,55 @@ public final class Database {
     return client.preparedQuery(sql).execute(Tuple.from(values));
   }
 
-  private static final class Attempts {
-    int count;
-    boolean unknown;
+  private static final class RetryState {
+    int retries;
+    boolean commitInDoubt;
   }
 
-  private <T> Future<T> repeated(Function<Attempts, Future<T>> work, Attempts attempts) {
-    return work.apply(attempts)
+  private <T> Future<T> withRetries(Function<RetryState, Future<T>> work, RetryState retryState) {
+    return work.apply(retryState)
         .recover(cause -> {
-          var trouble = SqlErrorKind.of(cause);
-          boolean again =
-              trouble == SqlErrorKind.COLLISION
-                  || trouble == SqlErrorKind.LOST
-                  || (attempts.unknown && trouble == SqlErrorKind.DOWN);
-          if (!again || attempts.count == PAUSES.size()) {
-            return told(cause, attempts);
+          var kind = SqlErrorKind.classify(cause);
+          boolean retryable =
+              kind == SqlErrorKind.TRANSACTION_CONFLICT
+                  || kind == SqlErrorKind.CONNECTION_LOST
+                  || (retryState.commitInDoubt && kind == SqlErrorKind.UNAVAILABLE);
+          if (!retryable || retryState.retries == RETRY_DELAYS.size()) {
+            return logAndFail(cause, retryState);
           }
-          return pause(attempts.count++).compose(_ -> repeated(work, attempts));
+          return backOff(retryState.retries++).compose(_ -> withRetries(work, retryState));
         });
   }
 
-  private static <T> Future<T> told(Throwable cause, Attempts attempts) {
-    var trouble = SqlErrorKind.of(cause);
-    var failure = SqlErrorKind.failure(cause, attempts.unknown);
-    if (trouble == SqlErrorKind.BUG) {
+  private static <T> Future<T> logAndFail(Throwable cause, RetryState retryState) {
+    var kind = SqlErrorKind.classify(cause);
+    var failure = SqlErrorKind.toException(cause, retryState.commitInDoubt);
+    if (kind == SqlErrorKind.INTERNAL) {
       LOG.atError().setCause(cause).addKeyValue("code", failure.code()).log("SQL statement failed");
-    } else if (trouble != SqlErrorKind.OURS) {
+    } else if (kind != SqlErrorKind.APPLICATION) {
       LOG.atWarn()
           .addKeyValue("code", failure.code())
-          .log("Database operation failed kind={} error={}", trouble, cause.getMessage());
+          .log("Database operation failed kind={} error={}", kind, cause.getMessage());
     }
     return Future.failedFuture(failure);
   }
 
-  private Future<Void> pause(int attempt) {
+  private Future<Void> backOff(int attempt) {
     Promise<Void> promise = Promise.promise();
-    var millis = PAUSES.get(attempt).toMillis();
+    var millis = RETRY_DELAYS.get(attempt).toMillis();
     env.after(Duration.ofMillis(millis + env.random().nextLong(millis)), promise::complete);
     return promise.future();
   }
 
   /// BEGIN is pipelined with the first statements to save a round trip.
-  private <T> Future<T> attempt(Function<SqlConnection, Future<T>> work, Attempts attempts) {
+  private <T> Future<T> runTransaction(
+      Function<SqlConnection, Future<T>> work, RetryState retryState) {
     return pool.getConnection()
         .compose(connection -> {
-          var begun = connection.query(begin).execute();
-          return begin(work, connection)
+          var begun = connection.query(beginSql).execute();
+          return startWork(work, connection)
               .compose(result -> begun.map(result))
-              .compose(result -> commit(connection, result, attempts))
+              .compose(result -> commit(connection, result, retryState))
               .recover(cause ->
                   connection.query("ROLLBACK").execute().transform(_ -> Future.failedFuture(cause)))
               .eventually(connection::close);
@@ -185,30 +191,31 @@ public final class Database {
 
   /// Checks for a rollback again, since one may have been detected while waiting for the
   /// connection.
-  private <T> Future<T> begin(Function<SqlConnection, Future<T>> work, SqlConnection connection) {
+  private <T> Future<T> startWork(
+      Function<SqlConnection, Future<T>> work, SqlConnection connection) {
     try {
-      progress.requireCurrent();
+      rollbackDetector.requireNoRollback();
       return work.apply(connection);
-    } catch (RuntimeException refusal) {
-      return Future.failedFuture(refusal);
+    } catch (RuntimeException failure) {
+      return Future.failedFuture(failure);
     }
   }
 
   /// The outcome is in doubt from sending COMMIT until its response arrives.
-  private static <T> Future<T> commit(SqlConnection connection, T result, Attempts attempts) {
-    attempts.unknown = true;
+  private static <T> Future<T> commit(SqlConnection connection, T result, RetryState retryState) {
+    retryState.commitInDoubt = true;
     return connection
         .query("COMMIT")
         .execute()
-        .transform(done -> {
-          if (done.succeeded()) {
-            attempts.unknown = false;
+        .transform(outcome -> {
+          if (outcome.succeeded()) {
+            retryState.commitInDoubt = false;
             return Future.succeededFuture(result);
           }
-          if (SqlErrorKind.of(done.cause()) != SqlErrorKind.LOST) {
-            attempts.unknown = false;
+          if (SqlErrorKind.classify(outcome.cause()) != SqlErrorKind.CONNECTION_LOST) {
+            retryState.commitInDoubt = false;
           }
-          return Future.failedFuture(done.cause());
+          return Future.failedFuture(outcome.cause());
         });
   }
 }

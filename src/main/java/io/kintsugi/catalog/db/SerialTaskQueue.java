@@ -8,23 +8,23 @@ import java.util.function.Supplier;
 /// Runs asynchronous tasks one at a time, in order. Commits share a queue with session renewal and
 /// closing, which their overlapping shared row locks would otherwise starve.
 public final class SerialTaskQueue {
-  private final ArrayDeque<Runnable> waiting = new ArrayDeque<>();
-  private boolean busy;
+  private final ArrayDeque<Runnable> pending = new ArrayDeque<>();
+  private boolean running;
 
-  public <T> Future<T> run(Supplier<Future<T>> work) {
+  public <T> Future<T> submit(Supplier<Future<T>> work) {
     Promise<T> promise = Promise.promise();
-    waiting.add(() ->
-        started(work)
+    pending.add(() ->
+        invoke(work)
             .onComplete(result -> {
-              busy = false;
-              next();
+              running = false;
+              runNext();
               promise.handle(result);
             }));
-    next();
+    runNext();
     return promise.future();
   }
 
-  private static <T> Future<T> started(Supplier<Future<T>> work) {
+  private static <T> Future<T> invoke(Supplier<Future<T>> work) {
     try {
       return work.get();
     } catch (RuntimeException failure) {
@@ -32,14 +32,14 @@ public final class SerialTaskQueue {
     }
   }
 
-  private void next() {
-    if (busy) {
+  private void runNext() {
+    if (running) {
       return;
     }
-    var turn = waiting.poll();
-    if (turn != null) {
-      busy = true;
-      turn.run();
+    var task = pending.poll();
+    if (task != null) {
+      running = true;
+      task.run();
     }
   }
 }

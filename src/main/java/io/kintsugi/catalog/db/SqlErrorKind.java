@@ -17,52 +17,52 @@ import org.jspecify.annotations.Nullable;
 /// is only logged.
 enum SqlErrorKind {
   /// A failure raised by catalog code.
-  OURS,
+  APPLICATION,
   /// The transaction was rolled back because of a concurrent one and can be retried.
-  COLLISION,
+  TRANSACTION_CONFLICT,
   /// The connection broke, so the statement may or may not have been executed.
-  LOST,
+  CONNECTION_LOST,
   /// The database is unreachable or rejects connections or writes.
-  DOWN,
-  DUPLICATE,
-  BUG;
+  UNAVAILABLE,
+  UNIQUE_VIOLATION,
+  INTERNAL;
 
   private static final String DISK_FULL = "53100";
   private static final String READ_ONLY = "25006";
 
-  static SqlErrorKind of(Throwable cause) {
+  static SqlErrorKind classify(Throwable cause) {
     return switch (cause) {
-      case KintsugiException _ -> OURS;
-      case TransactionConflictException _ -> COLLISION;
-      case PgException pg -> ofState(pg);
-      case ClosedConnectionException _ -> LOST;
-      case ConnectException _, NoRouteToHostException _, UnknownHostException _ -> DOWN;
-      case TimeoutException _, ConnectionPoolTooBusyException _ -> DOWN;
+      case KintsugiException _ -> APPLICATION;
+      case TransactionConflictException _ -> TRANSACTION_CONFLICT;
+      case PgException pg -> classifySqlState(pg);
+      case ClosedConnectionException _ -> CONNECTION_LOST;
+      case ConnectException _, NoRouteToHostException _, UnknownHostException _ -> UNAVAILABLE;
+      case TimeoutException _, ConnectionPoolTooBusyException _ -> UNAVAILABLE;
       // For example a connection reset, possibly after the statement was executed.
-      case IOException _ -> LOST;
+      case IOException _ -> CONNECTION_LOST;
       // The client fails pending requests with this exception.
-      case VertxException _ -> LOST;
-      default -> BUG;
+      case VertxException _ -> CONNECTION_LOST;
+      default -> INTERNAL;
     };
   }
 
-  private static SqlErrorKind ofState(PgException pg) {
+  private static SqlErrorKind classifySqlState(PgException pg) {
     @Nullable String state = pg.getSqlState();
     if (state == null || state.length() != 5) {
-      return BUG;
+      return INTERNAL;
     }
     // A fatal error ends the connection regardless of its SQLSTATE.
     boolean fatal = "FATAL".equals(pg.getSeverity()) || "PANIC".equals(pg.getSeverity());
     return switch (state) {
-      case "40001", "40P01" -> COLLISION;
-      case "23505" -> DUPLICATE;
-      case "57P01", "57P02" -> LOST;
+      case "40001", "40P01" -> TRANSACTION_CONFLICT;
+      case "23505" -> UNIQUE_VIOLATION;
+      case "57P01", "57P02" -> CONNECTION_LOST;
       // Caused by a full disk or a failover.
-      case READ_ONLY -> DOWN;
+      case READ_ONLY -> UNAVAILABLE;
       default ->
           switch (state.substring(0, 2)) {
-            case "08", "53", "57", "58", "28", "3D" -> DOWN;
-            default -> fatal ? DOWN : BUG;
+            case "08", "53", "57", "58", "28", "3D" -> UNAVAILABLE;
+            default -> fatal ? UNAVAILABLE : INTERNAL;
           };
     };
   }
@@ -70,36 +70,39 @@ enum SqlErrorKind {
   /// Converts an error to the failure returned to the caller.
   ///
   /// @param commitInDoubt whether a COMMIT was sent without receiving its result
-  static KintsugiException failure(Throwable cause, boolean unknown) {
+  static KintsugiException toException(Throwable cause, boolean commitInDoubt) {
     if (cause instanceof KintsugiException failure) {
       return failure;
     }
-    if (unknown) {
+    if (commitInDoubt) {
       return KintsugiException.of(
           FailureCode.TIMEOUT,
           "The database connection was lost during commit; the outcome is unknown");
     }
-    return switch (of(cause)) {
-      case OURS, BUG ->
-          KintsugiException.of(FailureCode.INTERNAL_ERROR, "Internal catalog error; see the server log");
-      case COLLISION ->
-          KintsugiException.of(FailureCode.UNAVAILABLE, "Too many concurrent updates to the same catalog rows. Try again.");
-      case DUPLICATE ->
+    return switch (classify(cause)) {
+      case APPLICATION, INTERNAL ->
+          KintsugiException.of(
+              FailureCode.INTERNAL_ERROR, "Internal catalog error; see the server log");
+      case TRANSACTION_CONFLICT ->
+          KintsugiException.of(
+              FailureCode.UNAVAILABLE,
+              "Too many concurrent updates to the same catalog rows. Try again.");
+      case UNIQUE_VIOLATION ->
           KintsugiException.of(
               FailureCode.CONFLICT, "A catalog entry with this id already exists", "what", "id");
-      case LOST ->
+      case CONNECTION_LOST ->
           KintsugiException.of(
               FailureCode.UNAVAILABLE, "The database connection was lost. Try again.");
-      case DOWN ->
+      case UNAVAILABLE ->
           KintsugiException.of(
               FailureCode.UNAVAILABLE,
               cause instanceof PgException pg && DISK_FULL.equals(pg.getSqlState())
                   ? "The database disk is full"
-                  : "The database is unavailable (" + why(cause) + ")");
+                  : "The database is unavailable (" + describeUnavailability(cause) + ")");
     };
   }
 
-  private static String why(Throwable cause) {
+  private static String describeUnavailability(Throwable cause) {
     return switch (cause) {
       case PgException pg when READ_ONLY.equals(pg.getSqlState()) -> "read-only mode";
       case PgException pg -> "rejected with SQLSTATE " + pg.getSqlState();

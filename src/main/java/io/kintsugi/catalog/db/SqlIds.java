@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public final class SqlIds {
   private static final HexFormat HEX = HexFormat.of();
-  private static final int KEY_BYTES_MAX = 1024;
+  private static final int MAX_KEY_BYTES = 1024;
 
   private SqlIds() {}
 
@@ -39,14 +39,14 @@ public final class SqlIds {
   }
 
   /// Returns `n` from an id of the form `<type>-<n>`, or null if it has another form.
-  public static @Nullable Long number(String word, String id) {
-    var start = word + "-";
-    if (!id.startsWith(start) || id.length() > start.length() + 18) {
+  public static @Nullable Long parseNumberedId(String type, String id) {
+    var prefix = type + "-";
+    if (!id.startsWith(prefix) || id.length() > prefix.length() + 18) {
       return null;
     }
-    var digits = id.substring(start.length());
-    boolean plain = !digits.isEmpty() && digits.chars().allMatch(c -> c >= '0' && c <= '9');
-    return plain ? (Long) Long.parseLong(digits) : null;
+    var digits = id.substring(prefix.length());
+    boolean numeric = !digits.isEmpty() && digits.chars().allMatch(c -> c >= '0' && c <= '9');
+    return numeric ? (Long) Long.parseLong(digits) : null;
   }
 
   public static void requireKey(String key) {
@@ -54,36 +54,36 @@ public final class SqlIds {
       throw invalid("The key must not be empty");
     }
     requireText("key", key);
-    if (key.getBytes(StandardCharsets.UTF_8).length > KEY_BYTES_MAX) {
-      throw invalid("The key is longer than " + KEY_BYTES_MAX + " bytes");
+    if (key.getBytes(StandardCharsets.UTF_8).length > MAX_KEY_BYTES) {
+      throw invalid("The key is longer than " + MAX_KEY_BYTES + " bytes");
     }
   }
 
-  public static void requireTexts(String what, Map<String, String> texts) {
+  public static void requireTexts(String field, Map<String, String> texts) {
     texts.forEach((name, value) -> {
-      requireText(what, name);
-      requireText(what, value);
+      requireText(field, name);
+      requireText(field, value);
     });
   }
 
   /// Rejects NUL, which PostgreSQL cannot store, and unpaired surrogates, which would silently
   /// become `?`.
-  public static void requireText(String what, @Nullable String text) {
-    if (text != null && !isSound(text)) {
-      throw invalid("Invalid " + what + ": contains a NUL character or malformed Unicode");
+  public static void requireText(String field, @Nullable String text) {
+    if (text != null && !isStorable(text)) {
+      throw invalid("Invalid " + field + ": contains a NUL character or malformed Unicode");
     }
   }
 
   /// Like [#requireText], but also rejects a JSON-escaped NUL.
-  public static void requireSound(String what, String json) {
-    requireText(what, json);
+  public static void requireStorableJson(String field, String json) {
+    requireText(field, json);
     // Remove escaped backslashes first, because they do not start an escape sequence.
     if (json.replace("\\\\", "").contains("\\u0000")) {
-      throw invalid("Invalid " + what + ": contains a NUL character");
+      throw invalid("Invalid " + field + ": contains a NUL character");
     }
   }
 
-  public static boolean isSound(String text) {
+  public static boolean isStorable(String text) {
     for (int i = 0; i < text.length(); i++) {
       char c = text.charAt(i);
       if (c == 0) {
@@ -111,7 +111,7 @@ public final class SqlIds {
     return KintsugiException.of(FailureCode.NOT_FOUND, message, "what", what);
   }
 
-  public static KintsugiException noBucket(String name) {
+  public static KintsugiException bucketNotFound(String name) {
     return notFound("bucket", "Bucket " + name + " does not exist");
   }
 

@@ -11,7 +11,7 @@ public final class SqlKeyOrder {
   public static final Comparator<String> BY_CODE_POINT = SqlKeyOrder::compare;
 
   private static final int FIRST_SURROGATE = 0xD800;
-  private static final int BEHIND_SURROGATES = 0xE000;
+  private static final int FIRST_AFTER_SURROGATES = 0xE000;
 
   private SqlKeyOrder() {}
 
@@ -31,13 +31,13 @@ public final class SqlKeyOrder {
 
   /// Returns the smallest string greater than all strings with this prefix, or null if there is
   /// none.
-  public static @Nullable String behind(String prefix) {
+  public static @Nullable String prefixUpperBound(String prefix) {
     int end = prefix.length();
     while (end > 0) {
       int last = prefix.codePointBefore(end);
       end -= Character.charCount(last);
       if (last < Character.MAX_CODE_POINT) {
-        int next = last + 1 == FIRST_SURROGATE ? BEHIND_SURROGATES : last + 1;
+        int next = last + 1 == FIRST_SURROGATE ? FIRST_AFTER_SURROGATES : last + 1;
         return prefix.substring(0, end) + Character.toString(next);
       }
     }
@@ -45,7 +45,7 @@ public final class SqlKeyOrder {
   }
 
   /// Returns the smallest key greater than `key`, given that keys contain no NUL.
-  public static String after(String key) {
+  public static String successor(String key) {
     return key + '\u0001';
   }
 }

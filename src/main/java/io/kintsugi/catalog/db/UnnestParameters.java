@@ -20,7 +20,7 @@ public final class UnnestParameters {
     TIME,
     BYTES;
 
-    private Object[] array(int length) {
+    private Object[] newArray(int length) {
       return switch (this) {
         case ID -> new UUID[length];
         case INT -> new Integer[length];
@@ -45,7 +45,8 @@ public final class UnnestParameters {
 
   public void add(@Nullable Object... values) {
     if (values.length != columns.size()) {
-      throw new IllegalArgumentException("Expected " + columns.size() + " values but got " + values.length);
+      throw new IllegalArgumentException(
+          "Expected " + columns.size() + " values but got " + values.length);
     }
     for (int i = 0; i < values.length; i++) {
       columns.get(i).add(values[i]);
@@ -61,12 +62,12 @@ public final class UnnestParameters {
   }
 
   /// Returns the `leading` parameters followed by the column arrays.
-  public Object[] values(Object... before) {
-    var values = new Object[before.length + columns.size()];
-    System.arraycopy(before, 0, values, 0, before.length);
+  public Object[] values(Object... leading) {
+    var values = new Object[leading.length + columns.size()];
+    System.arraycopy(leading, 0, values, 0, leading.length);
     for (int i = 0; i < columns.size(); i++) {
       var column = columns.get(i);
-      values[before.length + i] = column.toArray(types.get(i).array(column.size()));
+      values[leading.length + i] = column.toArray(types.get(i).newArray(column.size()));
     }
     return values;
   }

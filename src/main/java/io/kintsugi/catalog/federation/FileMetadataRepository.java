@@ -10,7 +10,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.time.Instant;
@@ -19,7 +19,7 @@ import java.util.ArrayList;
 /// Stores the checksums of federated files and the root identities of their origins. Both can be
 /// read again from the origins, so they are not journaled.
 public final class FileMetadataRepository {
-  private static final int NAMES_MAX = 20_000;
+  private static final int MAX_FILES = 20_000;
   static final String COLUMNS =
       "f.origin_id, f.path, f.size_bytes, f.modified, f.tag, f.sha256, f.verified, f.rot_sha256";
 
@@ -30,29 +30,29 @@ public final class FileMetadataRepository {
   }
 
   public Future<FileRecords> find(FindFileRecords request) {
-    if (request.files().size() > NAMES_MAX) {
-      throw SqlIds.invalid("at most " + NAMES_MAX + " files at once");
+    if (request.files().size() > MAX_FILES) {
+      throw SqlIds.invalid("at most " + MAX_FILES + " files at once");
     }
-    var sound = request.files().stream().filter(file -> SqlIds.isSound(file.path())).toList();
+    var storable = request.files().stream().filter(file -> SqlIds.isStorable(file.path())).toList();
     return db.query(
             "SELECT "
                 + COLUMNS
                 + " FROM unnest($1::text[], $2::text[]) AS u(origin_id, path)"
                 + " JOIN tree_file f ON f.origin_id = u.origin_id AND f.path = u.path",
-            sound.stream().map(FileName::originId).toArray(String[]::new),
-            sound.stream().map(FileName::path).toArray(String[]::new))
+            storable.stream().map(FileName::originId).toArray(String[]::new),
+            storable.stream().map(FileName::path).toArray(String[]::new))
         .map(rows -> {
           var records = new ArrayList<FileRecord>();
-          rows.forEach(row -> records.add(record(row)));
+          rows.forEach(row -> records.add(toFileRecord(row)));
           return new FileRecords(records);
         });
   }
 
-  static FileRecord record(Row row) {
+  static FileRecord toFileRecord(Row row) {
     return new FileRecord(
         row.getString(0),
         row.getString(1),
-        new FileStamp(row.getLong(2), Instant.parse(row.getString(3)), row.getString(4)),
+        new Fingerprint(row.getLong(2), Instant.parse(row.getString(3)), row.getString(4)),
         row.getString(5),
         row.getOffsetDateTime(6).toInstant(),
         row.getString(7));
@@ -62,7 +62,7 @@ public final class FileMetadataRepository {
   /// recorded as corruption, and the expected checksum is retained.
   public Future<FileRecord> save(SaveFileRecord request) {
     SqlIds.requireText("path", request.path());
-    var stamp = request.stamp();
+    var fingerprint = request.fingerprint();
     return db.query(
             "INSERT INTO tree_file AS f (origin_id, path, size_bytes, modified, tag, sha256)"
                 + " VALUES ($1, $2, $3, $4, $5, $6)"
@@ -81,14 +81,14 @@ public final class FileMetadataRepository {
                 + COLUMNS,
             request.originId(),
             request.path(),
-            stamp.sizeBytes(),
-            stamp.modified().toString(),
-            stamp.tag(),
+            fingerprint.sizeBytes(),
+            fingerprint.modified().toString(),
+            fingerprint.tag(),
             request.sha256())
-        .map(rows -> record(rows.iterator().next()));
+        .map(rows -> toFileRecord(rows.iterator().next()));
   }
 
-  public Future<FileRoot> root(GetFileRoot request) {
+  public Future<FileRoot> getRoot(GetFileRoot request) {
     return db.query("SELECT identity FROM file_root WHERE origin_id = $1", request.originId())
         .map(rows ->
             new FileRoot(

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.federation;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
@@ -7,7 +8,7 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.TreeMaintenanceContract.Care;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadedTrees;
@@ -29,27 +30,29 @@ import org.jspecify.annotations.Nullable;
 /// buckets.
 public final class TreeRepository {
   private static final String COLUMNS = "name, definition::text, created, version";
-  private static final int USUAL_COPIES = 2;
+  private static final int DEFAULT_REPLICAS = 2;
 
   /// Serializes the creation of trees and buckets with the same name.
-  private static final String CLAIM_NAME = "SELECT pg_advisory_xact_lock(hashtextextended($1, 7))";
+  private static final String LOCK_NAME = "SELECT pg_advisory_xact_lock(hashtextextended($1, 7))";
 
   /// The JSON in the `definition` column.
   ///
   /// @param replicationFactor null in definitions that predate the setting
   /// @param maintenance null if not configured
-  private record Said(
+  private record StoredDefinition(
       List<Source> sources,
       String conflicts,
       boolean writes,
       @Nullable Integer replicationFactor,
-      @Nullable Care care) {
-    Said {
+      @JsonProperty("care") @Nullable MaintenancePolicy maintenance) {
+    StoredDefinition {
       sources = List.copyOf(sources);
     }
 
-    int copies() {
-      return replicationFactor == null ? Math.min(USUAL_COPIES, sources.size()) : replicationFactor;
+    int effectiveReplicationFactor() {
+      return replicationFactor == null
+          ? Math.min(DEFAULT_REPLICAS, sources.size())
+          : replicationFactor;
     }
   }
 
@@ -61,8 +64,8 @@ public final class TreeRepository {
 
   /// Locks the name and fails with CONFLICT if a tree has it. Must run first when creating a
   /// bucket.
-  public static Future<?> requireNone(SqlConnection tx, String name) {
-    return Database.run(tx, CLAIM_NAME, name)
+  public static Future<?> requireNameUnused(SqlConnection tx, String name) {
+    return Database.run(tx, LOCK_NAME, name)
         .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", name))
         .map(rows -> {
           if (rows.size() > 0) {
@@ -75,45 +78,51 @@ public final class TreeRepository {
   public Future<Tree> save(PutTree request) {
     var name = request.name();
     BucketValidator.requireName(name);
-    var said =
-        new Said(
+    var definition =
+        new StoredDefinition(
             request.sources(),
             request.conflicts(),
             request.writes(),
             request.replicationFactor(),
-            request.care());
-    var json = JsonCodec.text(said);
-    SqlIds.requireSound("definition", json);
-    return db.tx(tx ->
-        Database.run(tx, CLAIM_NAME, name)
+            request.maintenance());
+    var json = JsonCodec.encodeToString(definition);
+    SqlIds.requireStorableJson("definition", json);
+    return db.inTransaction(tx ->
+        Database.run(tx, LOCK_NAME, name)
             .compose(_ -> Database.run(tx, "SELECT FROM bucket WHERE name = $1", name))
             .compose(rows -> {
               if (rows.size() > 0) {
                 throw SqlIds.conflict(
-                    "bucket", "Cannot create tree " + name + ": a regular bucket with this name already exists");
+                    "bucket",
+                    "Cannot create tree "
+                        + name
+                        + ": a regular bucket with this name already exists");
               }
               return Database.run(tx, "SELECT " + COLUMNS + " FROM tree WHERE name = $1", name);
             })
-            .compose(rows -> saved(tx, request, rows, json)));
+            .compose(rows -> upsert(tx, request, rows, json)));
   }
 
-  private static Future<Tree> saved(
+  private static Future<Tree> upsert(
       SqlConnection tx, PutTree request, RowSet<Row> rows, String json) {
-    var wanted = request.ifVersion();
-    var old = rows.size() == 0 ? null : tree(rows.iterator().next());
-    if (wanted != null && (old == null || wanted != old.version())) {
+    var expectedVersion = request.ifVersion();
+    var existing = rows.size() == 0 ? null : toTree(rows.iterator().next());
+    if (expectedVersion != null && (existing == null || expectedVersion != existing.version())) {
       throw KintsugiException.of(
           FailureCode.PRECONDITION_FAILED,
-          "Cannot update tree " + request.name() + (old == null ? ": it does not exist" : ": it was modified concurrently"));
+          "Cannot update tree "
+              + request.name()
+              + (existing == null ? ": it does not exist" : ": it was modified concurrently"));
     }
     // An unchanged definition retains its version, which makes retries idempotent.
-    if (old != null
-        && old.sources().equals(request.sources())
-        && old.conflicts().equals(request.conflicts())
-        && old.writes() == request.writes()
-        && old.replicationFactor() == JsonCodec.decode(json, Said.class).copies()
-        && Objects.equals(old.care(), request.care())) {
-      return Future.succeededFuture(old);
+    if (existing != null
+        && existing.sources().equals(request.sources())
+        && existing.conflicts().equals(request.conflicts())
+        && existing.writes() == request.writes()
+        && existing.replicationFactor()
+            == JsonCodec.decode(json, StoredDefinition.class).effectiveReplicationFactor()
+        && Objects.equals(existing.maintenance(), request.maintenance())) {
+      return Future.succeededFuture(existing);
     }
     return Database.run(
             tx,
@@ -123,25 +132,25 @@ public final class TreeRepository {
                 + COLUMNS,
             request.name(),
             json)
-        .compose(found -> {
-          var tree = tree(found.iterator().next());
-          var tick = new ChangeSequencer();
-          tick.change("tree-saved", tree);
-          return tick.take(tx).map(_ -> tree);
+        .compose(savedRows -> {
+          var tree = toTree(savedRows.iterator().next());
+          var sequencer = new ChangeSequencer();
+          sequencer.addChange("tree-saved", tree);
+          return sequencer.append(tx).map(_ -> tree);
         });
   }
 
-  private static Tree tree(Row row) {
-    var said = JsonCodec.decode(row.getString(1), Said.class);
+  private static Tree toTree(Row row) {
+    var definition = JsonCodec.decode(row.getString(1), StoredDefinition.class);
     return new Tree(
         row.getString(0),
-        said.sources(),
-        said.conflicts(),
+        definition.sources(),
+        definition.conflicts(),
         row.getOffsetDateTime(2).toInstant(),
         row.getLong(3),
-        said.writes(),
-        said.copies(),
-        said.care());
+        definition.writes(),
+        definition.effectiveReplicationFactor(),
+        definition.maintenance());
   }
 
   public Future<LoadedTrees> load(LoadTrees request) {
@@ -151,29 +160,29 @@ public final class TreeRepository {
                 + ", EXISTS (SELECT FROM tree_deed WHERE tree = name) FROM tree ORDER BY name")
         .map(rows -> {
           var trees = new ArrayList<Tree>();
-          var withDeeds = new ArrayList<String>();
+          var withWriteIntents = new ArrayList<String>();
           for (var row : rows) {
-            var tree = tree(row);
+            var tree = toTree(row);
             trees.add(tree);
             if (row.getBoolean(4)) {
-              withDeeds.add(tree.name());
+              withWriteIntents.add(tree.name());
             }
           }
-          return new LoadedTrees(trees, withDeeds);
+          return new LoadedTrees(trees, withWriteIntents);
         });
   }
 
   /// Deletes a tree if it exists.
   public Future<EmptyResponse> drop(DropTree request) {
-    return db.tx(tx ->
+    return db.inTransaction(tx ->
         drop(tx, request)
             .compose(rows -> {
               if (rows.rowCount() == 0) {
                 return Future.succeededFuture(new EmptyResponse());
               }
-              var tick = new ChangeSequencer();
-              tick.change("tree-dropped", request);
-              return tick.take(tx).map(_ -> new EmptyResponse());
+              var sequencer = new ChangeSequencer();
+              sequencer.addChange("tree-dropped", request);
+              return sequencer.append(tx).map(_ -> new EmptyResponse());
             }));
   }
 
@@ -187,18 +196,18 @@ public final class TreeRepository {
         "INSERT INTO tree (name, definition, created, version) VALUES ($1, $2::text::jsonb, $3, $4)"
             + " ON CONFLICT (name) DO UPDATE SET definition = $2::text::jsonb, version = $4",
         tree.name(),
-        JsonCodec.text(
-            new Said(
+        JsonCodec.encodeToString(
+            new StoredDefinition(
                 tree.sources(),
                 tree.conflicts(),
                 tree.writes(),
                 tree.replicationFactor(),
-                tree.care())),
+                tree.maintenance())),
         tree.created().atOffset(ZoneOffset.UTC),
         tree.version());
   }
 
-  public static Future<List<String>> on(SqlConnection tx, String originId) {
+  public static Future<List<String>> findNamesByOrigin(SqlConnection tx, String originId) {
     return Database.run(
             tx,
             "SELECT name FROM tree, jsonb_array_elements(definition -> 'sources') s"

@@ -6,10 +6,10 @@ import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
-import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListRotten;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListCorruptFiles;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.LoadVerifications;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.SaveVerification;
-import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.Verifications;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.VerificationList;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
@@ -19,7 +19,7 @@ import java.util.Objects;
 /// Stores the verification progress of federated buckets and lists their corrupt files. This state
 /// can be rediscovered, so it is not journaled.
 public final class TreeVerificationRepository {
-  private static final int PAGE_MAX = 1_000;
+  private static final int MAX_PAGE_SIZE = 1_000;
 
   /// The lease runs on PostgreSQL's clock.
   private static final String SAVE =
@@ -36,7 +36,7 @@ public final class TreeVerificationRepository {
   }
 
   public Future<EmptyResponse> save(SaveVerification request) {
-    var json = JsonCodec.text(request.verification());
+    var json = JsonCodec.encodeToString(request.verification());
     SqlIds.requireText("verification", json);
     return db.query(
             SAVE,
@@ -46,22 +46,24 @@ public final class TreeVerificationRepository {
             json)
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw SqlIds.conflict("lease", "Another node is verifying tree " + request.verification().bucket());
+            throw SqlIds.conflict(
+                "lease", "Another node is verifying tree " + request.verification().bucket());
           }
           return new EmptyResponse();
         });
   }
 
-  public Future<Verifications> load(LoadVerifications request) {
+  public Future<VerificationList> load(LoadVerifications request) {
     return db.query("SELECT body::text FROM tree_verification ORDER BY tree")
         .map(rows -> {
-          var found = new ArrayList<Verification>();
-          rows.forEach(row -> found.add(JsonCodec.decode(row.getString(0), Verification.class)));
-          return new Verifications(found);
+          var verifications = new ArrayList<Verification>();
+          rows.forEach(
+              row -> verifications.add(JsonCodec.decode(row.getString(0), Verification.class)));
+          return new VerificationList(verifications);
         });
   }
 
-  public Future<FileRecords> rotten(ListRotten request) {
+  public Future<FileRecords> listCorrupt(ListCorruptFiles request) {
     return db.query(
             "SELECT "
                 + FileMetadataRepository.COLUMNS
@@ -70,19 +72,19 @@ public final class TreeVerificationRepository {
                 + " ORDER BY f.origin_id, f.path LIMIT $3",
             Objects.requireNonNullElse(request.afterOriginId(), ""),
             Objects.requireNonNullElse(request.afterPath(), ""),
-            Math.clamp(request.max(), 1, PAGE_MAX))
+            Math.clamp(request.max(), 1, MAX_PAGE_SIZE))
         .map(rows -> {
           var records = new ArrayList<FileRecord>();
-          rows.forEach(row -> records.add(FileMetadataRepository.record(row)));
+          rows.forEach(row -> records.add(FileMetadataRepository.toFileRecord(row)));
           return new FileRecords(records);
         });
   }
 
   /// Stores an unverified checksum, unless a record with the same size and modification time
   /// exists.
-  public Future<FileRecord> expect(SaveFileRecord request) {
+  public Future<FileRecord> saveExpectedChecksum(SaveFileRecord request) {
     SqlIds.requireText("path", request.path());
-    var stamp = request.stamp();
+    var fingerprint = request.fingerprint();
     return db.query(
             "INSERT INTO tree_file AS f"
                 + " (origin_id, path, size_bytes, modified, tag, sha256, verified)"
@@ -94,9 +96,9 @@ public final class TreeVerificationRepository {
                 + " WHERE f.size_bytes <> excluded.size_bytes OR f.modified <> excluded.modified",
             request.originId(),
             request.path(),
-            stamp.sizeBytes(),
-            stamp.modified().toString(),
-            stamp.tag(),
+            fingerprint.sizeBytes(),
+            fingerprint.modified().toString(),
+            fingerprint.tag(),
             request.sha256())
         .compose(_ ->
             db.query(
@@ -105,6 +107,6 @@ public final class TreeVerificationRepository {
                     + " FROM tree_file f WHERE f.origin_id = $1 AND f.path = $2",
                 request.originId(),
                 request.path()))
-        .map(rows -> FileMetadataRepository.record(rows.iterator().next()));
+        .map(rows -> FileMetadataRepository.toFileRecord(rows.iterator().next()));
   }
 }

@@ -5,9 +5,9 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.contract.catalog.CatalogGcContract;
-import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmGone;
-import io.kintsugi.contract.catalog.CatalogGcContract.ListRemnants;
-import io.kintsugi.contract.catalog.CatalogGcContract.Remnant;
+import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
+import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
+import io.kintsugi.contract.catalog.CatalogGcContract.ListGarbageShards;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import io.kintsugi.contract.catalog.CatalogGcContract.SegmentsRetired;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -24,11 +24,11 @@ import java.util.UUID;
 /// The rows of a deleted segment and its version remain as tombstones while any of its shards may
 /// exist, so that data on a returning origin is recognized as deleted.
 public final class GarbageShardRepository {
-  private static final int PAGE_MAX = 1000;
+  private static final int MAX_PAGE_SIZE = 1000;
 
   /// A segment is retired only once its session can no longer retry the commit. A retry would
   /// otherwise look like a new write.
-  private static final String DUE =
+  private static final String LOCK_RETIRABLE =
       """
       SELECT s.write_id FROM segment s
         LEFT JOIN write_session w
@@ -60,7 +60,7 @@ public final class GarbageShardRepository {
 
   /// Finds garbage shards of removed or replaced origins, which can no longer be deleted. Uses a
   /// skip scan over incarnations to avoid reading every row.
-  static final String OUT_OF_REACH =
+  static final String FIND_ON_OBSOLETE_ORIGINS =
       """
       WITH RECURSIVE place AS (
         (SELECT origin_id, origin_incarnation FROM remnant
@@ -80,7 +80,7 @@ public final class GarbageShardRepository {
        LIMIT $1
       """;
 
-  private static final String FORGET_OUT_OF_REACH =
+  private static final String DELETE_ON_OBSOLETE_ORIGINS =
       """
       DELETE FROM remnant r WHERE r.write_id = ANY($1::uuid[]) AND NOT EXISTS (
         SELECT FROM origin o WHERE o.origin_id = r.origin_id AND o.state <> 'removed'
@@ -107,7 +107,7 @@ public final class GarbageShardRepository {
       """;
 
   /// Makes packs without references orphan candidates, dated from the deletion of their last shard.
-  private static final String NOTE_EMPTIED =
+  private static final String RECORD_EMPTY_PACKS =
       """
       INSERT INTO unreferenced (origin_id, name, first_seen)
       SELECT $1, u.name, max(u.since)
@@ -118,7 +118,7 @@ public final class GarbageShardRepository {
       ON CONFLICT DO NOTHING
       """;
 
-  static final String COUNT =
+  static final String ADD_GC_STATS =
       """
       INSERT INTO collected (origin_id, names, bytes) VALUES ($1, $2, $3)
       ON CONFLICT (origin_id) DO UPDATE
@@ -135,18 +135,22 @@ public final class GarbageShardRepository {
 
   public Future<SegmentsRetired> retire(RetireSegments request) {
     requireMax(request.max());
-    return db.tx(WriteSessionRepository::settleExpired)
-        .compose(_ -> db.tx(tx -> forgetOutOfReach(tx)))
-        .compose(_ -> db.tx(tx -> TombstonePurger.dropBare(tx, graceMillis)))
-        .compose(bare -> db.tx(TaskHistoryPurger::drop).map(old -> bare || old))
+    return db.inTransaction(WriteSessionRepository::closeAndLogExpired)
+        .compose(_ -> db.inTransaction(tx -> purgeObsoleteOrigins(tx)))
+        .compose(
+            _ -> db.inTransaction(tx -> TombstonePurger.purgeMarkersAndUploads(tx, graceMillis)))
+        .compose(moreTombstones ->
+            db.inTransaction(TaskHistoryPurger::purge)
+                .map(moreHistory -> moreTombstones || moreHistory))
         .compose(more ->
-            db.tx(tx ->
-                    GcLeaseRepository.require(tx, request.epoch())
-                        .compose(_ -> Database.run(tx, DUE, (double) graceMillis, request.max()))
+            db.inTransaction(tx ->
+                    GcLeaseRepository.requireEpoch(tx, request.epoch())
+                        .compose(_ ->
+                            Database.run(tx, LOCK_RETIRABLE, (double) graceMillis, request.max()))
                         .compose(rows -> retire(tx, TombstonePurger.ids(rows))))
                 .onSuccess(count -> {
                   if (count > 0) {
-                    CrashPoint.RETIRE_MADE.pass();
+                    CrashPoint.RETIRE_MADE.hit();
                   }
                 })
                 .map(count -> new SegmentsRetired(count, more || count == request.max())));
@@ -157,26 +161,26 @@ public final class GarbageShardRepository {
       return Future.succeededFuture(0L);
     }
     return Database.run(tx, RETIRE, (Object) ids)
-        .onSuccess(_ -> CrashPoint.RETIRE_OPEN.pass())
+        .onSuccess(_ -> CrashPoint.RETIRE_OPEN.hit())
         .map((long) ids.length);
   }
 
-  private static Future<Void> forgetOutOfReach(SqlConnection tx) {
-    return Database.run(tx, OUT_OF_REACH, PAGE_MAX)
+  private static Future<Void> purgeObsoleteOrigins(SqlConnection tx) {
+    return Database.run(tx, FIND_ON_OBSOLETE_ORIGINS, MAX_PAGE_SIZE)
         .compose(rows -> {
           Object ids = TombstonePurger.ids(rows);
           return rows.size() == 0
               ? Future.succeededFuture()
               : Database.run(tx, LOCK_SEGMENTS, ids)
-                  .compose(_ -> Database.run(tx, FORGET_OUT_OF_REACH, ids))
-                  .compose(_ -> TombstonePurger.drop(tx, ids));
+                  .compose(_ -> Database.run(tx, DELETE_ON_OBSOLETE_ORIGINS, ids))
+                  .compose(_ -> TombstonePurger.purgeSegments(tx, ids));
         });
   }
 
-  public Future<CatalogGcContract.Remnants> list(ListRemnants request) {
+  public Future<CatalogGcContract.GarbageShardPage> list(ListGarbageShards request) {
     requireMax(request.max());
-    return db.tx(tx ->
-            GcLeaseRepository.require(tx, request.epoch())
+    return db.inTransaction(tx ->
+            GcLeaseRepository.requireEpoch(tx, request.epoch())
                 .compose(_ ->
                     Database.run(
                         tx,
@@ -187,71 +191,72 @@ public final class GarbageShardRepository {
                         request.skip(),
                         request.max())))
         .map(rows -> {
-          var remnants = new ArrayList<Remnant>();
+          var shards = new ArrayList<GarbageShard>();
           for (var row : rows) {
-            remnants.add(
-                new Remnant(
+            shards.add(
+                new GarbageShard(
                     SqlIds.hex(row.getUUID(0)),
                     row.getInteger(1),
                     SqlIds.hex(row.getUUID(2)),
                     row.getBoolean(3),
                     row.getLong(4)));
           }
-          return new CatalogGcContract.Remnants(remnants);
+          return new CatalogGcContract.GarbageShardPage(shards);
         });
   }
 
   /// Removes the rows of deleted shards. Locks the segments first, so that the last of several
   /// concurrent confirmations sees the others and purges the tombstones.
-  public Future<EmptyResponse> confirm(ConfirmGone request) {
-    requireMax(request.remnants().size());
-    var grid =
+  public Future<EmptyResponse> confirmDeleted(ConfirmDeleted request) {
+    requireMax(request.shards().size());
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.ID, UnnestParameters.Type.INT, UnnestParameters.Type.ID);
-    for (var remnant : request.remnants()) {
-      grid.add(
-          SqlIds.uuid(remnant.writeId()), remnant.shardIndex(), SqlIds.uuid(remnant.attemptId()));
+    for (var shard : request.shards()) {
+      params.add(SqlIds.uuid(shard.writeId()), shard.shardIndex(), SqlIds.uuid(shard.attemptId()));
     }
     Object ids =
-        request.remnants().stream()
-            .map(remnant -> SqlIds.uuid(remnant.writeId()))
+        request.shards().stream()
+            .map(shard -> SqlIds.uuid(shard.writeId()))
             .distinct()
             .toArray(UUID[]::new);
-    long names = request.remnants().stream().filter(remnant -> !remnant.packed()).count();
-    return db.tx(tx ->
+    long fileCount = request.shards().stream().filter(shard -> !shard.packed()).count();
+    return db.inTransaction(tx ->
             Database.run(tx, LOCK_SEGMENTS, ids)
                 .compose(_ ->
                     Database.run(
-                        tx, CONFIRM, grid.values(request.originId(), request.incarnation())))
+                        tx, CONFIRM, params.values(request.originId(), request.incarnation())))
                 .compose(confirmed ->
                     Future.all(
-                            TombstonePurger.drop(tx, ids),
-                            noteEmptied(tx, request.originId(), confirmed))
+                            TombstonePurger.purgeSegments(tx, ids),
+                            recordEmptyPacks(tx, request.originId(), confirmed))
                         .map(confirmed.rowCount()))
                 .compose(confirmed ->
                     confirmed == 0
                         ? Future.succeededFuture()
-                        : Database.run(tx, COUNT, request.originId(), names, request.freedBytes()))
-                .onSuccess(_ -> CrashPoint.CONFIRM_OPEN.pass()))
-        .onSuccess(_ -> CrashPoint.CONFIRM_MADE.pass())
+                        : Database.run(
+                            tx, ADD_GC_STATS, request.originId(), fileCount, request.freedBytes()))
+                .onSuccess(_ -> CrashPoint.CONFIRM_OPEN.hit()))
+        .onSuccess(_ -> CrashPoint.CONFIRM_MADE.hit())
         .map(_ -> new EmptyResponse());
   }
 
-  private static Future<?> noteEmptied(SqlConnection tx, String originId, RowSet<Row> confirmed) {
-    var grid = new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TIME);
+  private static Future<?> recordEmptyPacks(
+      SqlConnection tx, String originId, RowSet<Row> confirmed) {
+    var params = new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TIME);
     for (var row : confirmed) {
       if (row.getString(0) != null) {
-        grid.add(row.getString(0), row.getOffsetDateTime(1));
+        params.add(row.getString(0), row.getOffsetDateTime(1));
       }
     }
-    return grid.isEmpty()
+    return params.isEmpty()
         ? Future.succeededFuture()
-        : Database.run(tx, NOTE_EMPTIED, grid.values(originId));
+        : Database.run(tx, RECORD_EMPTY_PACKS, params.values(originId));
   }
 
   static void requireMax(int max) {
-    if (max < 1 || max > PAGE_MAX) {
-      throw SqlIds.invalid("max must be 1 to " + PAGE_MAX);
+    if (max < 1 || max > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
   }
 }

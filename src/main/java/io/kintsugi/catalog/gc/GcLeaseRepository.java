@@ -2,8 +2,8 @@ package io.kintsugi.catalog.gc;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.contract.catalog.CatalogGcContract.CollectionHeld;
-import io.kintsugi.contract.catalog.CatalogGcContract.HoldCollection;
+import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
+import io.kintsugi.contract.catalog.CatalogGcContract.GcLeaseStatus;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
@@ -11,7 +11,7 @@ import io.vertx.sqlclient.SqlConnection;
 /// clock.
 public final class GcLeaseRepository {
   /// Renews the holder's lease, or takes over an expired one with a new epoch.
-  private static final String HOLD =
+  private static final String ACQUIRE =
       """
       INSERT INTO lease AS l (name, holder, epoch, lease_until)
       VALUES ('collection', $1, 1, clock_timestamp() + $2 * interval '1 ms')
@@ -41,39 +41,41 @@ public final class GcLeaseRepository {
     this.leaseMillis = leaseMillis;
   }
 
-  public Future<CollectionHeld> hold(HoldCollection request) {
+  public Future<GcLeaseStatus> acquire(AcquireGcLease request) {
     SqlIds.requireText("holder", request.holder());
     if (request.holder().isEmpty()) {
       throw SqlIds.invalid("holder must not be empty");
     }
     return request.release()
-        ? db.query(RELEASE, request.holder()).compose(_ -> refused())
-        : db.query(HOLD, request.holder(), (double) leaseMillis)
+        ? db.query(RELEASE, request.holder()).compose(_ -> notAcquired())
+        : db.query(ACQUIRE, request.holder(), (double) leaseMillis)
             .compose(rows -> {
               for (var row : rows) {
                 return Future.succeededFuture(
-                    new CollectionHeld(true, row.getLong(0), leaseMillis, request.holder()));
+                    new GcLeaseStatus(true, row.getLong(0), leaseMillis, request.holder()));
               }
-              return refused();
+              return notAcquired();
             });
   }
 
-  private Future<CollectionHeld> refused() {
+  private Future<GcLeaseStatus> notAcquired() {
     return db.query(HOLDER)
         .map(rows -> {
           var row = rows.iterator();
           var holder = row.hasNext() ? row.next().getString(0) : null;
-          return new CollectionHeld(false, 0, leaseMillis, holder);
+          return new GcLeaseStatus(false, 0, leaseMillis, holder);
         });
   }
 
   /// Checks the epoch and blocks a takeover until the transaction ends. Must be the first statement
   /// of a transaction that depends on the lease.
-  static Future<Void> require(SqlConnection tx, long epoch) {
+  static Future<Void> requireEpoch(SqlConnection tx, long epoch) {
     return Database.run(tx, CHECK, epoch)
         .compose(rows ->
             rows.size() == 0
-                ? Future.failedFuture(SqlIds.conflict("lease", "The GC lease has expired or was taken over by another node"))
+                ? Future.failedFuture(
+                    SqlIds.conflict(
+                        "lease", "The GC lease has expired or was taken over by another node"))
                 : Future.succeededFuture());
   }
 }

@@ -7,49 +7,50 @@ import io.kintsugi.core.Pure;
 @Pure
 enum OrphanAction {
   /// The file is referenced and was never marked, so it is not an orphan.
-  FORGET,
+  DISMISS,
   /// The file is referenced but already marked or quarantined.
   RESTORE,
   /// Marks the file for deletion, which blocks new references.
-  CONDEMN,
+  MARK,
   /// The file is marked, but a transaction that predates the mark is still running.
-  CONDEMNED_LATELY,
+  AWAIT_TRANSACTIONS,
   /// Moves the marked file to quarantine.
   QUARANTINE,
   /// Deletes the file from quarantine.
   REMOVE,
   /// The file's write session could still commit it.
-  MAY_BE_COMMITTED,
+  AWAIT_SESSION,
   /// The grace period since the file was first seen has not elapsed.
-  SEEN_LATELY,
+  AWAIT_GRACE,
   /// The quarantine period has not elapsed.
-  IN_QUARANTINE;
+  KEEP_IN_QUARANTINE;
 
   /// The facts about a candidate, read from one database snapshot.
   ///
   /// @param referenced whether a location or garbage shard refers to it
   /// @param uncommittable whether its session is closed or its counter is below the low watermark
   /// @param markVisible whether all transactions that started before it was marked have ended
-  record Seen(
+  record CandidateFacts(
       String state,
-      boolean known,
-      boolean over,
-      boolean seenLong,
-      boolean heldLong,
-      boolean settled) {}
+      boolean referenced,
+      boolean uncommittable,
+      boolean graceElapsed,
+      boolean quarantineElapsed,
+      boolean markVisible) {}
 
-  static OrphanAction of(Seen name) {
-    if (name.known()) {
-      return name.state().equals("seen") ? FORGET : RESTORE;
+  static OrphanAction decide(CandidateFacts candidate) {
+    if (candidate.referenced()) {
+      return candidate.state().equals("seen") ? DISMISS : RESTORE;
     }
-    if (!name.over()) {
-      return MAY_BE_COMMITTED;
+    if (!candidate.uncommittable()) {
+      return AWAIT_SESSION;
     }
-    return switch (name.state()) {
-      case "seen" -> name.seenLong() ? CONDEMN : SEEN_LATELY;
+    return switch (candidate.state()) {
+      case "seen" -> candidate.graceElapsed() ? MARK : AWAIT_GRACE;
       // The file may have been moved before a crash; the origin handles that case.
-      case "condemned" -> name.settled() ? QUARANTINE : CONDEMNED_LATELY;
-      default -> name.heldLong() && name.settled() ? REMOVE : IN_QUARANTINE;
+      case "condemned" -> candidate.markVisible() ? QUARANTINE : AWAIT_TRANSACTIONS;
+      default ->
+          candidate.quarantineElapsed() && candidate.markVisible() ? REMOVE : KEEP_IN_QUARANTINE;
     };
   }
 }

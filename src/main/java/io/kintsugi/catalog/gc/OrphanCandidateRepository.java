@@ -6,7 +6,7 @@ import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.scan.PartitionScanRepository;
 import io.kintsugi.contract.catalog.CatalogScanContract;
-import io.kintsugi.contract.catalog.CatalogScanContract.NoteUnreferenced;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.vertx.core.Future;
@@ -21,7 +21,7 @@ import java.util.Optional;
 /// Records unreferenced files found by scans. A candidate becomes an orphan once its session can no
 /// longer commit it and the grace period has elapsed on PostgreSQL's clock.
 public final class OrphanCandidateRepository {
-  private static final int NAMES_MAX = 10_000;
+  private static final int MAX_FILES = 10_000;
 
   /// Selects the files `$2` on origin `$1` that a location or garbage shard refers to, ignoring
   /// packed shards.
@@ -42,11 +42,11 @@ public final class OrphanCandidateRepository {
                       AND d.container IS NULL
       """;
 
-  private static final String FORGET =
+  private static final String DELETE_CANDIDATES =
       "DELETE FROM unreferenced WHERE origin_id = $1 AND name = ANY($2::text[])"
           + " AND state = 'seen'";
 
-  private static final String REMEMBER =
+  private static final String INSERT_CANDIDATES =
       "INSERT INTO unreferenced (origin_id, name)"
           + " SELECT $1, name FROM unnest($2::text[]) AS u(name) ORDER BY 2 ON CONFLICT DO NOTHING";
 
@@ -72,23 +72,23 @@ public final class OrphanCandidateRepository {
 
   /// Records the candidates and returns the orphans among them. Closes expired sessions first, so
   /// that none can commit after the reference check.
-  public Future<CatalogScanContract.Orphans> note(NoteUnreferenced request) {
-    if (request.names().size() > NAMES_MAX) {
-      throw SqlIds.invalid("at most " + NAMES_MAX + " names at once");
+  public Future<CatalogScanContract.ConfirmedOrphans> record(RecordOrphanCandidates request) {
+    if (request.names().size() > MAX_FILES) {
+      throw SqlIds.invalid("at most " + MAX_FILES + " names at once");
     }
     request.names().forEach(name -> SqlIds.requireText("name", name));
-    PartitionScanRepository.leaf(request.leaf());
-    return db.tx(tx ->
+    PartitionScanRepository.parsePartition(request.partition());
+    return db.inTransaction(tx ->
         WriteSessionRepository.closeExpired(tx)
             .compose(closed ->
-                Database.run(tx, REFERENCED, known(request).values(request.originId()))
-                    .compose(rows -> noteRest(tx, request, rows))
+                Database.run(tx, REFERENCED, toShardParameters(request).values(request.originId()))
+                    .compose(rows -> updateCandidates(tx, request, rows))
                     .compose(orphans ->
-                        WriteSessionRepository.noteClosed(tx, List.of(closed)).map(orphans))));
+                        WriteSessionRepository.logClosed(tx, List.of(closed)).map(orphans))));
   }
 
-  private static UnnestParameters known(NoteUnreferenced request) {
-    var grid =
+  private static UnnestParameters toShardParameters(RecordOrphanCandidates request) {
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.TEXT,
             UnnestParameters.Type.ID,
@@ -97,28 +97,30 @@ public final class OrphanCandidateRepository {
     for (var name : request.names()) {
       parse(name)
           .ifPresent(shard ->
-              grid.add(
+              params.add(
                   name,
                   SqlIds.uuid(shard.writeId().toString()),
                   shard.index(),
                   SqlIds.uuid(shard.attemptId().toString())));
     }
-    return grid;
+    return params;
   }
 
-  private Future<CatalogScanContract.Orphans> noteRest(
-      SqlConnection tx, NoteUnreferenced request, RowSet<Row> referenced) {
-    var forgotten = new HashSet<String>();
-    referenced.forEach(row -> forgotten.add(row.getString(0)));
-    var rest = request.names().stream().filter(n -> !forgotten.contains(n)).distinct().toList();
-    var origin = request.originId();
-    return Database.run(tx, FORGET, origin, forgotten.toArray(String[]::new))
-        .compose(_ -> Database.run(tx, REMEMBER, origin, rest.toArray(String[]::new)))
-        .compose(_ -> orphans(tx, origin, rest));
+  private Future<CatalogScanContract.ConfirmedOrphans> updateCandidates(
+      SqlConnection tx, RecordOrphanCandidates request, RowSet<Row> referenced) {
+    var referencedNames = new HashSet<String>();
+    referenced.forEach(row -> referencedNames.add(row.getString(0)));
+    var unreferenced =
+        request.names().stream().filter(n -> !referencedNames.contains(n)).distinct().toList();
+    var originId = request.originId();
+    return Database.run(tx, DELETE_CANDIDATES, originId, referencedNames.toArray(String[]::new))
+        .compose(
+            _ -> Database.run(tx, INSERT_CANDIDATES, originId, unreferenced.toArray(String[]::new)))
+        .compose(_ -> findOrphans(tx, originId, unreferenced));
   }
 
-  private Future<CatalogScanContract.Orphans> orphans(
-      SqlConnection tx, String origin, List<String> names) {
+  private Future<CatalogScanContract.ConfirmedOrphans> findOrphans(
+      SqlConnection tx, String originId, List<String> names) {
     var shards = new ArrayList<String>();
     var sessions = new ArrayList<String>();
     var counters = new ArrayList<Long>();
@@ -133,7 +135,7 @@ public final class OrphanCandidateRepository {
     return Database.run(
             tx,
             ORPHANS,
-            origin,
+            originId,
             shards.toArray(String[]::new),
             sessions.toArray(String[]::new),
             counters.toArray(Long[]::new),
@@ -141,7 +143,7 @@ public final class OrphanCandidateRepository {
         .map(rows -> {
           var orphans = new ArrayList<String>();
           rows.forEach(row -> orphans.add(row.getString(0)));
-          return new CatalogScanContract.Orphans(orphans);
+          return new CatalogScanContract.ConfirmedOrphans(orphans);
         });
   }
 

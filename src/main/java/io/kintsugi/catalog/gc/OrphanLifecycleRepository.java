@@ -3,15 +3,15 @@ package io.kintsugi.catalog.gc;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
-import io.kintsugi.catalog.gc.OrphanAction.Seen;
+import io.kintsugi.catalog.gc.OrphanAction.CandidateFacts;
 import io.kintsugi.catalog.object.WriteSessionRepository;
-import io.kintsugi.contract.catalog.CatalogGcContract.JudgeNames;
-import io.kintsugi.contract.catalog.CatalogGcContract.NameMoved;
-import io.kintsugi.contract.catalog.CatalogGcContract.NamesJudged;
-import io.kintsugi.contract.catalog.CatalogGcContract.NotePacks;
-import io.kintsugi.contract.catalog.CatalogGcContract.NoteQuarantine;
-import io.kintsugi.contract.catalog.CatalogGcContract.PackSeen;
-import io.kintsugi.contract.catalog.CatalogGcContract.SettleNames;
+import io.kintsugi.contract.catalog.CatalogGcContract.ClassifyOrphans;
+import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
+import io.kintsugi.contract.catalog.CatalogGcContract.QuarantinedFile;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordOrphanResults;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordPacks;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordQuarantine;
+import io.kintsugi.contract.catalog.CatalogGcContract.SealedPack;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.PackName;
@@ -50,7 +50,7 @@ public final class OrphanLifecycleRepository {
       ON CONFLICT DO NOTHING
       """;
 
-  private static final String PAGE =
+  private static final String LOCK_PAGE =
       "SELECT name FROM unreferenced WHERE origin_id = $1 AND name > $2 ORDER BY name LIMIT $3"
           + " FOR UPDATE";
 
@@ -60,7 +60,7 @@ public final class OrphanLifecycleRepository {
   /// A session closed long after its lease ended suggests a restored database that lacks later
   /// commits. With a journal (`$3`) such a database is fenced. Without one, closing such a session
   /// does not make its files orphans.
-  private static final String JUDGE =
+  private static final String SELECT_FACTS =
       """
       SELECT u.name, r.state,
              CASE WHEN u.pack IS NULL
@@ -92,7 +92,7 @@ public final class OrphanLifecycleRepository {
        ORDER BY u.name
       """;
 
-  private static final String CONDEMN =
+  private static final String MARK_FOR_DELETION =
       "UPDATE unreferenced SET state = 'condemned', condemned = now()"
           + " WHERE origin_id = $1 AND name = ANY($2::text[]) AND state = 'seen'";
 
@@ -103,10 +103,10 @@ public final class OrphanLifecycleRepository {
           + " WHERE origin_id = $1 AND name = ANY($2::text[]) AND state <> 'seen'"
           + " AND horizon IS NULL";
 
-  private static final String FORGET =
+  private static final String DELETE_CANDIDATES =
       "DELETE FROM unreferenced WHERE origin_id = $1 AND name = ANY($2::text[])";
 
-  private static final String QUARANTINED =
+  private static final String SET_QUARANTINED =
       """
       UPDATE unreferenced r SET state = 'quarantined', size_bytes = u.size, condemned = now(),
              horizon = pg_current_xact_id()
@@ -114,23 +114,23 @@ public final class OrphanLifecycleRepository {
        WHERE r.origin_id = $1 AND r.name = u.name AND r.state = 'condemned'
       """;
 
-  private static final String FORGET_COVERAGE =
+  private static final String DELETE_PACK_COVERAGE =
       "DELETE FROM pack_coverage WHERE origin_id = $1 AND pack = ANY($2::text[])"
           + " AND NOT EXISTS (SELECT FROM location l WHERE l.origin_id = $1"
           + " AND l.container = pack_coverage.pack)";
 
   private final Database db;
   private final long graceMillis;
-  private final boolean journalled;
+  private final boolean journalEnabled;
 
   /// @param journalEnabled whether the journal checks the catalog for staleness before it is used
-  public OrphanLifecycleRepository(Database db, long graceMillis, boolean journalled) {
+  public OrphanLifecycleRepository(Database db, long graceMillis, boolean journalEnabled) {
     this.db = db;
     this.graceMillis = graceMillis;
-    this.journalled = journalled;
+    this.journalEnabled = journalEnabled;
   }
 
-  public Future<EmptyResponse> notePacks(NotePacks request) {
+  public Future<EmptyResponse> recordPacks(RecordPacks request) {
     var packs = request.packs().stream().filter(p -> PackName.parse(p.name()).isPresent()).toList();
     if (packs.isEmpty()) {
       return Future.succeededFuture(new EmptyResponse());
@@ -139,12 +139,12 @@ public final class OrphanLifecycleRepository {
     return db.query(
             UNREFERENCED_PACKS,
             request.originId(),
-            packs.stream().map(PackSeen::name).toArray(String[]::new),
-            packs.stream().map(PackSeen::sizeBytes).toArray(Long[]::new))
+            packs.stream().map(SealedPack::name).toArray(String[]::new),
+            packs.stream().map(SealedPack::sizeBytes).toArray(Long[]::new))
         .map(_ -> new EmptyResponse());
   }
 
-  public Future<EmptyResponse> noteQuarantine(NoteQuarantine request) {
+  public Future<EmptyResponse> recordQuarantine(RecordQuarantine request) {
     if (request.names().isEmpty()) {
       return Future.succeededFuture(new EmptyResponse());
     }
@@ -157,60 +157,75 @@ public final class OrphanLifecycleRepository {
   /// Classifies a page of candidates. If files were marked, a second transaction sets their horizon
   /// and a third checks whether all older transactions have ended, so that they can be quarantined
   /// in the same pass.
-  public Future<NamesJudged> judge(JudgeNames request) {
+  public Future<OrphanClassification> classify(ClassifyOrphans request) {
     GarbageShardRepository.requireMax(request.max());
-    return db.tx(WriteSessionRepository::settleExpired)
-        .compose(_ -> db.tx(tx -> look(tx, request)))
-        .compose(first ->
-            first.condemned().isEmpty()
-                ? Future.succeededFuture(first)
-                : lookAgain(request, first.condemned()))
-        .map(Looked::response);
+    return db.inTransaction(WriteSessionRepository::closeAndLogExpired)
+        .compose(_ -> db.inTransaction(tx -> classifyPage(tx, request)))
+        .compose(firstPass ->
+            firstPass.markedForDeletion().isEmpty()
+                ? Future.succeededFuture(firstPass)
+                : reclassifyMarked(request, firstPass.markedForDeletion()))
+        .map(PageResult::response);
   }
 
-  private Future<Looked> lookAgain(JudgeNames request, List<String> condemned) {
-    CrashPoint.CONDEMN_MADE.pass();
-    return db.tx(tx -> change(tx, SET_HORIZON, request.originId(), condemned))
-        .compose(_ -> db.tx(tx -> look(tx, request)));
+  private Future<PageResult> reclassifyMarked(
+      ClassifyOrphans request, List<String> markedForDeletion) {
+    CrashPoint.CONDEMN_MADE.hit();
+    return db.inTransaction(
+            tx -> updateFiles(tx, SET_HORIZON, request.originId(), markedForDeletion))
+        .compose(_ -> db.inTransaction(tx -> classifyPage(tx, request)));
   }
 
-  private record Looked(List<String> condemned, NamesJudged response) {}
+  private record PageResult(List<String> markedForDeletion, OrphanClassification response) {}
 
-  private Future<Looked> look(SqlConnection tx, JudgeNames request) {
+  private Future<PageResult> classifyPage(SqlConnection tx, ClassifyOrphans request) {
     var after = request.after() == null ? "" : request.after();
-    return GcLeaseRepository.require(tx, request.epoch())
-        .compose(_ -> Database.run(tx, PAGE, request.originId(), after, request.max()))
-        .compose(rows -> judge(tx, request, names(rows)));
+    return GcLeaseRepository.requireEpoch(tx, request.epoch())
+        .compose(_ -> Database.run(tx, LOCK_PAGE, request.originId(), after, request.max()))
+        .compose(rows -> classifyFiles(tx, request, names(rows)));
   }
 
-  private Future<Looked> judge(SqlConnection tx, JudgeNames request, List<String> names) {
+  private Future<PageResult> classifyFiles(
+      SqlConnection tx, ClassifyOrphans request, List<String> names) {
     if (names.isEmpty()) {
       return Future.succeededFuture(
-          new Looked(List.of(), new NamesJudged(List.of(), List.of(), List.of(), null)));
+          new PageResult(
+              List.of(), new OrphanClassification(List.of(), List.of(), List.of(), null)));
     }
     var next = names.size() == request.max() ? names.getLast() : null;
-    return Database.run(tx, JUDGE, judged(request, names))
+    return Database.run(tx, SELECT_FACTS, toParameters(request, names))
         .compose(rows -> {
-          var fates = fates(rows);
-          var origin = request.originId();
-          return change(tx, CONDEMN, origin, fates.get(OrphanAction.CONDEMN))
-              .compose(
-                  _ -> change(tx, SET_HORIZON, origin, fates.get(OrphanAction.CONDEMNED_LATELY)))
-              .compose(_ -> change(tx, SET_HORIZON, origin, fates.get(OrphanAction.IN_QUARANTINE)))
-              .compose(_ -> change(tx, FORGET, origin, fates.get(OrphanAction.FORGET)))
+          var filesByAction = groupByAction(rows);
+          var originId = request.originId();
+          return updateFiles(tx, MARK_FOR_DELETION, originId, filesByAction.get(OrphanAction.MARK))
+              .compose(_ ->
+                  updateFiles(
+                      tx,
+                      SET_HORIZON,
+                      originId,
+                      filesByAction.get(OrphanAction.AWAIT_TRANSACTIONS)))
+              .compose(_ ->
+                  updateFiles(
+                      tx,
+                      SET_HORIZON,
+                      originId,
+                      filesByAction.get(OrphanAction.KEEP_IN_QUARANTINE)))
+              .compose(_ ->
+                  updateFiles(
+                      tx, DELETE_CANDIDATES, originId, filesByAction.get(OrphanAction.DISMISS)))
               .map(_ ->
-                  new Looked(
-                      of(fates, OrphanAction.CONDEMN),
-                      new NamesJudged(
-                          of(fates, OrphanAction.QUARANTINE),
-                          of(fates, OrphanAction.RESTORE),
-                          of(fates, OrphanAction.REMOVE),
+                  new PageResult(
+                      filesFor(filesByAction, OrphanAction.MARK),
+                      new OrphanClassification(
+                          filesFor(filesByAction, OrphanAction.QUARANTINE),
+                          filesFor(filesByAction, OrphanAction.RESTORE),
+                          filesFor(filesByAction, OrphanAction.REMOVE),
                           next)));
         });
   }
 
-  private @Nullable Object[] judged(JudgeNames request, List<String> names) {
-    var grid =
+  private @Nullable Object[] toParameters(ClassifyOrphans request, List<String> names) {
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.TEXT,
             UnnestParameters.Type.ID,
@@ -220,23 +235,23 @@ public final class OrphanLifecycleRepository {
             UnnestParameters.Type.LONG,
             UnnestParameters.Type.TEXT);
     for (var name : names) {
-      add(grid, name);
+      addFile(params, name);
     }
-    return grid.values(request.originId(), (double) graceMillis, journalled);
+    return params.values(request.originId(), (double) graceMillis, journalEnabled);
   }
 
   /// Skips files that are neither shards nor packs, so they are never deleted.
-  private static void add(UnnestParameters grid, String name) {
+  private static void addFile(UnnestParameters params, String name) {
     var pack = PackName.parse(name);
     if (pack.isPresent()) {
       var session = HexFormat.of().toHexDigits(pack.get().session());
-      grid.add(name, null, null, null, session, pack.get().number(), name);
+      params.add(name, null, null, null, session, pack.get().number(), name);
       return;
     }
     var shard = StoragePaths.parse(name);
     if (shard.isPresent()) {
       var attempt = shard.get().attemptId();
-      grid.add(
+      params.add(
           name,
           SqlIds.uuid(shard.get().writeId().toString()),
           shard.get().index(),
@@ -247,37 +262,38 @@ public final class OrphanLifecycleRepository {
     }
   }
 
-  private static Map<OrphanAction, List<String>> fates(RowSet<Row> rows) {
-    var fates = new EnumMap<OrphanAction, List<String>>(OrphanAction.class);
+  private static Map<OrphanAction, List<String>> groupByAction(RowSet<Row> rows) {
+    var filesByAction = new EnumMap<OrphanAction, List<String>>(OrphanAction.class);
     for (var row : rows) {
-      var seen =
-          new Seen(
+      var facts =
+          new CandidateFacts(
               row.getString("state"),
               row.getBoolean("known"),
               row.getBoolean("over"),
               row.getBoolean("seen_long"),
               row.getBoolean("held_long"),
               row.getBoolean("settled"));
-      fates
-          .computeIfAbsent(OrphanAction.of(seen), _ -> new ArrayList<>())
+      filesByAction
+          .computeIfAbsent(OrphanAction.decide(facts), _ -> new ArrayList<>())
           .add(row.getString("name"));
     }
-    return fates;
+    return filesByAction;
   }
 
-  private static List<String> of(Map<OrphanAction, List<String>> fates, OrphanAction fate) {
-    return fates.getOrDefault(fate, List.of());
+  private static List<String> filesFor(
+      Map<OrphanAction, List<String>> filesByAction, OrphanAction action) {
+    return filesByAction.getOrDefault(action, List.of());
   }
 
-  private static Future<Void> change(
-      SqlConnection tx, String sql, String origin, @Nullable List<String> names) {
+  private static Future<Void> updateFiles(
+      SqlConnection tx, String sql, String originId, @Nullable List<String> names) {
     return names == null
         ? Future.succeededFuture()
-        : Database.run(tx, sql, origin, names.toArray(String[]::new)).mapEmpty();
+        : Database.run(tx, sql, originId, names.toArray(String[]::new)).mapEmpty();
   }
 
-  private static @Nullable List<String> packs(SettleNames request) {
-    var packs = request.forgotten().stream().filter(n -> PackName.parse(n).isPresent()).toList();
+  private static @Nullable List<String> resolvedPacks(RecordOrphanResults request) {
+    var packs = request.resolved().stream().filter(n -> PackName.parse(n).isPresent()).toList();
     return packs.isEmpty() ? null : packs;
   }
 
@@ -287,29 +303,31 @@ public final class OrphanLifecycleRepository {
     return names;
   }
 
-  public Future<EmptyResponse> settle(SettleNames request) {
-    var moved = request.quarantined();
-    return db.once(tx ->
-            change(tx, FORGET, request.originId(), request.forgotten())
-                .compose(_ -> change(tx, FORGET_COVERAGE, request.originId(), packs(request)))
+  public Future<EmptyResponse> recordResults(RecordOrphanResults request) {
+    var quarantined = request.quarantined();
+    return db.inTransactionAtMostOnce(tx ->
+            updateFiles(tx, DELETE_CANDIDATES, request.originId(), request.resolved())
+                .compose(_ ->
+                    updateFiles(
+                        tx, DELETE_PACK_COVERAGE, request.originId(), resolvedPacks(request)))
                 .compose(_ ->
                     Database.run(
                         tx,
-                        QUARANTINED,
+                        SET_QUARANTINED,
                         request.originId(),
-                        moved.stream().map(NameMoved::name).toArray(String[]::new),
-                        moved.stream().map(NameMoved::sizeBytes).toArray(Long[]::new)))
+                        quarantined.stream().map(QuarantinedFile::name).toArray(String[]::new),
+                        quarantined.stream().map(QuarantinedFile::sizeBytes).toArray(Long[]::new)))
                 .compose(_ ->
-                    request.freedNames() == 0
+                    request.deletedFiles() == 0
                         ? Future.succeededFuture()
                         : Database.run(
                             tx,
-                            GarbageShardRepository.COUNT,
+                            GarbageShardRepository.ADD_GC_STATS,
                             request.originId(),
-                            request.freedNames(),
+                            request.deletedFiles(),
                             request.freedBytes()))
-                .onSuccess(_ -> CrashPoint.FATE_OPEN.pass()))
-        .onSuccess(_ -> CrashPoint.FATE_MADE.pass())
+                .onSuccess(_ -> CrashPoint.FATE_OPEN.hit()))
+        .onSuccess(_ -> CrashPoint.FATE_MADE.hit())
         .map(_ -> new EmptyResponse());
   }
 }

@@ -7,14 +7,14 @@ import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.contract.catalog.CatalogGcContract;
-import io.kintsugi.contract.catalog.CatalogGcContract.FindSparse;
+import io.kintsugi.contract.catalog.CatalogGcContract.FindSparsePacks;
 import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
-import io.kintsugi.contract.catalog.CatalogGcContract.PackSeen;
 import io.kintsugi.contract.catalog.CatalogGcContract.RecordMove;
 import io.kintsugi.contract.catalog.CatalogGcContract.RecordsMoved;
+import io.kintsugi.contract.catalog.CatalogGcContract.SealedPack;
 import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
-import io.kintsugi.contract.catalog.CatalogHealContract.Move;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -32,8 +32,8 @@ import java.util.UUID;
 /// Finds packs that are mostly garbage, and updates the locations of their live shards after
 /// compaction has copied them.
 public final class PackCompactionRepository {
-  private static final int PACKS_MAX = 64;
-  private static final int MOVES_MAX = 1000;
+  private static final int MAX_PACKS = 64;
+  private static final int MAX_MOVES = 1000;
 
   /// MATERIALIZED ensures a single evaluation even without table statistics.
   private static final String FIND =
@@ -96,9 +96,9 @@ public final class PackCompactionRepository {
     this.db = db;
   }
 
-  public Future<CatalogGcContract.SparsePacks> find(FindSparse request) {
-    if (request.packs().size() > PACKS_MAX) {
-      throw SqlIds.invalid("at most " + PACKS_MAX + " packs at once");
+  public Future<CatalogGcContract.SparsePacks> findSparse(FindSparsePacks request) {
+    if (request.packs().size() > MAX_PACKS) {
+      throw SqlIds.invalid("at most " + MAX_PACKS + " packs at once");
     }
     if (request.livePercent() < 0 || request.livePercent() > 100) {
       throw SqlIds.invalid("livePercent must be between 0 and 100");
@@ -107,8 +107,8 @@ public final class PackCompactionRepository {
             FIND,
             request.originId(),
             request.incarnation(),
-            request.packs().stream().map(PackSeen::name).toArray(String[]::new),
-            request.packs().stream().map(PackSeen::sizeBytes).toArray(Long[]::new),
+            request.packs().stream().map(SealedPack::name).toArray(String[]::new),
+            request.packs().stream().map(SealedPack::sizeBytes).toArray(Long[]::new),
             request.livePercent())
         .map(rows -> {
           var packs = new ArrayList<SparsePack>();
@@ -122,40 +122,40 @@ public final class PackCompactionRepository {
 
   /// Updates the locations. Follows the global lock order: GC lease, session, segments.
   public Future<RecordsMoved> move(MoveRecords request) {
-    if (request.moves().size() > MOVES_MAX) {
-      throw SqlIds.invalid("at most " + MOVES_MAX + " moves at once");
+    if (request.moves().size() > MAX_MOVES) {
+      throw SqlIds.invalid("at most " + MAX_MOVES + " moves at once");
     }
     for (var move : request.moves()) {
-      CommitDecision.requireSession(request.sessionId(), move.attemptId());
-      CommitDecision.requirePlace(location(request, move));
+      CommitDecision.requireIdOfSession(request.sessionId(), move.attemptId());
+      CommitDecision.requirePackLocation(newLocation(request, move));
     }
     Object ids =
         request.moves().stream()
             .map(move -> SqlIds.uuid(move.writeId()))
             .distinct()
             .toArray(UUID[]::new);
-    return db.tx(tx ->
-            GcLeaseRepository.require(tx, request.epoch())
+    return db.inTransaction(tx ->
+            GcLeaseRepository.requireEpoch(tx, request.epoch())
                 .compose(_ ->
                     Future.all(
                         WriteSessionRepository.lock(tx, request.sessionId()),
                         Database.run(tx, LOCK_LIVE, ids),
-                        PackDeletionFence.among(
-                            tx, request.moves().stream().map(move -> location(request, move)))))
-                .compose(seen -> {
-                  RowSet<Row> sessions = seen.resultAt(0);
-                  Set<ShardLocation> condemned = seen.resultAt(2);
+                        PackDeletionFence.findMarked(
+                            tx, request.moves().stream().map(move -> newLocation(request, move)))))
+                .compose(results -> {
+                  RowSet<Row> sessions = results.resultAt(0);
+                  Set<ShardLocation> markedForDeletion = results.resultAt(2);
                   requireSession(request, sessions);
-                  if (!condemned.isEmpty()) {
-                    throw PackDeletionFence.refusal();
+                  if (!markedForDeletion.isEmpty()) {
+                    throw PackDeletionFence.packMarkedForDeletion();
                   }
-                  return move(tx, request, live(seen.resultAt(1)));
+                  return move(tx, request, toWriteIds(results.resultAt(1)));
                 })
-                .onSuccess(_ -> CrashPoint.RECORDS_OPEN.pass()))
-        .onSuccess(_ -> CrashPoint.RECORDS_MADE.pass());
+                .onSuccess(_ -> CrashPoint.RECORDS_OPEN.hit()))
+        .onSuccess(_ -> CrashPoint.RECORDS_MADE.hit());
   }
 
-  private static ShardLocation location(MoveRecords request, RecordMove move) {
+  private static ShardLocation newLocation(MoveRecords request, RecordMove move) {
     return new ShardLocation(
         move.shardIndex(),
         move.attemptId(),
@@ -167,17 +167,17 @@ public final class PackCompactionRepository {
 
   private static void requireSession(MoveRecords request, RowSet<Row> sessions) {
     if (sessions.size() == 0) {
-      throw WriteSessionRepository.gone(request.sessionId());
+      throw WriteSessionRepository.sessionClosed(request.sessionId());
     }
-    long lowWater = sessions.iterator().next().getLong(1);
+    long lowWatermark = sessions.iterator().next().getLong(1);
     for (var move : request.moves()) {
-      if (CommitDecision.isBelow(move.attemptId(), lowWater)) {
+      if (CommitDecision.isBelowWatermark(move.attemptId(), lowWatermark)) {
         throw SqlIds.conflict("session", "the move is below the low water of its session");
       }
     }
   }
 
-  private static Set<UUID> live(RowSet<Row> rows) {
+  private static Set<UUID> toWriteIds(RowSet<Row> rows) {
     var live = new HashSet<UUID>();
     rows.forEach(row -> live.add(row.getUUID(0)));
     return live;
@@ -191,18 +191,18 @@ public final class PackCompactionRepository {
     if (moves.isEmpty()) {
       return Future.succeededFuture(new RecordsMoved(0));
     }
-    return Database.run(tx, MOVE, grid(request, moves))
+    return Database.run(tx, MOVE, toParameters(request, moves))
         .compose(rows -> {
-          var tick = tick(request, moves, rows);
+          var sequencer = collectChanges(request, moves, rows);
           var response = new RecordsMoved(rows.size());
-          return tick.isEmpty()
+          return sequencer.isEmpty()
               ? Future.succeededFuture(response)
-              : tick.take(tx).map(_ -> response);
+              : sequencer.append(tx).map(_ -> response);
         });
   }
 
-  private static Object[] grid(MoveRecords request, List<RecordMove> moves) {
-    var grid =
+  private static Object[] toParameters(MoveRecords request, List<RecordMove> moves) {
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.ID,
             UnnestParameters.Type.INT,
@@ -212,7 +212,7 @@ public final class PackCompactionRepository {
             UnnestParameters.Type.LONG,
             UnnestParameters.Type.LONG);
     for (var move : moves) {
-      grid.add(
+      params.add(
           SqlIds.uuid(move.writeId()),
           move.shardIndex(),
           SqlIds.uuid(move.oldAttemptId()),
@@ -221,11 +221,11 @@ public final class PackCompactionRepository {
           move.packed().offset(),
           move.packed().sizeBytes());
     }
-    return grid.values(request.originId(), request.incarnation(), request.pack());
+    return params.values(request.originId(), request.incarnation(), request.pack());
   }
 
   /// Compaction is journaled in the same form as a heal.
-  private static ChangeSequencer tick(
+  private static ChangeSequencer collectChanges(
       MoveRecords request, List<RecordMove> moves, RowSet<Row> rows) {
     var moved = new HashSet<String>();
     for (var row : rows) {
@@ -233,17 +233,18 @@ public final class PackCompactionRepository {
         moved.add(SqlIds.hex(row.getUUID(0)) + "." + row.getInteger(1));
       }
     }
-    Map<String, List<Move>> bySegment = new HashMap<>();
+    Map<String, List<ShardMove>> bySegment = new HashMap<>();
     for (var move : moves) {
       if (moved.contains(move.writeId() + "." + move.shardIndex())) {
         bySegment
             .computeIfAbsent(move.writeId(), _ -> new ArrayList<>())
-            .add(new Move(move.oldAttemptId(), location(request, move)));
+            .add(new ShardMove(move.oldAttemptId(), newLocation(request, move)));
       }
     }
-    var tick = new ChangeSequencer();
-    bySegment.forEach((writeId, list) ->
-        tick.change("shards-moved", new MoveShards(request.sessionId(), 0, 0, writeId, list)));
-    return tick;
+    var sequencer = new ChangeSequencer();
+    bySegment.forEach((writeId, segmentMoves) ->
+        sequencer.addChange(
+            "shards-moved", new MoveShards(request.sessionId(), 0, 0, writeId, segmentMoves)));
+    return sequencer;
   }
 }

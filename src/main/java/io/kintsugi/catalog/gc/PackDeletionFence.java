@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 /// Callers check the fence after locking their write session. That lock assigns a transaction id,
 /// which lets garbage collection wait for all transactions that checked before the mark.
 public final class PackDeletionFence {
-  private static final String AMONG =
+  private static final String FIND_MARKED =
       """
       SELECT u.origin_id, u.name
         FROM unnest($1::text[], $2::text[]) AS u(origin_id, name), LATERAL (
@@ -25,38 +25,39 @@ public final class PackDeletionFence {
 
   private PackDeletionFence() {}
 
-  private record Place(String originId, String pack) {}
+  private record PackKey(String originId, String pack) {}
 
   /// Returns the locations that are in packs marked for deletion.
-  public static Future<Set<ShardLocation>> among(
+  public static Future<Set<ShardLocation>> findMarked(
       SqlConnection tx, Stream<ShardLocation> locations) {
     var packed = locations.filter(location -> location.packed() != null).toList();
     if (packed.isEmpty()) {
       return Future.succeededFuture(Set.of());
     }
-    var places = packed.stream().map(PackDeletionFence::place).distinct().toList();
+    var packs = packed.stream().map(PackDeletionFence::toPackKey).distinct().toList();
     return Database.run(
             tx,
-            AMONG,
-            places.stream().map(Place::originId).toArray(String[]::new),
-            places.stream().map(Place::pack).toArray(String[]::new))
+            FIND_MARKED,
+            packs.stream().map(PackKey::originId).toArray(String[]::new),
+            packs.stream().map(PackKey::pack).toArray(String[]::new))
         .map(rows -> {
-          var condemned = new HashSet<Place>();
-          rows.forEach(row -> condemned.add(new Place(row.getString(0), row.getString(1))));
-          var among = new HashSet<ShardLocation>();
+          var markedForDeletion = new HashSet<PackKey>();
+          rows.forEach(
+              row -> markedForDeletion.add(new PackKey(row.getString(0), row.getString(1))));
+          var fenced = new HashSet<ShardLocation>();
           packed.stream()
-              .filter(location -> condemned.contains(place(location)))
-              .forEach(among::add);
-          return among;
+              .filter(location -> markedForDeletion.contains(toPackKey(location)))
+              .forEach(fenced::add);
+          return fenced;
         });
   }
 
-  public static KintsugiException refusal() {
+  public static KintsugiException packMarkedForDeletion() {
     return SqlIds.conflict("session", "Cannot commit the shard: its pack is marked for deletion");
   }
 
-  private static Place place(ShardLocation location) {
+  private static PackKey toPackKey(ShardLocation location) {
     var packed = location.packed();
-    return new Place(location.originId(), packed == null ? "" : packed.pack());
+    return new PackKey(location.originId(), packed == null ? "" : packed.pack());
   }
 }

@@ -2,14 +2,14 @@ package io.kintsugi.catalog.gc;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.UnnestParameters;
-import io.kintsugi.contract.catalog.CatalogGcContract.GetLitter;
-import io.kintsugi.contract.catalog.CatalogGcContract.ListVerdicts;
-import io.kintsugi.contract.catalog.CatalogGcContract.Litter;
-import io.kintsugi.contract.catalog.CatalogGcContract.NoteVerdicts;
-import io.kintsugi.contract.catalog.CatalogGcContract.OriginLitter;
-import io.kintsugi.contract.catalog.CatalogGcContract.SetBrake;
-import io.kintsugi.contract.catalog.CatalogGcContract.Verdict;
-import io.kintsugi.contract.catalog.CatalogGcContract.Verdicts;
+import io.kintsugi.contract.catalog.CatalogGcContract.GarbageStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.GetVerifyStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.OriginGarbageStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordVerifyStats;
+import io.kintsugi.contract.catalog.CatalogGcContract.SetSafeMode;
+import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
+import io.kintsugi.contract.catalog.CatalogGcContract.VerifyStats;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -19,18 +19,18 @@ import org.jspecify.annotations.Nullable;
 /// whether deleting from them is safe.
 public final class SafeModeRepository {
   /// Covers the safe-mode evaluation window, since each sample has at least one shard.
-  private static final int VERDICTS_KEPT = 1000;
+  private static final int RETAINED_SAMPLES = 1000;
 
   /// The number of inserted samples between prunings.
-  private static final int SWEEP_EVERY = 256;
+  private static final int PRUNE_INTERVAL = 256;
 
-  private static final String NOTE =
+  private static final String INSERT_SAMPLES =
       """
       INSERT INTO origin_verdict (origin_id, verified, bad)
       SELECT * FROM unnest($1::text[], $2::int[], $3::int[]) RETURNING number
       """;
 
-  private static final String SWEEP =
+  private static final String PRUNE_SAMPLES =
       """
       DELETE FROM origin_verdict v USING (
         SELECT number, row_number() OVER (PARTITION BY origin_id ORDER BY number DESC) AS place
@@ -38,12 +38,12 @@ public final class SafeModeRepository {
        WHERE v.number = x.number AND x.place > $1
       """;
 
-  private static final String BRAKE =
+  private static final String SELECT_SAFE_MODE =
       "SELECT reason, verdict, (SELECT count(*) FROM (SELECT FROM location l"
           + " WHERE l.origin_id = $1 LIMIT 1000) n) FROM origin_brake WHERE origin_id = $1";
 
   /// Counts referenced shards only far enough to show that orphans are a small fraction.
-  private static final String LITTER =
+  private static final String GARBAGE_STATS =
       """
       WITH dead AS (
         SELECT origin_id, count(*) AS names, coalesce(sum(length), 0)::bigint AS bytes
@@ -75,97 +75,100 @@ public final class SafeModeRepository {
 
   private final Database db;
   private final long graceMillis;
-  private @Nullable Future<Litter> litter;
+  private @Nullable Future<GarbageStats> statsQuery;
 
   public SafeModeRepository(Database db, long graceMillis) {
     this.db = db;
     this.graceMillis = graceMillis;
   }
 
-  public Future<EmptyResponse> note(NoteVerdicts request) {
-    var grid =
+  public Future<EmptyResponse> recordVerifyStats(RecordVerifyStats request) {
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.TEXT, UnnestParameters.Type.INT, UnnestParameters.Type.INT);
-    for (var verdict : request.verdicts()) {
-      if (verdict.verified() > 0) {
-        grid.add(verdict.originId(), verdict.verified(), verdict.bad());
+    for (var sample : request.samples()) {
+      if (sample.verified() > 0) {
+        params.add(sample.originId(), sample.verified(), sample.damaged());
       }
     }
-    if (grid.isEmpty()) {
+    if (params.isEmpty()) {
       return Future.succeededFuture(new EmptyResponse());
     }
-    return db.query(NOTE, grid.values())
+    return db.query(INSERT_SAMPLES, params.values())
         .compose(rows -> {
-          boolean sweep = false;
+          boolean prune = false;
           for (var row : rows) {
-            sweep |= row.getLong(0) % SWEEP_EVERY == 0;
+            prune |= row.getLong(0) % PRUNE_INTERVAL == 0;
           }
-          return sweep ? db.query(SWEEP, VERDICTS_KEPT) : Future.succeededFuture();
+          return prune ? db.query(PRUNE_SAMPLES, RETAINED_SAMPLES) : Future.succeededFuture();
         })
         .map(_ -> new EmptyResponse());
   }
 
-  public Future<Verdicts> list(ListVerdicts request) {
-    var brake = db.query(BRAKE, request.originId());
+  public Future<VerifyStats> getVerifyStats(GetVerifyStats request) {
+    var safeModeRows = db.query(SELECT_SAFE_MODE, request.originId());
     var rows =
         db.query(
             "SELECT verified, bad, number FROM origin_verdict WHERE origin_id = $1"
                 + " ORDER BY number DESC LIMIT $2",
             request.originId(),
-            VERDICTS_KEPT);
-    return Future.all(brake, rows)
+            RETAINED_SAMPLES);
+    return Future.all(safeModeRows, rows)
         .map(_ -> {
-          var held = brake.result().iterator();
-          var braked = held.hasNext() ? held.next() : null;
-          var verdicts = new ArrayList<Verdict>();
-          int since = 0;
+          var iterator = safeModeRows.result().iterator();
+          var safeMode = iterator.hasNext() ? iterator.next() : null;
+          var samples = new ArrayList<VerifySample>();
+          int samplesSinceSafeMode = 0;
           for (var row : rows.result()) {
-            verdicts.add(new Verdict(request.originId(), row.getInteger(0), row.getInteger(1)));
-            since += braked != null && row.getLong(2) > braked.getLong(1) ? 1 : 0;
+            samples.add(new VerifySample(request.originId(), row.getInteger(0), row.getInteger(1)));
+            samplesSinceSafeMode +=
+                safeMode != null && row.getLong(2) > safeMode.getLong(1) ? 1 : 0;
           }
-          return braked == null
-              ? new Verdicts(verdicts, null, 0, 0)
-              : new Verdicts(verdicts, braked.getString(0), since, braked.getLong(2));
+          return safeMode == null
+              ? new VerifyStats(samples, null, 0, 0)
+              : new VerifyStats(
+                  samples, safeMode.getString(0), samplesSinceSafeMode, safeMode.getLong(2));
         });
   }
 
-  public Future<EmptyResponse> set(SetBrake request) {
-    var origin = request.originId();
+  public Future<EmptyResponse> setSafeMode(SetSafeMode request) {
+    var originId = request.originId();
     var reason = request.reason();
-    return db.tx(tx ->
+    return db.inTransaction(tx ->
             reason == null
-                ? Database.run(tx, "DELETE FROM origin_brake WHERE origin_id = $1", origin)
+                ? Database.run(tx, "DELETE FROM origin_brake WHERE origin_id = $1", originId)
                     .compose(_ ->
-                        Database.run(tx, "DELETE FROM origin_verdict WHERE origin_id = $1", origin))
+                        Database.run(
+                            tx, "DELETE FROM origin_verdict WHERE origin_id = $1", originId))
                 : Database.run(
                     tx,
                     "INSERT INTO origin_brake (origin_id, reason, verdict) VALUES ($1, $2,"
                         + " (SELECT coalesce(max(number), 0) FROM origin_verdict"
                         + " WHERE origin_id = $1)) ON CONFLICT DO NOTHING",
-                    origin,
+                    originId,
                     reason))
         .map(_ -> new EmptyResponse());
   }
 
   /// Concurrent callers share one query.
-  public Future<Litter> litter(GetLitter request) {
-    var running = litter;
+  public Future<GarbageStats> getGarbageStats(GetGarbageStats request) {
+    var running = statsQuery;
     if (running == null || running.isComplete()) {
-      running = litter();
-      litter = running;
+      running = queryGarbageStats();
+      statsQuery = running;
     }
     return running;
   }
 
-  private Future<Litter> litter() {
-    var dead = db.query("SELECT count(*) FROM segment WHERE NOT live AND NOT retired");
-    var rows = db.query(LITTER, (double) graceMillis, MANY_ORPHANS);
-    return Future.all(dead, rows)
+  private Future<GarbageStats> queryGarbageStats() {
+    var deadSegments = db.query("SELECT count(*) FROM segment WHERE NOT live AND NOT retired");
+    var rows = db.query(GARBAGE_STATS, (double) graceMillis, MANY_ORPHANS);
+    return Future.all(deadSegments, rows)
         .map(_ -> {
-          var origins = new ArrayList<OriginLitter>();
+          var origins = new ArrayList<OriginGarbageStats>();
           for (var row : rows.result()) {
             origins.add(
-                new OriginLitter(
+                new OriginGarbageStats(
                     row.getString(0),
                     row.getLong(1),
                     row.getLong(2),
@@ -178,7 +181,8 @@ public final class SafeModeRepository {
                     row.getLong(9),
                     row.getString(10)));
           }
-          return new Litter(origins, dead.result().iterator().next().getLong(0), graceMillis);
+          return new GarbageStats(
+              origins, deadSegments.result().iterator().next().getLong(0), graceMillis);
         });
   }
 }

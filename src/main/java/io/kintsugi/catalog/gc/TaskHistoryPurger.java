@@ -6,21 +6,21 @@ import io.vertx.sqlclient.SqlConnection;
 
 /// Deletes finished heal requests, heal tasks and scan issues after 30 days.
 final class TaskHistoryPurger {
-  private static final int PAGE_MAX = 5000;
+  private static final int MAX_PAGE_SIZE = 5000;
 
-  private static final String OLD = " <= now() - interval '30 days'";
+  private static final String IS_EXPIRED = " <= now() - interval '30 days'";
 
   private static final String DROP_REQUESTS =
       "DELETE FROM heal_request WHERE request_id IN (SELECT request_id FROM heal_request"
           + " WHERE ended IS NOT NULL AND ended"
-          + OLD
+          + IS_EXPIRED
           + " ORDER BY ended LIMIT $1 FOR UPDATE SKIP LOCKED)";
 
   /// A task is retained while a request refers to it.
   private static final String DROP_HEALS =
       "WITH gone AS (DELETE FROM heal_task WHERE task_id IN (SELECT t.task_id FROM heal_task t"
           + " WHERE t.state = 'done' AND t.completed"
-          + OLD
+          + IS_EXPIRED
           + " AND NOT EXISTS (SELECT FROM heal_request_task rt WHERE rt.task_id = t.task_id)"
           + " ORDER BY t.completed LIMIT $1 FOR UPDATE SKIP LOCKED) RETURNING task_id),"
           + " damage AS (DELETE FROM heal_damage d USING gone WHERE d.task_id = gone.task_id)"
@@ -31,22 +31,22 @@ final class TaskHistoryPurger {
       "DELETE FROM scan_issue d USING (SELECT i.scan_id, i.number FROM scan s CROSS JOIN LATERAL"
           + " (SELECT scan_id, number FROM scan_issue WHERE scan_id = s.scan_id LIMIT $1) i"
           + " WHERE s.issues <> '{0,0,0,0}' AND s.ended"
-          + OLD
+          + IS_EXPIRED
           + " LIMIT $1) x WHERE d.scan_id = x.scan_id AND d.number = x.number";
 
   private TaskHistoryPurger() {}
 
   /// Deletes one batch and returns whether more may remain.
-  static Future<Boolean> drop(SqlConnection tx) {
-    return Database.run(tx, DROP_REQUESTS, PAGE_MAX)
+  static Future<Boolean> purge(SqlConnection tx) {
+    return Database.run(tx, DROP_REQUESTS, MAX_PAGE_SIZE)
         .compose(requests -> {
-          var heals = Database.run(tx, DROP_HEALS, PAGE_MAX);
-          var issues = Database.run(tx, DROP_ISSUES, PAGE_MAX);
+          var heals = Database.run(tx, DROP_HEALS, MAX_PAGE_SIZE);
+          var issues = Database.run(tx, DROP_ISSUES, MAX_PAGE_SIZE);
           return Future.all(heals, issues)
               .map(_ ->
-                  requests.rowCount() == PAGE_MAX
-                      || heals.result().size() == PAGE_MAX
-                      || issues.result().rowCount() == PAGE_MAX);
+                  requests.rowCount() == MAX_PAGE_SIZE
+                      || heals.result().size() == MAX_PAGE_SIZE
+                      || issues.result().rowCount() == MAX_PAGE_SIZE);
         });
   }
 }

@@ -11,7 +11,7 @@ import java.util.UUID;
 /// Purges the rows of deleted segments, versions and uploads once none of their shards remain on
 /// any origin.
 final class TombstonePurger {
-  private static final int PAGE_MAX = 1000;
+  private static final int MAX_PAGE_SIZE = 1000;
 
   private static final String DROP_SEGMENTS =
       """
@@ -30,7 +30,7 @@ final class TombstonePurger {
       """;
 
   /// After this, a repeated completion of the upload fails with NOT_FOUND.
-  private static final String DROP_COMPLETED =
+  private static final String DROP_COMPLETED_UPLOADS =
       "DELETE FROM upload WHERE version_id = ANY($1::uuid[]) AND state = 'completed'";
 
   /// Delete markers have no shards, so no origin has to confirm their deletion.
@@ -42,7 +42,7 @@ final class TombstonePurger {
          ORDER BY created LIMIT $2 FOR UPDATE SKIP LOCKED)
       """;
 
-  private static final String DROP_ABORTED =
+  private static final String DROP_ABORTED_UPLOADS =
       """
       DELETE FROM upload WHERE upload_id IN (
         SELECT upload_id FROM upload
@@ -54,8 +54,8 @@ final class TombstonePurger {
 
   /// Purges those of the segments that have no garbage shards left. The caller must have locked
   /// them.
-  static Future<Void> drop(SqlConnection tx, Object segments) {
-    return Database.run(tx, DROP_SEGMENTS, segments)
+  static Future<Void> purgeSegments(SqlConnection tx, Object writeIds) {
+    return Database.run(tx, DROP_SEGMENTS, writeIds)
         .compose(owners ->
             owners.size() == 0
                 ? Future.succeededFuture()
@@ -63,18 +63,19 @@ final class TombstonePurger {
         .compose(versions ->
             versions == null || versions.size() == 0
                 ? Future.succeededFuture()
-                : Database.run(tx, DROP_COMPLETED, (Object) ids(versions)))
+                : Database.run(tx, DROP_COMPLETED_UPLOADS, (Object) ids(versions)))
         .mapEmpty();
   }
 
   /// Purges a batch of removed delete markers and aborted uploads older than the grace period.
   /// Returns whether more may remain.
-  static Future<Boolean> dropBare(SqlConnection tx, long graceMillis) {
-    var markers = Database.run(tx, DROP_MARKERS, (double) graceMillis, PAGE_MAX);
-    var uploads = Database.run(tx, DROP_ABORTED, (double) graceMillis, PAGE_MAX);
+  static Future<Boolean> purgeMarkersAndUploads(SqlConnection tx, long graceMillis) {
+    var markers = Database.run(tx, DROP_MARKERS, (double) graceMillis, MAX_PAGE_SIZE);
+    var uploads = Database.run(tx, DROP_ABORTED_UPLOADS, (double) graceMillis, MAX_PAGE_SIZE);
     return Future.all(markers, uploads)
         .map(_ ->
-            markers.result().rowCount() == PAGE_MAX || uploads.result().rowCount() == PAGE_MAX);
+            markers.result().rowCount() == MAX_PAGE_SIZE
+                || uploads.result().rowCount() == MAX_PAGE_SIZE);
   }
 
   static UUID[] ids(RowSet<Row> rows) {

@@ -6,12 +6,12 @@ import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
-import io.kintsugi.contract.catalog.CatalogOutageContract.OpenRebuilds;
-import io.kintsugi.contract.catalog.CatalogOutageContract.OpenTrims;
-import io.kintsugi.contract.catalog.CatalogOutageContract.RebuildsOpened;
-import io.kintsugi.contract.catalog.CatalogOutageContract.TrimsOpened;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.DepartedOpened;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.OpenDeparted;
+import io.kintsugi.contract.catalog.CatalogOutageContract.BackfillsEnqueued;
+import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueBackfills;
+import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueTrims;
+import io.kintsugi.contract.catalog.CatalogOutageContract.TrimsEnqueued;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueRemovedShards;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.RemovedShardsEnqueued;
 import io.kintsugi.contract.model.ShardStatus;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -24,9 +24,9 @@ import org.jspecify.annotations.Nullable;
 /// Pages through all live segments and enqueues the heal tasks needed after an origin goes out, is
 /// removed or returns.
 public final class BackfillEnqueuer {
-  private static final int PAGE_MAX = 10_000;
-  private static final UUID BEFORE_ALL = new UUID(0, 0);
-  private static final UUID LAST_OF_ALL = new UUID(-1, -1);
+  private static final int MAX_PAGE_SIZE = 10_000;
+  private static final UUID MIN_UUID = new UUID(0, 0);
+  private static final UUID MAX_UUID = new UUID(-1, -1);
 
   private static final String PAGE =
       """
@@ -38,7 +38,7 @@ public final class BackfillEnqueuer {
   /// Parameters: `$3` origins that are out, `$4` how many of them are needed, `$5` to `$7` the
   /// candidate origins. A failure domain is free if it has no shard of the segment, or only
   /// duplicates.
-  private static final String LACKING =
+  private static final String SHARDS_TO_BACKFILL =
       PAGE
           + """
           , copy AS MATERIALIZED (
@@ -46,7 +46,7 @@ public final class BackfillEnqueuer {
                    l.origin_id = ANY($3::text[]) AS absent,
           """
           + "coalesce("
-          + OriginOutageRepository.VALID
+          + OriginOutageRepository.IS_VALID_LOCATION
           + ", false) AS valid"
           + """
 
@@ -76,11 +76,11 @@ public final class BackfillEnqueuer {
 
   /// Fixes the end of the page before it is read, because segments are added and deleted
   /// concurrently.
-  private static final String LAST =
+  private static final String PAGE_END =
       "SELECT max(write_id::text)::uuid, count(*) FROM (SELECT write_id FROM segment"
           + " WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2) page";
 
-  private static final String TRIMS =
+  private static final String ENQUEUE_TRIMS =
       PAGE
           + """
           , twice AS MATERIALIZED (
@@ -101,7 +101,7 @@ public final class BackfillEnqueuer {
           """;
 
   /// `OFFSET 0` forces key lookups for existing reports, regardless of planner statistics.
-  private static final String DEPARTED =
+  private static final String SHARDS_ON_REMOVED_ORIGINS =
       PAGE
           + """
           , gone AS MATERIALIZED (
@@ -126,45 +126,50 @@ public final class BackfillEnqueuer {
     this.reports = reports;
   }
 
-  public Future<RebuildsOpened> open(OpenRebuilds request) {
-    var after = after(request.after(), request.max());
-    var spots =
+  public Future<BackfillsEnqueued> enqueueBackfills(EnqueueBackfills request) {
+    var after = parseCursor(request.after(), request.max());
+    var candidates =
         new UnnestParameters(
             UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT, UnnestParameters.Type.BOOL);
-    request.spots().forEach(spot -> spots.add(spot.originId(), spot.domain(), spot.usable()));
-    var absent = request.absent().toArray(String[]::new);
-    return last(after, request.max())
-        .compose(last ->
-            db.query(LACKING, spots.values(after, last.end(), absent, request.count()))
+    request
+        .candidates()
+        .forEach(candidate ->
+            candidates.add(candidate.originId(), candidate.domain(), candidate.writable()));
+    var outOriginIds = request.outOriginIds().toArray(String[]::new);
+    return findPageEnd(after, request.max())
+        .compose(page ->
+            db.query(
+                    SHARDS_TO_BACKFILL,
+                    candidates.values(after, page.end(), outOriginIds, request.outCount()))
                 .compose(rows -> {
-                  var sum = sum(rows);
+                  var plan = toPlan(rows);
                   return reports
-                      .report(new ReportDamage(sum.damages, "absent", null, null))
+                      .report(new ReportDamage(plan.damages, "absent", null, null))
                       .map(reported ->
-                          new RebuildsOpened(
+                          new BackfillsEnqueued(
                               reported.reported(),
-                              sum.waiting.size(),
-                              sum.held.size(),
-                              last.next()));
+                              plan.waiting.size(),
+                              plan.deferred.size(),
+                              page.nextAfter()));
                 }));
   }
 
-  private static final class Sum {
+  private static final class BackfillPlan {
     final ArrayList<Damage> damages = new ArrayList<>();
     final HashSet<UUID> waiting = new HashSet<>();
-    final HashSet<UUID> held = new HashSet<>();
+    final HashSet<UUID> deferred = new HashSet<>();
   }
 
-  private static Sum sum(RowSet<Row> rows) {
-    var sum = new Sum();
+  private static BackfillPlan toPlan(RowSet<Row> rows) {
+    var plan = new BackfillPlan();
     for (var row : rows) {
       var writeId = row.getUUID("write_id");
       if (row.getBoolean("held")) {
-        sum.held.add(writeId);
+        plan.deferred.add(writeId);
       } else if (!row.getBoolean("spare")) {
-        sum.waiting.add(writeId);
+        plan.waiting.add(writeId);
       } else {
-        sum.damages.add(
+        plan.damages.add(
             new Damage(
                 SqlIds.hex(writeId),
                 row.getInteger("shard_index"),
@@ -175,23 +180,23 @@ public final class BackfillEnqueuer {
                 "origin is out"));
       }
     }
-    return sum;
+    return plan;
   }
 
-  public Future<DepartedOpened> openDeparted(OpenDeparted request) {
-    var after = after(request.after(), request.max());
-    return last(after, request.max())
-        .compose(last ->
-            db.tx(tx -> Database.run(tx, DEPARTED, after, last.end()))
+  public Future<RemovedShardsEnqueued> enqueueRemovedShards(EnqueueRemovedShards request) {
+    var after = parseCursor(request.after(), request.max());
+    return findPageEnd(after, request.max())
+        .compose(page ->
+            db.inTransaction(tx -> Database.run(tx, SHARDS_ON_REMOVED_ORIGINS, after, page.end()))
                 .compose(rows -> {
                   var damages = new ArrayList<Damage>();
-                  rows.forEach(row -> damages.add(departed(row)));
+                  rows.forEach(row -> damages.add(toMissingShard(row)));
                   return reports.report(new ReportDamage(damages, "removed", null, null));
                 })
-                .map(reported -> new DepartedOpened(reported.reported(), last.next())));
+                .map(reported -> new RemovedShardsEnqueued(reported.reported(), page.nextAfter())));
   }
 
-  private static Damage departed(Row row) {
+  private static Damage toMissingShard(Row row) {
     return new Damage(
         SqlIds.hex(row.getUUID("write_id")),
         row.getInteger("shard_index"),
@@ -202,34 +207,34 @@ public final class BackfillEnqueuer {
         "origin was removed");
   }
 
-  public Future<TrimsOpened> openTrims(OpenTrims request) {
-    var after = after(request.after(), request.max());
-    return last(after, request.max())
-        .compose(last ->
-            db.tx(tx -> Database.run(tx, TRIMS, after, last.end()))
+  public Future<TrimsEnqueued> enqueueTrims(EnqueueTrims request) {
+    var after = parseCursor(request.after(), request.max());
+    return findPageEnd(after, request.max())
+        .compose(page ->
+            db.inTransaction(tx -> Database.run(tx, ENQUEUE_TRIMS, after, page.end()))
                 .map(rows -> {
                   var row = rows.iterator().next();
-                  return new TrimsOpened(row.getLong(0), row.getLong(1), last.next());
+                  return new TrimsEnqueued(row.getLong(0), row.getLong(1), page.nextAfter());
                 }));
   }
 
-  static UUID after(@Nullable String after, int max) {
-    if (max < 1 || max > PAGE_MAX) {
-      throw SqlIds.invalid("max must be 1 to " + PAGE_MAX);
+  static UUID parseCursor(@Nullable String after, int max) {
+    if (max < 1 || max > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
-    return after == null ? BEFORE_ALL : SqlIds.uuid(after);
+    return after == null ? MIN_UUID : SqlIds.uuid(after);
   }
 
   /// The last write id of a page. `nextAfter` is null on the last page.
-  record Last(UUID end, @Nullable String next) {}
+  record PageEnd(UUID end, @Nullable String nextAfter) {}
 
-  private Future<Last> last(UUID after, int max) {
-    return db.query(LAST, after, max)
+  private Future<PageEnd> findPageEnd(UUID after, int max) {
+    return db.query(PAGE_END, after, max)
         .map(rows -> {
           var row = rows.iterator().next();
           return row.getLong(1) < max
-              ? new Last(LAST_OF_ALL, null)
-              : new Last(row.getUUID(0), SqlIds.hex(row.getUUID(0)));
+              ? new PageEnd(MAX_UUID, null)
+              : new PageEnd(row.getUUID(0), SqlIds.hex(row.getUUID(0)));
         });
   }
 }

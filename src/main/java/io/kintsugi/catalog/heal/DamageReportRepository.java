@@ -23,16 +23,16 @@ import org.jspecify.annotations.Nullable;
 /// Adds damage reports to the heal queue, merging them into one open task per segment.
 public final class DamageReportRepository {
   /// Joins segment `s` to its bucket `b`, through its version or its upload.
-  public static final String OWNERS =
+  public static final String JOIN_OWNERS =
       " LEFT JOIN version v ON v.version_id = s.owner_id"
           + " LEFT JOIN part p ON p.part_id = s.owner_id"
           + " LEFT JOIN upload u ON u.upload_id = p.upload_id"
           + " JOIN bucket b ON b.bucket_id = coalesce(v.bucket_id, u.bucket_id)";
 
   /// SQL condition: segment `c` is in a bucket with the Replicated strategy.
-  public static final String EVERYWHERE =
+  public static final String IN_REPLICATED_BUCKET =
       "EXISTS (SELECT FROM segment s"
-          + OWNERS
+          + JOIN_OWNERS
           + " WHERE s.write_id = c.write_id AND b.strategy = 'Replicated')";
 
   /// Locks segments in write id order, like all transactions, and blocks their deletion.
@@ -41,7 +41,7 @@ public final class DamageReportRepository {
           + " ORDER BY write_id FOR SHARE";
 
   /// Filters the reported damage (`$1` to `$7`) to current locations of live segments.
-  private static final String TRUE_DAMAGE =
+  private static final String CURRENT_DAMAGE =
       """
       WITH damage AS (
         SELECT DISTINCT ON (d.write_id, d.shard_index, d.attempt_id) d.*
@@ -58,7 +58,7 @@ public final class DamageReportRepository {
   /// Computes a new task's redundancy from this report alone, since its segment has no other known
   /// damage. Existing tasks need [#REFRESH_REDUNDANCY].
   private static final String UPSERT_TASKS =
-      TRUE_DAMAGE
+      CURRENT_DAMAGE
           + """
           , hurt AS MATERIALIZED (
             SELECT write_id, array_agg(shard_index || '.' || attempt_id) AS lost
@@ -72,7 +72,7 @@ public final class DamageReportRepository {
           SELECT s.write_id, $8, $9, coalesce($10::int, p2.priority), $11, n.sound - s.k
             FROM hurt h JOIN segment s USING (write_id)
           """
-          + OWNERS
+          + JOIN_OWNERS
           + """
             JOIN heal_priority p2 ON p2.class = b.class
            CROSS JOIN LATERAL (
@@ -92,7 +92,7 @@ public final class DamageReportRepository {
   /// `OFFSET 0` forces key lookups. With statistics from an empty queue, the planner would scan the
   /// queue once per damaged shard.
   static final String UPSERT_DAMAGES =
-      TRUE_DAMAGE
+      CURRENT_DAMAGE
           + """
           , met AS MATERIALIZED (
             SELECT d.*, t.task_id, t.during,
@@ -122,8 +122,8 @@ public final class DamageReportRepository {
 
   /// Adds damage found outside a scan to the origin's verification statistics. Scans record their
   /// own samples.
-  private static final String NOTE_MET =
-      TRUE_DAMAGE
+  private static final String RECORD_VERIFY_SAMPLES =
+      CURRENT_DAMAGE
           + """
           INSERT INTO origin_verdict (origin_id, verified, bad)
           SELECT d.origin_id, count(*), count(*) FROM damage d
@@ -134,7 +134,7 @@ public final class DamageReportRepository {
            GROUP BY d.origin_id
           """;
 
-  private static final String REFRESH =
+  private static final String REFRESH_REDUNDANCY =
       """
       UPDATE heal_task t
          SET redundancy = (SELECT count(DISTINCT l.shard_index) FROM location l
@@ -146,7 +146,7 @@ public final class DamageReportRepository {
 
   private static final String REMAP_TASKS =
       "UPDATE heal_task t SET priority = p2.priority FROM segment s"
-          + OWNERS
+          + JOIN_OWNERS
           + " JOIN heal_priority p2 ON p2.class = b.class"
           + " WHERE s.write_id = t.write_id AND t.state = 'open' AND NOT t.asked"
           + " AND t.priority <> p2.priority";
@@ -160,46 +160,48 @@ public final class DamageReportRepository {
   /// Enqueues the damage and ignores inconclusive evidence. An unreachable shard also gets a task,
   /// because it counts as absent if it stays unreachable.
   public Future<DamageReported> report(ReportDamage request) {
-    var damages = request.damages().stream().filter(DamageReportRepository::isReported).toList();
+    var damages = request.damages().stream().filter(DamageReportRepository::needsTask).toList();
     if (damages.isEmpty()) {
       return Future.succeededFuture(new DamageReported(0));
     }
-    var grid = grid(damages);
+    var params = toParameters(damages);
     var writeIds =
         damages.stream().map(d -> SqlIds.uuid(d.writeId())).distinct().toArray(UUID[]::new);
-    return db.tx(tx ->
+    return db.inTransaction(tx ->
         Database.run(tx, LOCK_LIVE, (Object) writeIds)
-            .compose(_ -> Database.run(tx, UPSERT_TASKS, with(grid, request)))
+            .compose(_ -> Database.run(tx, UPSERT_TASKS, taskParameters(params, request)))
             .compose(rows -> {
               if (rows.size() == 0) {
                 return Future.succeededFuture(new DamageReported(0));
               }
-              boolean met = !request.cause().equals("scan");
-              Future<?> noted =
-                  met ? Database.run(tx, NOTE_MET, grid.values()) : Future.succeededFuture();
-              return noted
-                  .compose(_ -> Database.run(tx, UPSERT_DAMAGES, grid.values()))
-                  .compose(_ -> refresh(tx, known(rows)))
+              boolean foundOutsideScan = !request.cause().equals("scan");
+              Future<?> recorded =
+                  foundOutsideScan
+                      ? Database.run(tx, RECORD_VERIFY_SAMPLES, params.values())
+                      : Future.succeededFuture();
+              return recorded
+                  .compose(_ -> Database.run(tx, UPSERT_DAMAGES, params.values()))
+                  .compose(_ -> refreshRedundancy(tx, existingTaskIds(rows)))
                   .map(_ -> new DamageReported(rows.size()));
             }));
   }
 
-  private static boolean isReported(Damage damage) {
+  private static boolean needsTask(Damage damage) {
     return damage.evidence().isDamage() || damage.evidence() == ShardStatus.UNREACHABLE;
   }
 
-  private static List<Long> known(RowSet<Row> rows) {
-    var known = new ArrayList<Long>();
+  private static List<Long> existingTaskIds(RowSet<Row> rows) {
+    var taskIds = new ArrayList<Long>();
     for (var row : rows) {
       if (!row.getBoolean("fresh")) {
-        known.add(row.getLong("task_id"));
+        taskIds.add(row.getLong("task_id"));
       }
     }
-    return known;
+    return taskIds;
   }
 
-  private static UnnestParameters grid(List<Damage> damages) {
-    var grid =
+  private static UnnestParameters toParameters(List<Damage> damages) {
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.ID,
             UnnestParameters.Type.INT,
@@ -210,7 +212,7 @@ public final class DamageReportRepository {
             UnnestParameters.Type.TEXT);
     for (var damage : damages) {
       SqlIds.requireText("detail", damage.detail());
-      grid.add(
+      params.add(
           SqlIds.uuid(damage.writeId()),
           damage.shardIndex(),
           SqlIds.uuid(damage.attemptId()),
@@ -219,37 +221,37 @@ public final class DamageReportRepository {
           damage.manifestOnly(),
           damage.detail());
     }
-    return grid;
+    return params;
   }
 
-  private static @Nullable Object[] with(UnnestParameters grid, ReportDamage request) {
-    var values = grid.values();
+  private static @Nullable Object[] taskParameters(UnnestParameters params, ReportDamage request) {
+    var values = params.values();
     @Nullable Object[] all = Arrays.copyOf(values, values.length + 4);
     var priority = request.priority();
-    boolean live = request.cause().equals("read") || request.cause().equals("write");
+    boolean foreground = request.cause().equals("read") || request.cause().equals("write");
     all[values.length] = request.cause();
     all[values.length + 1] = request.scanId();
-    all[values.length + 2] = priority == null ? null : PriorityCodec.number(priority);
-    all[values.length + 3] = live ? "RealTime" : "Background";
+    all[values.length + 2] = priority == null ? null : PriorityCodec.encode(priority);
+    all[values.length + 3] = foreground ? "RealTime" : "Background";
     return all;
   }
 
   /// Recomputes how many more losses the segments of these tasks tolerate.
-  static Future<Void> refresh(SqlConnection tx, List<Long> taskIds) {
+  static Future<Void> refreshRedundancy(SqlConnection tx, List<Long> taskIds) {
     return taskIds.isEmpty()
         ? Future.succeededFuture()
-        : Database.run(tx, REFRESH, (Object) taskIds.toArray(Long[]::new)).mapEmpty();
+        : Database.run(tx, REFRESH_REDUNDANCY, (Object) taskIds.toArray(Long[]::new)).mapEmpty();
   }
 
-  public Future<EmptyResponse> remap(RemapPriorities request) {
-    return db.tx(tx ->
+  public Future<EmptyResponse> remapPriorities(RemapPriorities request) {
+    return db.inTransaction(tx ->
         Database.run(
                 tx,
                 "UPDATE heal_priority SET priority = CASE class WHEN 'critical' THEN $1::int"
                     + " WHEN 'important' THEN $2::int ELSE $3::int END",
-                PriorityCodec.number(request.critical()),
-                PriorityCodec.number(request.important()),
-                PriorityCodec.number(request.standard()))
+                PriorityCodec.encode(request.critical()),
+                PriorityCodec.encode(request.important()),
+                PriorityCodec.encode(request.standard()))
             .compose(_ -> Database.run(tx, REMAP_TASKS))
             .map(_ -> new EmptyResponse()));
   }

@@ -6,8 +6,8 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
 import io.kintsugi.contract.catalog.CatalogOutageContract.ShardsTrimmed;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
 import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -18,7 +18,7 @@ import java.util.UUID;
 /// Removes the locations of duplicate shards and excess replicas. The same statement checks that
 /// the remaining copies are usable and are not being removed themselves.
 public final class ExcessReplicaRepository {
-  private static final String LEFT_BEHIND =
+  private static final String INSERT_GARBAGE =
       ", left_behind AS (INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id,"
           + " origin_incarnation, container, length, since)"
           + " SELECT write_id, shard_index, attempt_id, origin_id, origin_incarnation, container,"
@@ -42,7 +42,7 @@ public final class ExcessReplicaRepository {
            AND\
       """
           + " "
-          + OriginOutageRepository.VALID
+          + OriginOutageRepository.IS_VALID_LOCATION
           + """
 
           ), trimmed AS (
@@ -55,14 +55,14 @@ public final class ExcessReplicaRepository {
             RETURNING t.*
           )\
           """
-          + LEFT_BEHIND
+          + INSERT_GARBAGE
           + " SELECT attempt_id FROM trimmed ORDER BY 1";
 
   /// Replay skips the safety checks, which passed when the change was first made.
   private static final String REPLAY =
       "WITH trimmed AS (DELETE FROM location l USING unnest($2::int[], $3::uuid[]) AS w(i, a)"
           + " WHERE l.write_id = $1 AND l.shard_index = w.i AND l.attempt_id = w.a RETURNING l.*)"
-          + LEFT_BEHIND
+          + INSERT_GARBAGE
           + " SELECT attempt_id FROM trimmed";
 
   private final Database db;
@@ -73,7 +73,7 @@ public final class ExcessReplicaRepository {
 
   public Future<ShardsTrimmed> trim(TrimShards request) {
     var writeId = SqlIds.uuid(request.writeId());
-    return db.tx(tx -> {
+    return db.inTransaction(tx -> {
       var segment = Database.run(tx, ShardLocationUpdater.LOCK_SEGMENT, writeId);
       var claim =
           Database.run(
@@ -82,7 +82,7 @@ public final class ExcessReplicaRepository {
           .compose(_ -> {
             boolean live = ShardLocationUpdater.isLive(segment.result());
             if (live && claim.result().size() == 0) {
-              throw HealClaimRepository.lost(request.taskId());
+              throw HealClaimRepository.claimLost(request.taskId());
             }
             return live
                 ? trimLive(tx, request, writeId)
@@ -93,53 +93,56 @@ public final class ExcessReplicaRepository {
 
   private static Future<ShardsTrimmed> trimLive(
       SqlConnection tx, TrimShards request, UUID writeId) {
-    var grid =
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.INT,
             UnnestParameters.Type.ID,
             UnnestParameters.Type.ID,
             UnnestParameters.Type.INT);
     for (var trim : request.trims()) {
-      grid.add(
+      params.add(
           trim.shardIndex(),
           SqlIds.uuid(trim.attemptId()),
           SqlIds.uuid(trim.keptAttemptId()),
           trim.copies());
     }
-    return Database.run(tx, TRIM, grid.values(writeId))
+    return Database.run(tx, TRIM, params.values(writeId))
         .compose(rows -> {
-          var attempts = new ArrayList<String>();
-          rows.forEach(row -> attempts.add(SqlIds.hex(row.getUUID(0))));
-          var response = new ShardsTrimmed(attempts);
-          if (attempts.isEmpty()) {
+          var attemptIds = new ArrayList<String>();
+          rows.forEach(row -> attemptIds.add(SqlIds.hex(row.getUUID(0))));
+          var response = new ShardsTrimmed(attemptIds);
+          if (attemptIds.isEmpty()) {
             return Future.succeededFuture(response);
           }
-          var done = request.trims().stream().filter(t -> attempts.contains(t.attemptId()));
-          var tick = new ChangeSequencer();
-          tick.change(
+          var applied = request.trims().stream().filter(t -> attemptIds.contains(t.attemptId()));
+          var sequencer = new ChangeSequencer();
+          sequencer.addChange(
               "shards-trimmed",
               new TrimShards(
                   request.sessionId(),
                   request.taskId(),
                   request.attempt(),
                   request.writeId(),
-                  done.toList()));
-          return Database.run(tx, ShardLocationUpdater.PACKED, writeId)
+                  applied.toList()));
+          return Database.run(tx, ShardLocationUpdater.REFRESH_PACKED, writeId)
               .compose(_ ->
-                  DrainRepository.noteMoved(
-                      tx, request.taskId(), writeId, attempts.stream().map(SqlIds::uuid).toList()))
-              .compose(_ -> tick.take(tx))
+                  DrainRepository.recordProgress(
+                      tx,
+                      request.taskId(),
+                      writeId,
+                      attemptIds.stream().map(SqlIds::uuid).toList()))
+              .compose(_ -> sequencer.append(tx))
               .map(_ -> response);
         });
   }
 
   public static Future<?> replay(SqlConnection tx, TrimShards trimmed) {
     var writeId = SqlIds.uuid(trimmed.writeId());
-    var grid = new UnnestParameters(UnnestParameters.Type.INT, UnnestParameters.Type.ID);
-    for (Trim trim : trimmed.trims()) {
-      grid.add(trim.shardIndex(), SqlIds.uuid(trim.attemptId()));
+    var params = new UnnestParameters(UnnestParameters.Type.INT, UnnestParameters.Type.ID);
+    for (ShardTrim trim : trimmed.trims()) {
+      params.add(trim.shardIndex(), SqlIds.uuid(trim.attemptId()));
     }
-    return Database.run(tx, REPLAY, grid.values(writeId))
-        .compose(_ -> Database.run(tx, ShardLocationUpdater.PACKED, writeId));
+    return Database.run(tx, REPLAY, params.values(writeId))
+        .compose(_ -> Database.run(tx, ShardLocationUpdater.REFRESH_PACKED, writeId));
   }
 }

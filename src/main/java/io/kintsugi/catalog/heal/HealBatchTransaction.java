@@ -7,11 +7,11 @@ import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.gc.PackDeletionFence;
 import io.kintsugi.catalog.object.CommitDecision;
 import io.kintsugi.catalog.object.WriteSessionRepository;
-import io.kintsugi.contract.catalog.CatalogHealContract.ManyMended;
-import io.kintsugi.contract.catalog.CatalogHealContract.MendMany;
-import io.kintsugi.contract.catalog.CatalogHealContract.Mended;
-import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealsCompleted;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -30,7 +30,7 @@ import java.util.UUID;
 /// Updates the shard locations of many healed segments and completes their tasks in one
 /// transaction.
 public final class HealBatchTransaction {
-  private static final int MAX = 1024;
+  private static final int MAX_BATCH_SIZE = 1024;
 
   private static final String LOCK_SEGMENTS =
       "SELECT write_id FROM segment WHERE write_id = ANY($1::uuid[]) AND live"
@@ -75,7 +75,7 @@ public final class HealBatchTransaction {
       SELECT write_id, shard_index FROM moved
       """;
 
-  private static final String DROP_MENDED =
+  private static final String DELETE_HEALED_DAMAGE =
       """
       DELETE FROM heal_damage d USING heal_task t
        WHERE d.task_id = ANY($1::bigint[]) AND t.task_id = d.task_id
@@ -106,125 +106,130 @@ public final class HealBatchTransaction {
     this.db = db;
   }
 
-  public Future<ManyMended> mend(MendMany request) {
-    if (request.mended().size() > MAX) {
-      throw SqlIds.invalid("at most " + MAX + " claims at once");
+  public Future<HealsCompleted> complete(CompleteHeals request) {
+    if (request.segments().size() > MAX_BATCH_SIZE) {
+      throw SqlIds.invalid("at most " + MAX_BATCH_SIZE + " claims at once");
     }
-    for (var mended : request.mended()) {
-      for (var move : mended.moves()) {
-        CommitDecision.requireSession(request.sessionId(), move.location().attemptId());
-        CommitDecision.requirePlace(move.location());
-        if (move.oldAttemptId() == null || !move.location().landed()) {
-          throw SqlIds.invalid("Each move in a batch must replace an existing copy with a durable one");
+    for (var healed : request.segments()) {
+      for (var move : healed.moves()) {
+        CommitDecision.requireIdOfSession(request.sessionId(), move.location().attemptId());
+        CommitDecision.requirePackLocation(move.location());
+        if (move.oldAttemptId() == null || !move.location().durable()) {
+          throw SqlIds.invalid(
+              "Each move in a batch must replace an existing copy with a durable one");
         }
       }
     }
-    return db.tx(tx -> mend(tx, request))
+    return db.inTransaction(tx -> complete(tx, request))
         .onSuccess(_ -> {
-          CrashPoint.MOVE_MADE.pass();
-          CrashPoint.SETTLE_MADE.pass();
+          CrashPoint.MOVE_MADE.hit();
+          CrashPoint.SETTLE_MADE.hit();
         });
   }
 
-  private static Future<ManyMended> mend(SqlConnection tx, MendMany request) {
-    var all = request.mended();
-    var writeIds = all.stream().map(m -> SqlIds.uuid(m.writeId())).toArray(UUID[]::new);
+  private static Future<HealsCompleted> complete(SqlConnection tx, CompleteHeals request) {
+    var batch = request.segments();
+    var writeIds = batch.stream().map(m -> SqlIds.uuid(m.writeId())).toArray(UUID[]::new);
     var sessions = WriteSessionRepository.lock(tx, request.sessionId());
     var segments = Database.run(tx, LOCK_SEGMENTS, (Object) writeIds);
     var claims =
         Database.run(
             tx,
             LOCK_CLAIMS,
-            all.stream().map(Mended::taskId).toArray(Long[]::new),
-            all.stream().map(Mended::attempt).toArray(Integer[]::new),
+            batch.stream().map(HealedSegment::taskId).toArray(Long[]::new),
+            batch.stream().map(HealedSegment::attempt).toArray(Integer[]::new),
             writeIds,
             request.sessionId());
-    var condemned =
-        PackDeletionFence.among(
-            tx, all.stream().flatMap(m -> m.moves().stream()).map(Move::location));
-    return Future.all(sessions, segments, claims, condemned)
+    var markedForDeletion =
+        PackDeletionFence.findMarked(
+            tx, batch.stream().flatMap(m -> m.moves().stream()).map(ShardMove::location));
+    return Future.all(sessions, segments, claims, markedForDeletion)
         .compose(_ -> {
           requireSession(request, sessions.result());
-          if (!condemned.result().isEmpty()) {
-            throw PackDeletionFence.refusal();
+          if (!markedForDeletion.result().isEmpty()) {
+            throw PackDeletionFence.packMarkedForDeletion();
           }
           var live = new HashSet<UUID>();
           segments.result().forEach(row -> live.add(row.getUUID(0)));
-          var held = new HashSet<Long>();
-          var ended = new ArrayList<Long>();
+          var claimed = new HashSet<Long>();
+          var completed = new ArrayList<Long>();
           for (var row : claims.result()) {
             if (row.getBoolean("ended")) {
-              ended.add(row.getLong("task_id"));
+              completed.add(row.getLong("task_id"));
             } else if (row.getBoolean("held")) {
-              held.add(row.getLong("task_id"));
+              claimed.add(row.getLong("task_id"));
             }
           }
-          var sound =
-              all.stream()
-                  .filter(m -> held.contains(m.taskId()) && live.contains(SqlIds.uuid(m.writeId())))
+          var eligible =
+              batch.stream()
+                  .filter(
+                      m -> claimed.contains(m.taskId()) && live.contains(SqlIds.uuid(m.writeId())))
                   .toList();
-          return apply(tx, request.sessionId(), sound)
-              .map(done -> {
-                ended.addAll(done);
-                return new ManyMended(ended);
+          return apply(tx, request.sessionId(), eligible)
+              .map(taskIds -> {
+                completed.addAll(taskIds);
+                return new HealsCompleted(completed);
               });
         });
   }
 
-  private static void requireSession(MendMany request, RowSet<Row> sessions) {
+  private static void requireSession(CompleteHeals request, RowSet<Row> sessions) {
     if (sessions.size() == 0) {
-      throw WriteSessionRepository.gone(request.sessionId());
+      throw WriteSessionRepository.sessionClosed(request.sessionId());
     }
-    long lowWater = sessions.iterator().next().getLong(1);
-    for (var mended : request.mended()) {
-      for (var move : mended.moves()) {
-        if (CommitDecision.isBelow(move.location().attemptId(), lowWater)) {
+    long lowWatermark = sessions.iterator().next().getLong(1);
+    for (var healed : request.segments()) {
+      for (var move : healed.moves()) {
+        if (CommitDecision.isBelowWatermark(move.location().attemptId(), lowWatermark)) {
           throw SqlIds.conflict("session", "the move is below the low water of its session");
         }
       }
     }
   }
 
-  private static Future<List<Long>> apply(SqlConnection tx, String sessionId, List<Mended> mended) {
-    if (mended.isEmpty()) {
+  private static Future<List<Long>> apply(
+      SqlConnection tx, String sessionId, List<HealedSegment> healed) {
+    if (healed.isEmpty()) {
       return Future.succeededFuture(List.of());
     }
-    return Database.run(tx, MOVE, grid(mended).values())
+    return Database.run(tx, MOVE, toParameters(healed).values())
         .compose(rows -> {
           var moved = new HashMap<UUID, Set<Integer>>();
           for (var row : rows) {
             moved.computeIfAbsent(row.getUUID(0), _ -> new HashSet<>()).add(row.getInteger(1));
           }
-          var whole = new ArrayList<Mended>();
-          var tick = new ChangeSequencer();
-          for (var one : mended) {
-            var changed = changed(sessionId, one, moved);
-            if (!changed.moves().isEmpty()) {
-              tick.change("shards-moved", changed);
+          var fullyMoved = new ArrayList<HealedSegment>();
+          var sequencer = new ChangeSequencer();
+          for (var segment : healed) {
+            var change = toChange(sessionId, segment, moved);
+            if (!change.moves().isEmpty()) {
+              sequencer.addChange("shards-moved", change);
             }
-            if (changed.moves().size() == one.moves().size()) {
-              whole.add(one);
+            if (change.moves().size() == segment.moves().size()) {
+              fullyMoved.add(segment);
             }
           }
-          var closed = close(tx, whole);
-          return tick.isEmpty() ? closed : closed.compose(ids -> tick.take(tx).map(_ -> ids));
+          var closed = close(tx, fullyMoved);
+          return sequencer.isEmpty()
+              ? closed
+              : closed.compose(ids -> sequencer.append(tx).map(_ -> ids));
         });
   }
 
   /// Builds the change log payload from the moves that were applied.
-  private static MoveShards changed(
-      String sessionId, Mended mended, Map<UUID, Set<Integer>> moved) {
-    var indexes = moved.getOrDefault(SqlIds.uuid(mended.writeId()), Set.of());
+  private static MoveShards toChange(
+      String sessionId, HealedSegment healed, Map<UUID, Set<Integer>> moved) {
+    var indexes = moved.getOrDefault(SqlIds.uuid(healed.writeId()), Set.of());
     return new MoveShards(
         sessionId,
-        mended.taskId(),
-        mended.attempt(),
-        mended.writeId(),
-        mended.moves().stream().filter(move -> indexes.contains(move.location().index())).toList());
+        healed.taskId(),
+        healed.attempt(),
+        healed.writeId(),
+        healed.moves().stream().filter(move -> indexes.contains(move.location().index())).toList());
   }
 
-  private static UnnestParameters grid(List<Mended> all) {
-    var grid =
+  private static UnnestParameters toParameters(List<HealedSegment> batch) {
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.ID,
             UnnestParameters.Type.INT,
@@ -235,51 +240,54 @@ public final class HealBatchTransaction {
             UnnestParameters.Type.TEXT,
             UnnestParameters.Type.LONG,
             UnnestParameters.Type.LONG);
-    for (var mended : all) {
-      for (var move : mended.moves()) {
-        var to = move.location();
-        var packed = to.packed();
-        grid.add(
-            SqlIds.uuid(mended.writeId()),
-            to.index(),
+    for (var healed : batch) {
+      for (var move : healed.moves()) {
+        var location = move.location();
+        var packed = location.packed();
+        params.add(
+            SqlIds.uuid(healed.writeId()),
+            location.index(),
             SqlIds.uuid(Objects.requireNonNull(move.oldAttemptId())),
-            SqlIds.uuid(to.attemptId()),
-            to.originId(),
-            to.incarnation(),
+            SqlIds.uuid(location.attemptId()),
+            location.originId(),
+            location.incarnation(),
             packed == null ? null : packed.pack(),
             packed == null ? 0 : packed.offset(),
             packed == null ? null : (Long) packed.sizeBytes());
       }
     }
-    return grid;
+    return params;
   }
 
-  private static Future<List<Long>> close(SqlConnection tx, List<Mended> whole) {
-    if (whole.isEmpty()) {
+  private static Future<List<Long>> close(SqlConnection tx, List<HealedSegment> fullyMoved) {
+    if (fullyMoved.isEmpty()) {
       return Future.succeededFuture(List.of());
     }
-    var ids = whole.stream().map(Mended::taskId).toList();
+    var ids = fullyMoved.stream().map(HealedSegment::taskId).toList();
     var array = ids.toArray(Long[]::new);
-    var results = whole.stream().map(one -> JsonCodec.text(one.result())).toArray(String[]::new);
-    CrashPoint.MOVE_OPEN.pass();
-    return Database.run(tx, DROP_MENDED, (Object) array)
+    var results =
+        fullyMoved.stream()
+            .map(segment -> JsonCodec.encodeToString(segment.result()))
+            .toArray(String[]::new);
+    CrashPoint.MOVE_OPEN.hit();
+    return Database.run(tx, DELETE_HEALED_DAMAGE, (Object) array)
         .compose(_ -> Database.run(tx, CLOSE, array, results))
         .compose(rows -> {
-          var open = new ArrayList<Long>();
+          var reopened = new ArrayList<Long>();
           for (var row : rows) {
             if (row.getBoolean("left_over")) {
-              open.add(row.getLong("task_id"));
+              reopened.add(row.getLong("task_id"));
             }
           }
-          return open.isEmpty()
+          return reopened.isEmpty()
               ? Future.succeededFuture()
-              : DamageReportRepository.refresh(tx, open);
+              : DamageReportRepository.refreshRedundancy(tx, reopened);
         })
-        .compose(_ -> HealRequestCompleter.finish(tx, ids))
+        .compose(_ -> HealRequestCompleter.completeRequests(tx, ids))
         .compose(_ ->
             Database.run(tx, "UPDATE heal_count SET completed = completed + $1", (long) ids.size()))
         .map(_ -> {
-          CrashPoint.SETTLE_OPEN.pass();
+          CrashPoint.SETTLE_OPEN.hit();
           return ids;
         });
   }

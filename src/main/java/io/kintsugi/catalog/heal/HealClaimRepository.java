@@ -10,12 +10,12 @@ import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
-import io.kintsugi.contract.catalog.CatalogHealContract.GetQueue;
-import io.kintsugi.contract.catalog.CatalogHealContract.HastenHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealBackoffReset;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
-import io.kintsugi.contract.catalog.CatalogHealContract.HealsHastened;
-import io.kintsugi.contract.catalog.CatalogHealContract.Queue;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
@@ -35,9 +35,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Leases heal tasks to workers, lowest redundancy first, and renews and releases those claims.
 public final class HealClaimRepository {
-  private static final int CLAIMS_MAX = 100;
-  private static final int PACKED_MAX = 512;
-  private static final int HASTENED_MAX = 10_000;
+  private static final int MAX_CLAIMS = 100;
+  private static final int MAX_PACKED_CLAIMS = 512;
+  private static final int MAX_BACKOFF_RESETS = 10_000;
 
   public static final String CLAIM =
       """
@@ -56,7 +56,7 @@ public final class HealClaimRepository {
       """;
 
   /// A separate statement for on-demand mode, so that it does not scan a long queue.
-  static final String CLAIM_ASKED = askedOnly(CLAIM);
+  static final String CLAIM_REQUESTED = requestedOnly(CLAIM);
 
   /// Claims packed segments among the first 2048 due tasks.
   ///
@@ -90,7 +90,7 @@ public final class HealClaimRepository {
           + " b.strategy, coalesce(v.key, u.key) AS key, v.version_id, "
           + SegmentRowMapper.COLUMNS
           + " FROM heal_task t JOIN segment s ON s.write_id = t.write_id AND s.live"
-          + DamageReportRepository.OWNERS
+          + DamageReportRepository.JOIN_OWNERS
           + " JOIN location l ON l.write_id = s.write_id WHERE t.task_id = ANY($1::bigint[])"
           + " ORDER BY t.redundancy, t.priority DESC, t.created, t.task_id, l.shard_index";
 
@@ -105,11 +105,11 @@ public final class HealClaimRepository {
           + " AND l.attempt_id = d.attempt_id WHERE t.task_id = ANY($1::bigint[])"
           + " ORDER BY d.task_id, d.shard_index, d.attempt_id";
 
-  private static final String CLOSE_GONE =
+  private static final String CLOSE_OBSOLETE =
       "UPDATE heal_task t SET state = 'done', outcome = 'gone', completed = now(), owner = NULL,"
           + " lease_until = NULL, asked = false WHERE t.task_id = ANY($1::bigint[])";
 
-  private static final String QUEUE =
+  private static final String QUEUE_STATS =
       """
       SELECT count(*) FILTER (WHERE due <= now() AND NOT claimed),
              count(*) FILTER (WHERE due > now() AND NOT claimed AND NOT unrecoverable),
@@ -125,7 +125,7 @@ public final class HealClaimRepository {
   ///
   /// Only the head of the queue is searched, because closing a session blocks all commits and the
   /// queue may have millions of tasks. Missed claims expire with their lease.
-  public static final String GIVE_BACK =
+  public static final String RELEASE_CLAIMS =
       """
       WITH first AS MATERIALIZED (
         SELECT task_id, write_id, owner FROM heal_task WHERE completed IS NULL AND due <= now()
@@ -142,7 +142,7 @@ public final class HealClaimRepository {
        WHERE t.task_id = lost.task_id
       """;
 
-  private static final String HASTEN =
+  private static final String RESET_BACKOFF =
       """
       UPDATE heal_task t SET due = now()
         FROM (SELECT task_id FROM heal_task
@@ -152,12 +152,12 @@ public final class HealClaimRepository {
        WHERE t.task_id = waiting.task_id
       """;
 
-  private static String askedOnly(String claim) {
+  private static String requestedOnly(String claim) {
     return claim.replace("(asked OR NOT $3)", "asked AND $3");
   }
 
   private final Database db;
-  private @Nullable Future<Queue> counting;
+  private @Nullable Future<HealQueueStats> statsQuery;
 
   public HealClaimRepository(Database db) {
     this.db = db;
@@ -168,11 +168,12 @@ public final class HealClaimRepository {
     if (request.max() < 1 || request.leaseMillis() < 1) {
       throw SqlIds.invalid("max and leaseMillis must be positive");
     }
-    return db.once(tx -> requireAlive(tx, request.owner()).compose(_ -> claim(tx, request)));
+    return db.inTransactionAtMostOnce(
+        tx -> requireOpenSession(tx, request.owner()).compose(_ -> claim(tx, request)));
   }
 
   /// Claims are released when a session closes, so a closed session must not make new ones.
-  private static Future<Void> requireAlive(SqlConnection tx, String owner) {
+  private static Future<Void> requireOpenSession(SqlConnection tx, String owner) {
     return Database.run(
             tx,
             "SELECT closed IS NULL AND lease_until > clock_timestamp() FROM write_session"
@@ -180,116 +181,118 @@ public final class HealClaimRepository {
             owner)
         .map(rows -> {
           if (rows.size() > 0 && !rows.iterator().next().getBoolean(0)) {
-            throw WriteSessionRepository.gone(owner);
+            throw WriteSessionRepository.sessionClosed(owner);
           }
           return null;
         });
   }
 
   private static Future<ClaimedHeals> claim(SqlConnection tx, ClaimHeals request) {
-    Database.inOrder(tx);
+    Database.preferIndexOrder(tx);
     return Database.run(
             tx,
-            request.onDemandOnly() ? CLAIM_ASKED : CLAIM,
+            request.onDemandOnly() ? CLAIM_REQUESTED : CLAIM,
             request.owner(),
             (double) request.leaseMillis(),
             request.onDemandOnly(),
-            (long) Math.min(request.max(), CLAIMS_MAX),
-            request.holding() == null ? null : request.holding().toArray(Long[]::new))
+            (long) Math.min(request.max(), MAX_CLAIMS),
+            request.heldTaskIds() == null ? null : request.heldTaskIds().toArray(Long[]::new))
         .compose(rows -> {
           var ids = HealRequestCompleter.ids(rows);
           if (ids.isEmpty()) {
             return Future.succeededFuture(new ClaimedHeals(List.of()));
           }
-          return packed(tx, request)
-              .compose(more -> {
-                ids.addAll(more);
-                return tasks(tx, ids, request.absentAfterMillis());
+          return claimPacked(tx, request)
+              .compose(packedIds -> {
+                ids.addAll(packedIds);
+                return loadTasks(tx, ids, request.absentAfterMillis());
               });
         });
   }
 
-  private static Future<List<Long>> packed(SqlConnection tx, ClaimHeals request) {
-    var max = request.packedMax();
+  private static Future<List<Long>> claimPacked(SqlConnection tx, ClaimHeals request) {
+    var max = request.maxPacked();
     if (max == null || max < 1) {
       return Future.succeededFuture(List.of());
     }
     return Database.run(
             tx,
-            request.onDemandOnly() ? askedOnly(CLAIM_PACKED) : CLAIM_PACKED,
+            request.onDemandOnly() ? requestedOnly(CLAIM_PACKED) : CLAIM_PACKED,
             request.owner(),
             (double) request.leaseMillis(),
             request.onDemandOnly(),
-            (long) Math.min(max, PACKED_MAX))
+            (long) Math.min(max, MAX_PACKED_CLAIMS))
         .map(HealRequestCompleter::ids);
   }
 
   /// Releases the claims of closed sessions. The attempt counter is retained to fence their late
   /// requests.
-  public static Future<Void> giveBack(SqlClient client, RowSet<Row> closedSessions) {
+  public static Future<Void> releaseClaims(SqlClient client, RowSet<Row> closedSessions) {
     var owners = new ArrayList<String>();
     closedSessions.forEach(row -> owners.add(row.getString(0)));
     if (owners.isEmpty()) {
       return Future.succeededFuture();
     }
-    Database.inOrder(client);
-    return Database.run(client, GIVE_BACK, (Object) owners.toArray(String[]::new)).mapEmpty();
+    Database.preferIndexOrder(client);
+    return Database.run(client, RELEASE_CLAIMS, (Object) owners.toArray(String[]::new)).mapEmpty();
   }
 
-  public Future<HealsHastened> hasten(HastenHeals request) {
-    if (request.max() < 1 || request.max() > HASTENED_MAX) {
-      throw SqlIds.invalid("max must be 1 to " + HASTENED_MAX);
+  public Future<HealBackoffReset> resetBackoff(ResetHealBackoff request) {
+    if (request.max() < 1 || request.max() > MAX_BACKOFF_RESETS) {
+      throw SqlIds.invalid("max must be 1 to " + MAX_BACKOFF_RESETS);
     }
-    return db.tx(tx -> {
-      Database.inOrder(tx);
-      return Database.run(tx, HASTEN, (long) request.max())
-          .map(rows -> new HealsHastened(rows.rowCount()));
+    return db.inTransaction(tx -> {
+      Database.preferIndexOrder(tx);
+      return Database.run(tx, RESET_BACKOFF, (long) request.max())
+          .map(rows -> new HealBackoffReset(rows.rowCount()));
     });
   }
 
-  private static Future<ClaimedHeals> tasks(
+  private static Future<ClaimedHeals> loadTasks(
       SqlConnection tx, List<Long> ids, @Nullable Long absentAfterMillis) {
-    Database.planOnce(tx);
+    Database.useGenericPlans(tx);
     var array = (Object) ids.toArray(Long[]::new);
     var tasks = Database.run(tx, TASKS, array);
-    var after = absentAfterMillis == null ? null : (Double) absentAfterMillis.doubleValue();
-    var damages = Database.run(tx, DAMAGES, array, after);
+    var absentAfter = absentAfterMillis == null ? null : (Double) absentAfterMillis.doubleValue();
+    var damages = Database.run(tx, DAMAGES, array, absentAfter);
     return Future.all(tasks, damages)
-        .map(_ -> read(tasks.result(), damages.result()))
-        .compose(found -> {
-          var gone = new HashSet<>(ids);
-          found.forEach(task -> gone.remove(task.taskId()));
-          return close(tx, List.copyOf(gone)).map(_ -> new ClaimedHeals(found));
+        .map(_ -> toTasks(tasks.result(), damages.result()))
+        .compose(liveTasks -> {
+          var obsolete = new HashSet<>(ids);
+          liveTasks.forEach(task -> obsolete.remove(task.taskId()));
+          return closeObsolete(tx, List.copyOf(obsolete)).map(_ -> new ClaimedHeals(liveTasks));
         });
   }
 
   /// Closes tasks that were still open although their segment was deleted.
-  private static Future<Void> close(SqlConnection tx, List<Long> gone) {
-    return gone.isEmpty()
+  private static Future<Void> closeObsolete(SqlConnection tx, List<Long> obsolete) {
+    return obsolete.isEmpty()
         ? Future.succeededFuture()
-        : Database.run(tx, CLOSE_GONE, (Object) gone.toArray(Long[]::new))
-            .compose(_ -> HealRequestCompleter.finish(tx, gone));
+        : Database.run(tx, CLOSE_OBSOLETE, (Object) obsolete.toArray(Long[]::new))
+            .compose(_ -> HealRequestCompleter.completeRequests(tx, obsolete));
   }
 
-  private static List<HealTask> read(RowSet<Row> taskRows, RowSet<Row> damageRows) {
-    Map<Long, List<Damage>> known = new HashMap<>();
+  private static List<HealTask> toTasks(RowSet<Row> taskRows, RowSet<Row> damageRows) {
+    Map<Long, List<Damage>> knownDamage = new HashMap<>();
     for (var row : damageRows) {
-      known.computeIfAbsent(row.getLong("task_id"), _ -> new ArrayList<>()).add(damage(row));
+      knownDamage
+          .computeIfAbsent(row.getLong("task_id"), _ -> new ArrayList<>())
+          .add(toDamage(row));
     }
-    Map<UUID, Segment> segments = SegmentRowMapper.read(taskRows);
+    Map<UUID, Segment> segments = SegmentRowMapper.toSegments(taskRows);
     var tasks = new ArrayList<HealTask>();
     var seen = new HashSet<Long>();
     for (var row : taskRows) {
       long taskId = row.getLong("task_id");
       if (seen.add(taskId)) {
         var segment = requireNonNull(segments.get(row.getUUID("write_id")));
-        tasks.add(task(row, segment, known.getOrDefault(taskId, List.of())));
+        tasks.add(toTask(row, segment, knownDamage.getOrDefault(taskId, List.of())));
       }
     }
     return tasks;
   }
 
-  private static HealTask task(Row row, Segment segment, List<Damage> known) {
+  private static HealTask toTask(Row row, Segment segment, List<Damage> knownDamage) {
     var version = row.getUUID("version_id");
     return new HealTask(
         row.getLong("task_id"),
@@ -299,14 +302,14 @@ public final class HealClaimRepository {
         row.getString("key"),
         version == null ? null : SqlIds.hex(version),
         segment,
-        known,
-        PriorityCodec.of(row.getInteger("priority")),
+        knownDamage,
+        PriorityCodec.decodePriority(row.getInteger("priority")),
         row.getString("mode"),
         row.getString("cause"),
         row.getString("strategy"));
   }
 
-  private static Damage damage(Row row) {
+  private static Damage toDamage(Row row) {
     return new Damage(
         SqlIds.hex(row.getUUID("write_id")),
         row.getInteger("shard_index"),
@@ -327,27 +330,27 @@ public final class HealClaimRepository {
             (double) request.leaseMillis())
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw lost(request.taskId());
+            throw claimLost(request.taskId());
           }
           return new EmptyResponse();
         });
   }
 
   /// Concurrent callers share one query.
-  public Future<Queue> queue(GetQueue request) {
-    var running = counting;
+  public Future<HealQueueStats> getQueueStats(GetHealQueue request) {
+    var running = statsQuery;
     if (running == null || running.isComplete()) {
-      running = count();
-      counting = running;
+      running = queryStats();
+      statsQuery = running;
     }
     return running;
   }
 
-  private Future<Queue> count() {
-    return db.query(QUEUE)
+  private Future<HealQueueStats> queryStats() {
+    return db.query(QUEUE_STATS)
         .map(rows -> {
           var row = rows.iterator().next();
-          return new Queue(
+          return new HealQueueStats(
               row.getLong(0),
               row.getLong(1),
               row.getLong(2),
@@ -357,7 +360,7 @@ public final class HealClaimRepository {
         });
   }
 
-  static KintsugiException lost(long taskId) {
+  static KintsugiException claimLost(long taskId) {
     return SqlIds.conflict("claim", "The claim on heal task " + taskId + " was lost");
   }
 }

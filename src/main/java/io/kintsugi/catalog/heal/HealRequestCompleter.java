@@ -19,7 +19,7 @@ public final class HealRequestCompleter {
        ORDER BY request_id FOR NO KEY UPDATE
       """;
 
-  private static final String FINISH =
+  private static final String COMPLETE_REQUESTS =
       """
       UPDATE heal_request r
          SET ended = now(),
@@ -34,7 +34,7 @@ public final class HealRequestCompleter {
       """;
 
   /// Waits for transactions that are attaching a new request to these tasks.
-  private static final String LOCK_ASKED =
+  private static final String LOCK_REQUESTED_TASKS =
       """
       SELECT FROM heal_task WHERE asked AND task_id IN (
         SELECT task_id FROM heal_request_task WHERE request_id = ANY($1::bigint[]))
@@ -42,7 +42,7 @@ public final class HealRequestCompleter {
       """;
 
   /// A task counts as requested while any open request refers to it.
-  private static final String UNASK =
+  private static final String CLEAR_REQUESTED =
       """
       UPDATE heal_task t SET asked = false
        WHERE t.asked AND t.task_id IN (SELECT task_id FROM heal_request_task
@@ -60,23 +60,25 @@ public final class HealRequestCompleter {
   }
 
   /// Completes the requests of these tasks that have no open task left.
-  public static Future<Void> finish(SqlConnection tx, List<Long> taskIds) {
+  public static Future<Void> completeRequests(SqlConnection tx, List<Long> taskIds) {
     if (taskIds.isEmpty()) {
       return Future.succeededFuture();
     }
-    return lockedFirst(tx, LOCK_REQUESTS, FINISH, taskIds);
+    return lockAndUpdate(tx, LOCK_REQUESTS, COMPLETE_REQUESTS, taskIds);
   }
 
   /// Updates the tasks of requests that ended early.
-  static Future<Void> unask(SqlConnection tx, List<Long> requestIds) {
+  static Future<Void> clearRequested(SqlConnection tx, List<Long> requestIds) {
     return requestIds.isEmpty()
         ? Future.succeededFuture()
-        : lockedFirst(tx, LOCK_ASKED, UNASK, requestIds);
+        : lockAndUpdate(tx, LOCK_REQUESTED_TASKS, CLEAR_REQUESTED, requestIds);
   }
 
-  private static Future<Void> lockedFirst(
-      SqlConnection tx, String lock, String change, List<Long> ids) {
+  private static Future<Void> lockAndUpdate(
+      SqlConnection tx, String lockSql, String updateSql, List<Long> ids) {
     Object array = ids.toArray(Long[]::new);
-    return Database.run(tx, lock, array).compose(_ -> Database.run(tx, change, array)).mapEmpty();
+    return Database.run(tx, lockSql, array)
+        .compose(_ -> Database.run(tx, updateSql, array))
+        .mapEmpty();
   }
 }

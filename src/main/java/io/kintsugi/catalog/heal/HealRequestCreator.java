@@ -5,8 +5,8 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.ObjectRepository;
+import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
-import io.kintsugi.contract.catalog.CatalogHealContract.OpenRequest;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -26,9 +26,9 @@ public final class HealRequestCreator {
       Set.of("RealTime", "Background", "OnDemand", "Emergency");
 
   /// Serializes creation so that the capacity limit is exact.
-  private static final String ONE_AT_A_TIME = "SELECT pg_advisory_xact_lock(715517)";
+  private static final String LOCK_CREATION = "SELECT pg_advisory_xact_lock(715517)";
 
-  private static final String VERSION =
+  private static final String FIND_VERSION =
       "SELECT b.bucket_id, v.version_id FROM bucket b"
           + " LEFT JOIN object o ON o.bucket_id = b.bucket_id AND o.key = $2"
           + " LEFT JOIN version v ON v.version_id = CASE WHEN $4::bool AND NOT o.null_version"
@@ -44,7 +44,7 @@ public final class HealRequestCreator {
 
   /// Selects open tasks, and those completed within five minutes and after the latest scan started.
   /// Older results are too stale to report as healthy.
-  private static final String JOINABLE =
+  private static final String REUSABLE_TASKS =
       """
       SELECT DISTINCT ON (write_id) write_id, task_id, state = 'open' AS open
         FROM heal_task
@@ -56,7 +56,7 @@ public final class HealRequestCreator {
       """;
 
   /// A request raises the priority of an existing task and ends its backoff.
-  private static final String RAISE =
+  private static final String UPSERT_TASKS =
       """
       INSERT INTO heal_task (write_id, cause, priority, mode, asked, redundancy)
       SELECT write_id, 'request', $2::int, $3, true, m FROM segment
@@ -76,7 +76,7 @@ public final class HealRequestCreator {
   }
 
   /// Not retried if the outcome is unknown, since that could create a duplicate.
-  public Future<HealRequest> open(OpenRequest request) {
+  public Future<HealRequest> create(CreateHealRequest request) {
     if (!MODES.contains(request.mode())) {
       throw SqlIds.invalid("mode must be one of " + MODES.stream().sorted().toList());
     }
@@ -85,21 +85,23 @@ public final class HealRequestCreator {
     }
     SqlIds.requireText("key", request.key());
     SqlIds.requireText("bucket", request.bucket());
-    return db.once(tx ->
-        Database.run(tx, ONE_AT_A_TIME)
-            .compose(_ -> requireRoom(tx, request))
-            .compose(_ -> version(tx, request))
-            .compose(version -> join(tx, request, version))
+    return db.inTransactionAtMostOnce(tx ->
+        Database.run(tx, LOCK_CREATION)
+            .compose(_ -> requireCapacity(tx, request))
+            .compose(_ -> resolveVersion(tx, request))
+            .compose(version -> createForVersion(tx, request, version))
             .compose(id -> HealRequestRepository.read(tx, id)));
   }
 
-  private static Future<Void> requireRoom(SqlConnection tx, OpenRequest request) {
+  private static Future<Void> requireCapacity(SqlConnection tx, CreateHealRequest request) {
     return Database.run(tx, "SELECT count(*) FROM heal_request WHERE status IS NULL")
         .map(rows -> {
           if (rows.iterator().next().getLong(0) >= request.capacity()) {
             throw KintsugiException.of(
                 FailureCode.QUEUE_FULL,
-                "The heal queue is full: " + request.capacity() + " requests are open. Try again later.",
+                "The heal queue is full: "
+                    + request.capacity()
+                    + " requests are open. Try again later.",
                 "capacity",
                 String.valueOf(request.capacity()));
           }
@@ -107,62 +109,63 @@ public final class HealRequestCreator {
         });
   }
 
-  private static Future<UUID> version(SqlConnection tx, OpenRequest request) {
+  private static Future<UUID> resolveVersion(SqlConnection tx, CreateHealRequest request) {
     boolean nullVersion = VersioningMode.NULL_ID.equals(request.versionId());
-    var named =
+    var versionId =
         request.versionId() == null || nullVersion ? null : SqlIds.uuidOrNull(request.versionId());
-    if (request.versionId() != null && named == null && !nullVersion) {
+    if (request.versionId() != null && versionId == null && !nullVersion) {
       throw SqlIds.notFound("version", "Version " + request.versionId() + " does not exist");
     }
-    return Database.run(tx, VERSION, request.bucket(), request.key(), named, nullVersion)
+    return Database.run(tx, FIND_VERSION, request.bucket(), request.key(), versionId, nullVersion)
         .map(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.noBucket(request.bucket());
+            throw SqlIds.bucketNotFound(request.bucket());
           }
           @Nullable UUID version = rows.iterator().next().getUUID("version_id");
           if (version == null) {
             throw request.versionId() == null
-                ? ObjectRepository.noKey(request.bucket(), request.key())
+                ? ObjectRepository.keyNotFound(request.bucket(), request.key())
                 : SqlIds.notFound("version", "Version " + request.versionId() + " does not exist");
           }
           return version;
         });
   }
 
-  private static Future<Long> join(SqlConnection tx, OpenRequest request, UUID version) {
+  private static Future<Long> createForVersion(
+      SqlConnection tx, CreateHealRequest request, UUID version) {
     return Database.run(tx, LOCK_SEGMENTS, version)
         .map(HealRequestCreator::ids)
         .compose(segments ->
-            Database.run(tx, JOINABLE, (Object) segments.toArray(UUID[]::new))
-                .compose(rows -> tasks(tx, request, segments, rows)))
-        .compose(tasks -> insert(tx, request, version, tasks));
+            Database.run(tx, REUSABLE_TASKS, (Object) segments.toArray(UUID[]::new))
+                .compose(rows -> upsertTasks(tx, request, segments, rows)))
+        .compose(taskIds -> insert(tx, request, version, taskIds));
   }
 
-  private static Future<List<Long>> tasks(
-      SqlConnection tx, OpenRequest request, List<UUID> segments, RowSet<Row> joinable) {
-    var tasks = new ArrayList<Long>();
-    var raised = new ArrayList<>(segments);
-    for (var row : joinable) {
+  private static Future<List<Long>> upsertTasks(
+      SqlConnection tx, CreateHealRequest request, List<UUID> segments, RowSet<Row> reusable) {
+    var taskIds = new ArrayList<Long>();
+    var toUpsert = new ArrayList<>(segments);
+    for (var row : reusable) {
       if (!row.getBoolean("open")) {
-        raised.remove(row.getUUID("write_id"));
-        tasks.add(row.getLong("task_id"));
+        toUpsert.remove(row.getUUID("write_id"));
+        taskIds.add(row.getLong("task_id"));
       }
     }
     return Database.run(
             tx,
-            RAISE,
-            raised.toArray(UUID[]::new),
-            PriorityCodec.number(priority(request)),
+            UPSERT_TASKS,
+            toUpsert.toArray(UUID[]::new),
+            PriorityCodec.encode(effectivePriority(request)),
             request.mode())
         .compose(rows -> {
-          var open = HealRequestCompleter.ids(rows);
-          tasks.addAll(open);
-          return DamageReportRepository.refresh(tx, open).map(_ -> tasks);
+          var openTaskIds = HealRequestCompleter.ids(rows);
+          taskIds.addAll(openTaskIds);
+          return DamageReportRepository.refreshRedundancy(tx, openTaskIds).map(_ -> taskIds);
         });
   }
 
   private static Future<Long> insert(
-      SqlConnection tx, OpenRequest request, UUID version, List<Long> tasks) {
+      SqlConnection tx, CreateHealRequest request, UUID version, List<Long> taskIds) {
     return Database.run(
             tx,
             "INSERT INTO heal_request (bucket, key, version_id, priority, mode, max_retries)"
@@ -170,7 +173,7 @@ public final class HealRequestCreator {
             request.bucket(),
             request.key(),
             version,
-            PriorityCodec.number(priority(request)),
+            PriorityCodec.encode(effectivePriority(request)),
             request.mode(),
             request.maxRetries())
         .map(rows -> rows.iterator().next().getLong(0))
@@ -180,12 +183,12 @@ public final class HealRequestCreator {
                     "INSERT INTO heal_request_task (request_id, task_id)"
                         + " SELECT $1, unnest($2::bigint[])",
                     id,
-                    tasks.toArray(Long[]::new))
-                .compose(_ -> HealRequestCompleter.finish(tx, tasks))
+                    taskIds.toArray(Long[]::new))
+                .compose(_ -> HealRequestCompleter.completeRequests(tx, taskIds))
                 .map(_ -> id));
   }
 
-  private static Priority priority(OpenRequest request) {
+  private static Priority effectivePriority(CreateHealRequest request) {
     return request.mode().equals("Emergency") ? Priority.EMERGENCY : request.priority();
   }
 

@@ -4,11 +4,11 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.CancelRequest;
-import io.kintsugi.contract.catalog.CatalogHealContract.FindRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.CancelHealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.FindHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
-import io.kintsugi.contract.catalog.CatalogHealContract.ListRequests;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListHealRequests;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Reads and cancels heal requests. The status of an open request is derived from its tasks.
 public final class HealRequestRepository {
-  private static final int PAGE_MAX = 1000;
+  private static final int MAX_PAGE_SIZE = 1000;
 
   /// Parameters: `$1` request id, `$2` status, `$3` cursor, `$4` limit. Also computes the queue
   /// position and the mean duration of the last 100 tasks.
@@ -77,43 +77,43 @@ public final class HealRequestRepository {
 
   static Future<HealRequest> read(SqlClient client, long requestId) {
     return Database.run(client, READ, requestId, null, null, 1L)
-        .map(rows -> request(rows.iterator().next()));
+        .map(rows -> toRequest(rows.iterator().next()));
   }
 
-  public Future<HealRequest> find(FindRequest request) {
-    return db.query(READ, number(request.requestId()), null, null, 1L)
+  public Future<HealRequest> find(FindHealRequest request) {
+    return db.query(READ, parseId(request.requestId()), null, null, 1L)
         .map(rows -> {
           if (rows.size() == 0) {
-            throw none(request.requestId());
+            throw requestNotFound(request.requestId());
           }
-          return request(rows.iterator().next());
+          return toRequest(rows.iterator().next());
         });
   }
 
-  public Future<CatalogHealContract.HealRequests> list(ListRequests request) {
-    if (request.max() < 0 || request.max() > PAGE_MAX) {
-      throw SqlIds.invalid("max must be 0 to " + PAGE_MAX);
+  public Future<CatalogHealContract.HealRequestPage> list(ListHealRequests request) {
+    if (request.max() < 0 || request.max() > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
     }
-    var after = request.after() == null ? null : number(request.after());
+    var after = request.after() == null ? null : parseId(request.after());
     return db.query(READ, null, request.status(), after, request.max() + 1L)
-        .map(rows -> page(rows, request.max()));
+        .map(rows -> toPage(rows, request.max()));
   }
 
-  private static CatalogHealContract.HealRequests page(RowSet<Row> rows, int max) {
+  private static CatalogHealContract.HealRequestPage toPage(RowSet<Row> rows, int max) {
     var requests = new ArrayList<HealRequest>();
     for (var row : rows) {
       if (requests.size() == max) {
         var next = max == 0 ? null : requests.getLast().requestId();
-        return new CatalogHealContract.HealRequests(requests, next);
+        return new CatalogHealContract.HealRequestPage(requests, next);
       }
-      requests.add(request(row));
+      requests.add(toRequest(row));
     }
-    return new CatalogHealContract.HealRequests(requests, null);
+    return new CatalogHealContract.HealRequestPage(requests, null);
   }
 
-  public Future<HealRequest> cancel(CancelRequest request) {
-    long id = number(request.requestId());
-    return db.tx(tx ->
+  public Future<HealRequest> cancel(CancelHealRequest request) {
+    long id = parseId(request.requestId());
+    return db.inTransaction(tx ->
         Database.run(
                 tx,
                 "UPDATE heal_request SET status = 'Cancelled', ended = now()"
@@ -121,75 +121,76 @@ public final class HealRequestRepository {
                 id)
             .compose(rows ->
                 rows.size() > 0
-                    ? HealRequestCompleter.unask(tx, List.of(id))
+                    ? HealRequestCompleter.clearRequested(tx, List.of(id))
                     : Database.run(tx, "SELECT 1 FROM heal_request WHERE request_id = $1", id)
-                        .map(found -> ended(found, request.requestId())))
+                        .map(existing -> rejectCancel(existing, request.requestId())))
             .compose(_ -> read(tx, id)));
   }
 
-  private static @Nullable Void ended(RowSet<Row> found, String requestId) {
-    if (found.size() == 0) {
-      throw none(requestId);
+  private static @Nullable Void rejectCancel(RowSet<Row> existing, String requestId) {
+    if (existing.size() == 0) {
+      throw requestNotFound(requestId);
     }
-    throw SqlIds.conflict("request", "Cannot cancel heal request " + requestId + ": it has already ended");
+    throw SqlIds.conflict(
+        "request", "Cannot cancel heal request " + requestId + ": it has already ended");
   }
 
-  private static long number(String requestId) {
-    var number = SqlIds.number("heal", requestId);
+  private static long parseId(String requestId) {
+    var number = SqlIds.parseNumberedId("heal", requestId);
     if (number == null) {
-      throw none(requestId);
+      throw requestNotFound(requestId);
     }
     return number;
   }
 
-  private static KintsugiException none(String requestId) {
+  private static KintsugiException requestNotFound(String requestId) {
     return SqlIds.notFound("request", "Heal request " + requestId + " does not exist");
   }
 
-  private static HealRequest request(Row row) {
-    var word = row.getString("word");
-    boolean queued = word.equals("Queued");
-    var place = row.getLong("place");
+  private static HealRequest toRequest(Row row) {
+    var status = row.getString("word");
+    boolean queued = status.equals("Queued");
+    var position = row.getLong("place");
     var version = row.getUUID("version_id");
     return new HealRequest(
         "heal-" + row.getLong("request_id"),
         row.getString("bucket"),
         row.getString("key"),
         version == null ? null : SqlIds.hex(version),
-        PriorityCodec.of(row.getInteger("priority")),
+        PriorityCodec.decodePriority(row.getInteger("priority")),
         row.getString("mode"),
-        word,
-        queued && place != null ? place.intValue() : null,
+        status,
+        queued && position != null ? position.intValue() : null,
         row.getInteger("failures"),
         row.getInteger("max_retries"),
         row.getOffsetDateTime("created").toInstant(),
-        queued && place != null ? estimate(row, place) : null,
-        instant(row.getOffsetDateTime("ended")),
-        result(row, word),
+        queued && position != null ? estimateStart(row, position) : null,
+        toInstant(row.getOffsetDateTime("ended")),
+        mergeResults(row, status),
         row.getString("reason"));
   }
 
   /// Estimates when the task is due and all tasks ahead of it are done.
-  private static Instant estimate(Row row, long place) {
-    var turn =
+  private static Instant estimateStart(Row row, long position) {
+    var reachesHead =
         row.getOffsetDateTime("now")
             .toInstant()
-            .plusMillis((long) ((place - 1) * row.getDouble("seconds") * 1000));
-    var due = instant(row.getOffsetDateTime("due"));
-    return due != null && due.isAfter(turn) ? due : turn;
+            .plusMillis((long) ((position - 1) * row.getDouble("seconds") * 1000));
+    var due = toInstant(row.getOffsetDateTime("due"));
+    return due != null && due.isAfter(reachesHead) ? due : reachesHead;
   }
 
-  private static @Nullable Instant instant(@Nullable OffsetDateTime time) {
+  private static @Nullable Instant toInstant(@Nullable OffsetDateTime time) {
     return time == null ? null : time.toInstant();
   }
 
-  private static @Nullable HealResult result(Row row, String word) {
+  private static @Nullable HealResult mergeResults(Row row, String status) {
     var results = new ArrayList<HealResult>();
     for (var json : row.getArrayOfStrings("results")) {
       results.add(JsonCodec.decode(json, HealResult.class));
     }
-    boolean completed = word.equals("Completed");
-    boolean failed = word.equals("Failed") || word.equals("Unrecoverable");
+    boolean completed = status.equals("Completed");
+    boolean failed = status.equals("Failed") || status.equals("Unrecoverable");
     return completed || (failed && !results.isEmpty())
         ? HealResultMerger.merge(results, row.getInteger("shards"))
         : null;

@@ -25,13 +25,13 @@ public final class HealResultMerger {
         results.stream().mapToInt(HealResult::shardsRepaired).sum(),
         totalShards,
         results.stream().mapToLong(HealResult::durationMillis).sum(),
-        strategy(results),
-        validations(results));
+        mergeStrategies(results),
+        mergeValidations(results));
   }
 
   /// Different strategies combine to HybridRepair. ManifestRepair is reported only if it is the
   /// sole strategy.
-  private static @Nullable String strategy(List<HealResult> results) {
+  private static @Nullable String mergeStrategies(List<HealResult> results) {
     var used = new TreeSet<String>();
     for (var result : results) {
       if (result.strategyUsed() != null) {
@@ -49,22 +49,25 @@ public final class HealResultMerger {
   }
 
   /// Returns one validation per type, with the details of the first failure if there is one.
-  private static List<Validation> validations(List<HealResult> results) {
+  private static List<Validation> mergeValidations(List<HealResult> results) {
     Map<String, List<Validation>> byType = new LinkedHashMap<>();
     for (var result : results) {
       for (var validation : result.validations()) {
         byType.computeIfAbsent(validation.type(), _ -> new ArrayList<>()).add(validation);
       }
     }
-    return byType.values().stream().map(HealResultMerger::together).toList();
+    return byType.values().stream().map(HealResultMerger::combine).toList();
   }
 
-  private static Validation together(List<Validation> all) {
-    var first = all.stream().filter(v -> !v.passed()).findFirst().orElse(all.getFirst());
+  private static Validation combine(List<Validation> validations) {
+    var first =
+        validations.stream().filter(v -> !v.passed()).findFirst().orElse(validations.getFirst());
     return new Validation(
         first.type(),
         first.passed(),
-        all.size() == 1 ? first.details() : all.size() + " segments; " + first.details(),
-        all.stream().mapToLong(Validation::durationMillis).sum());
+        validations.size() == 1
+            ? first.details()
+            : validations.size() + " segments; " + first.details(),
+        validations.stream().mapToLong(Validation::durationMillis).sum());
   }
 }

@@ -2,7 +2,7 @@ package io.kintsugi.catalog.heal;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -31,7 +31,7 @@ public final class HealTaskCompleter {
 
   /// Retains damage to current locations that was reported during this attempt, since the worker
   /// may not have seen it.
-  private static final String DROP_MENDED =
+  private static final String DELETE_HEALED_DAMAGE =
       """
       DELETE FROM heal_damage d USING heal_task t
        WHERE d.task_id = $1 AND t.task_id = d.task_id
@@ -53,7 +53,7 @@ public final class HealTaskCompleter {
        WHERE t.task_id = $1
       """;
 
-  private static final String PUT_BACK =
+  private static final String REQUEUE =
       """
       UPDATE heal_task
          SET settled = attempt, owner = NULL, lease_until = NULL, unrecoverable = $2,
@@ -62,7 +62,7 @@ public final class HealTaskCompleter {
       """;
 
   /// Requeues an interrupted task without backoff or a counted failure.
-  private static final String LET_GO =
+  private static final String RELEASE_CLAIM =
       """
       UPDATE heal_task SET settled = attempt, owner = NULL, lease_until = NULL, due = now()
        WHERE task_id = $1
@@ -77,7 +77,7 @@ public final class HealTaskCompleter {
 
   /// Fails all of the task's requests if it is unrecoverable (`$2`), otherwise those that have no
   /// retries left.
-  private static final String END_REQUESTS =
+  private static final String FAIL_REQUESTS =
       """
       UPDATE heal_request r
          SET status = CASE WHEN $2 THEN 'Unrecoverable' ELSE 'Failed' END, ended = now(),
@@ -94,25 +94,25 @@ public final class HealTaskCompleter {
     this.db = db;
   }
 
-  public Future<EmptyResponse> settle(SettleHeal request) {
+  public Future<EmptyResponse> complete(CompleteHeal request) {
     if (!OUTCOMES.contains(request.outcome())) {
       throw SqlIds.invalid("outcome must be one of " + OUTCOMES.stream().sorted().toList());
     }
     SqlIds.requireText("reason", request.reason());
-    return db.<EmptyResponse>tx(
+    return db.<EmptyResponse>inTransaction(
             tx -> {
               var segment = Database.run(tx, LOCK_SEGMENT, request.taskId());
               var task = Database.run(tx, LOCK_TASK, request.taskId());
               return Future.all(segment, task)
                   .compose(_ ->
-                      isSettled(task.result(), request)
+                      isAlreadyCompleted(task.result(), request)
                           ? Future.succeededFuture(new EmptyResponse())
                           : apply(tx, request, isLive(segment.result())));
             })
-        .onSuccess(_ -> CrashPoint.SETTLE_MADE.pass());
+        .onSuccess(_ -> CrashPoint.SETTLE_MADE.hit());
   }
 
-  private static boolean isSettled(RowSet<Row> rows, SettleHeal request) {
+  private static boolean isAlreadyCompleted(RowSet<Row> rows, CompleteHeal request) {
     if (rows.size() == 0) {
       throw SqlIds.notFound("task", "Heal task " + request.taskId() + " does not exist");
     }
@@ -121,14 +121,14 @@ public final class HealTaskCompleter {
       return true;
     }
     if (row.getInteger("attempt") != request.attempt()) {
-      throw HealClaimRepository.lost(request.taskId());
+      throw HealClaimRepository.claimLost(request.taskId());
     }
     if (!row.getString("state").equals("open")) {
       // The task was closed during the attempt because its segment was deleted.
       return true;
     }
     if (!request.owner().equals(row.getString("owner"))) {
-      throw HealClaimRepository.lost(request.taskId());
+      throw HealClaimRepository.claimLost(request.taskId());
     }
     return false;
   }
@@ -139,18 +139,18 @@ public final class HealTaskCompleter {
 
   /// A task reported as gone is requeued if its segment is still live, so a worker's mistake cannot
   /// discard damage.
-  private static Future<EmptyResponse> apply(SqlConnection tx, SettleHeal request, boolean live) {
+  private static Future<EmptyResponse> apply(SqlConnection tx, CompleteHeal request, boolean live) {
     long taskId = request.taskId();
-    boolean mended = request.outcome().equals("healed") || request.outcome().equals("healthy");
-    boolean over = mended || (request.outcome().equals("gone") && !live);
+    boolean intact = request.outcome().equals("healed") || request.outcome().equals("healthy");
+    boolean finished = intact || (request.outcome().equals("gone") && !live);
     var outcome =
-        over
-            ? close(tx, request, mended)
+        finished
+            ? close(tx, request, intact)
             : request.outcome().equals("interrupted")
-                ? Database.run(tx, LET_GO, taskId).<Void>mapEmpty()
-                : putBack(tx, request);
+                ? Database.run(tx, RELEASE_CLAIM, taskId).<Void>mapEmpty()
+                : requeue(tx, request);
     var verified =
-        mended && request.verified()
+        intact && request.verified()
             ? Database.run(
                 tx,
                 "UPDATE segment SET verified = now() WHERE write_id ="
@@ -158,44 +158,49 @@ public final class HealTaskCompleter {
                 taskId)
             : Future.<RowSet<Row>>succeededFuture();
     return Future.all(outcome, verified)
-        .compose(_ -> DamageReportRepository.refresh(tx, List.of(taskId)))
-        .compose(_ -> count(tx, request.outcome()))
+        .compose(_ -> DamageReportRepository.refreshRedundancy(tx, List.of(taskId)))
+        .compose(_ -> incrementCounter(tx, request.outcome()))
         .map(_ -> {
-          CrashPoint.SETTLE_OPEN.pass();
+          CrashPoint.SETTLE_OPEN.hit();
           return new EmptyResponse();
         });
   }
 
-  private static Future<Void> close(SqlConnection tx, SettleHeal request, boolean mended) {
+  private static Future<Void> close(SqlConnection tx, CompleteHeal request, boolean intact) {
     var dropped =
-        mended
-            ? Database.run(tx, DROP_MENDED, request.taskId(), request.attempt())
+        intact
+            ? Database.run(tx, DELETE_HEALED_DAMAGE, request.taskId(), request.attempt())
             : Database.run(tx, "DELETE FROM heal_damage WHERE task_id = $1", request.taskId());
     return dropped
         .compose(_ ->
             Database.run(
-                tx, CLOSE, request.taskId(), request.outcome(), json(request), request.reason()))
-        .compose(_ -> HealRequestCompleter.finish(tx, List.of(request.taskId())));
+                tx,
+                CLOSE,
+                request.taskId(),
+                request.outcome(),
+                resultJson(request),
+                request.reason()))
+        .compose(_ -> HealRequestCompleter.completeRequests(tx, List.of(request.taskId())));
   }
 
-  private static Future<Void> putBack(SqlConnection tx, SettleHeal request) {
+  private static Future<Void> requeue(SqlConnection tx, CompleteHeal request) {
     boolean unrecoverable = request.outcome().equals("unrecoverable");
     return Database.run(
             tx,
-            PUT_BACK,
+            REQUEUE,
             request.taskId(),
             unrecoverable,
             (double) request.retryMillis(),
             request.outcome(),
-            json(request),
+            resultJson(request),
             request.reason())
         .compose(_ -> Database.run(tx, COUNT_FAILURE, request.taskId()))
         .compose(
-            _ -> Database.run(tx, END_REQUESTS, request.taskId(), unrecoverable, request.reason()))
-        .compose(rows -> HealRequestCompleter.unask(tx, HealRequestCompleter.ids(rows)));
+            _ -> Database.run(tx, FAIL_REQUESTS, request.taskId(), unrecoverable, request.reason()))
+        .compose(rows -> HealRequestCompleter.clearRequested(tx, HealRequestCompleter.ids(rows)));
   }
 
-  private static Future<Void> count(SqlConnection tx, String outcome) {
+  private static Future<Void> incrementCounter(SqlConnection tx, String outcome) {
     return switch (outcome) {
       case "healed" ->
           Database.run(tx, "UPDATE heal_count SET completed = completed + 1").mapEmpty();
@@ -205,8 +210,8 @@ public final class HealTaskCompleter {
     };
   }
 
-  private static @Nullable String json(SettleHeal request) {
+  private static @Nullable String resultJson(CompleteHeal request) {
     var result = request.result();
-    return result == null ? null : JsonCodec.text(result);
+    return result == null ? null : JsonCodec.encodeToString(result);
   }
 }

@@ -9,9 +9,9 @@ import io.kintsugi.catalog.object.CommitDecision;
 import io.kintsugi.catalog.object.MissedShardEnqueuer;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.object.WriteSessionRepository;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
-import io.kintsugi.contract.catalog.CatalogRestripeContract.OpenRelays;
-import io.kintsugi.contract.catalog.CatalogRestripeContract.RelaysOpened;
+import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.RestripesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
 import io.kintsugi.contract.model.Segment;
@@ -31,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 /// rewritten segments.
 public final class RestripeRepository {
   /// Segments up to this size are always replicated instead of erasure coded.
-  private static final long SMALL_BYTES = 131_072;
+  private static final long MAX_SMALL_SEGMENT_BYTES = 131_072;
 
   /// SQL condition: all replicas are on writable origins, and another failure domain has capacity
   /// for one. A rewrite then increases the replica count.
@@ -47,7 +47,7 @@ public final class RestripeRepository {
            WHERE x.write_id = c.write_id))
       """;
 
-  private static final String OPEN =
+  private static final String ENQUEUE =
       """
       WITH spot AS MATERIALIZED (
         SELECT * FROM unnest($5::text[], $6::text[], $7::bool[], $8::bigint[])
@@ -85,80 +85,88 @@ public final class RestripeRepository {
     this.db = db;
   }
 
-  public Future<RelaysOpened> open(OpenRelays request) {
-    var after = BackfillEnqueuer.after(request.after(), request.max());
-    var spots =
+  public Future<RestripesEnqueued> enqueue(EnqueueRestripes request) {
+    var after = BackfillEnqueuer.parseCursor(request.after(), request.max());
+    var candidates =
         new UnnestParameters(
             UnnestParameters.Type.TEXT,
             UnnestParameters.Type.TEXT,
             UnnestParameters.Type.BOOL,
             UnnestParameters.Type.LONG);
-    for (var spot : Objects.requireNonNullElse(request.spots(), List.<Spot>of())) {
-      spots.add(spot.originId(), spot.domain(), spot.usable(), spot.roomBytes());
+    for (var candidate :
+        Objects.requireNonNullElse(request.candidates(), List.<CandidateOrigin>of())) {
+      candidates.add(
+          candidate.originId(),
+          candidate.domain(),
+          candidate.writable(),
+          candidate.availableBytes());
     }
-    var values = spots.values(after, request.max(), SMALL_BYTES, request.domains());
-    return db.tx(tx -> Database.run(tx, OPEN, values))
+    var values =
+        candidates.values(after, request.max(), MAX_SMALL_SEGMENT_BYTES, request.writableDomains());
+    return db.inTransaction(tx -> Database.run(tx, ENQUEUE, values))
         .map(rows -> {
           var row = rows.iterator().next();
-          boolean last = row.getLong(1) < request.max();
-          return new RelaysOpened(row.getLong(0), last ? null : SqlIds.hex(row.getUUID(2)));
+          boolean lastPage = row.getLong(1) < request.max();
+          return new RestripesEnqueued(
+              row.getLong(0), lastPage ? null : SqlIds.hex(row.getUUID(2)));
         });
   }
 
   /// The change log payload for a replaced segment.
-  public record SegmentRelaid(String oldWriteId, String ownerId, Segment segment) {}
+  public record SegmentRestriped(String oldWriteId, String ownerId, Segment segment) {}
 
   public Future<SegmentSwapped> swap(SwapSegment request) {
     var old = SqlIds.uuid(request.oldWriteId());
-    CommitDecision.requireSession(request.sessionId(), request.segment().writeId());
+    CommitDecision.requireIdOfSession(request.sessionId(), request.segment().writeId());
     CommitDecision.requireShards(request.sessionId(), request.segment());
-    return db.tx(tx -> {
+    return db.inTransaction(tx -> {
       var sessions = WriteSessionRepository.lock(tx, request.sessionId());
       var segment = Database.run(tx, LOCK_OLD, old);
       var claim =
           Database.run(
               tx, ShardLocationUpdater.LOCK_CLAIM, request.taskId(), request.attempt(), old);
-      var there =
+      var existing =
           Database.run(
               tx,
               "SELECT 1 FROM segment WHERE write_id = $1",
               SqlIds.uuid(request.segment().writeId()));
-      var condemned = PackDeletionFence.among(tx, request.segment().locations().stream());
-      return Future.all(sessions, segment, claim, there, condemned)
+      var markedForDeletion =
+          PackDeletionFence.findMarked(tx, request.segment().locations().stream());
+      return Future.all(sessions, segment, claim, existing, markedForDeletion)
           .compose(_ -> {
-            if (there.result().size() > 0) {
+            if (existing.result().size() > 0) {
               return Future.succeededFuture(new SegmentSwapped(true));
             }
-            var row = live(segment.result());
+            var row = liveRowOrNull(segment.result());
             if (row == null) {
               return Future.succeededFuture(new SegmentSwapped(false));
             }
-            require(request, sessions.result(), claim.result(), row);
-            if (!condemned.result().isEmpty()) {
-              throw PackDeletionFence.refusal();
+            validateSwap(request, sessions.result(), claim.result(), row);
+            if (!markedForDeletion.result().isEmpty()) {
+              throw PackDeletionFence.packMarkedForDeletion();
             }
             return swap(tx, request, row);
           });
     });
   }
 
-  private static @Nullable Row live(RowSet<Row> rows) {
+  private static @Nullable Row liveRowOrNull(RowSet<Row> rows) {
     var row = rows.size() == 0 ? null : rows.iterator().next();
     return row != null && row.getBoolean("live") && row.getInteger("bucket_id") != null
         ? row
         : null;
   }
 
-  private static void require(
+  private static void validateSwap(
       SwapSegment request, RowSet<Row> sessions, RowSet<Row> claim, Row old) {
-    var lowWater = sessions.size() == 0 ? null : sessions.iterator().next().getLong(1);
-    @Nullable KintsugiException refusal =
-        CommitDecision.session(request.sessionId(), List.of(request.segment()), lowWater);
-    if (refusal != null) {
-      throw refusal;
+    var lowWatermark = sessions.size() == 0 ? null : sessions.iterator().next().getLong(1);
+    @Nullable KintsugiException failure =
+        CommitDecision.checkSession(request.sessionId(), List.of(request.segment()), lowWatermark);
+    if (failure != null) {
+      throw failure;
     }
     if (claim.size() == 0) {
-      throw HealClaimRepository.lost(request.taskId());
+      throw HealClaimRepository.claimLost(request.taskId());
     }
     if (request.segment().sizeBytes() != old.getLong("size_bytes")) {
       throw SqlIds.invalid("The replacement segment differs in size from the original");
@@ -167,16 +175,17 @@ public final class RestripeRepository {
 
   private static Future<SegmentSwapped> swap(SqlConnection tx, SwapSegment request, Row old) {
     var owner = old.getUUID("owner_id");
-    var segment = standing(request.segment(), old.getInteger("ordinal"), old.getLong("at_offset"));
+    var segment =
+        withPosition(request.segment(), old.getInteger("ordinal"), old.getLong("at_offset"));
     var missed = new MissedShardEnqueuer();
     missed.add(old.getInteger("bucket_id"), List.of(segment));
-    var tick = new ChangeSequencer();
-    tick.change(
-        "segment-relaid", new SegmentRelaid(request.oldWriteId(), SqlIds.hex(owner), segment));
-    tick.segmentsWritten();
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(
+        "segment-relaid", new SegmentRestriped(request.oldWriteId(), SqlIds.hex(owner), segment));
+    sequencer.markDataWritten();
     return replace(tx, request.oldWriteId(), owner, segment, null)
         .compose(_ -> missed.insert(tx))
-        .compose(_ -> tick.take(tx))
+        .compose(_ -> sequencer.append(tx))
         .map(_ -> new SegmentSwapped(true));
   }
 
@@ -199,17 +208,17 @@ public final class RestripeRepository {
                 at));
   }
 
-  public static Future<?> replay(SqlClient client, SegmentRelaid relaid, OffsetDateTime at) {
-    return replace(client, relaid.oldWriteId(), SqlIds.uuid(relaid.ownerId()), relaid.segment(), at)
+  public static Future<?> replay(SqlClient client, SegmentRestriped change, OffsetDateTime at) {
+    return replace(client, change.oldWriteId(), SqlIds.uuid(change.ownerId()), change.segment(), at)
         .compose(_ ->
             Database.run(
                 client,
                 "UPDATE segment SET created = $2 WHERE write_id = $1",
-                SqlIds.uuid(relaid.segment().writeId()),
+                SqlIds.uuid(change.segment().writeId()),
                 at));
   }
 
-  private static Segment standing(Segment segment, int ordinal, long offset) {
+  private static Segment withPosition(Segment segment, int ordinal, long offset) {
     return new Segment(
         ordinal,
         segment.writeId(),

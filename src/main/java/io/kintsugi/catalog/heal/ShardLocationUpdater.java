@@ -10,8 +10,8 @@ import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.Move;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardsMoved;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -101,7 +101,7 @@ public final class ShardLocationUpdater {
               AND\
       """
           + " "
-          + OriginOutageRepository.VALID
+          + OriginOutageRepository.IS_VALID_LOCATION
           + """
               )
             ON CONFLICT DO NOTHING
@@ -112,7 +112,7 @@ public final class ShardLocationUpdater {
           """;
 
   /// Recomputes whether all shards of the segment are in packs.
-  static final String PACKED =
+  static final String REFRESH_PACKED =
       """
       UPDATE segment s SET packed = n.packed
         FROM (SELECT bool_and(container IS NOT NULL) AS packed FROM location
@@ -129,43 +129,43 @@ public final class ShardLocationUpdater {
   public Future<ShardsMoved> move(MoveShards request) {
     var writeId = SqlIds.uuid(request.writeId());
     for (var move : request.moves()) {
-      CommitDecision.requireSession(request.sessionId(), move.location().attemptId());
-      CommitDecision.requirePlace(move.location());
+      CommitDecision.requireIdOfSession(request.sessionId(), move.location().attemptId());
+      CommitDecision.requirePackLocation(move.location());
     }
-    return db.<ShardsMoved>tx(
+    return db.<ShardsMoved>inTransaction(
             tx -> {
               var sessions = WriteSessionRepository.lock(tx, request.sessionId());
               var segment = Database.run(tx, LOCK_SEGMENT, writeId);
               var claim =
                   Database.run(tx, LOCK_CLAIM, request.taskId(), request.attempt(), writeId);
-              var condemned =
-                  PackDeletionFence.among(
-                      tx, request.moves().stream().map(CatalogHealContract.Move::location));
-              return Future.all(sessions, segment, claim, condemned)
+              var markedForDeletion =
+                  PackDeletionFence.findMarked(
+                      tx, request.moves().stream().map(CatalogHealContract.ShardMove::location));
+              return Future.all(sessions, segment, claim, markedForDeletion)
                   .compose(_ -> {
                     requireSession(request, sessions.result());
-                    if (!condemned.result().isEmpty()) {
-                      throw PackDeletionFence.refusal();
+                    if (!markedForDeletion.result().isEmpty()) {
+                      throw PackDeletionFence.packMarkedForDeletion();
                     }
                     boolean live = isLive(segment.result());
                     if (live && claim.result().size() == 0) {
-                      throw HealClaimRepository.lost(request.taskId());
+                      throw HealClaimRepository.claimLost(request.taskId());
                     }
                     return live
                         ? moveLive(tx, request, writeId)
                         : Future.succeededFuture(new ShardsMoved(List.of()));
                   });
             })
-        .onSuccess(_ -> CrashPoint.MOVE_MADE.pass());
+        .onSuccess(_ -> CrashPoint.MOVE_MADE.hit());
   }
 
   private static void requireSession(MoveShards request, RowSet<Row> sessions) {
     if (sessions.size() == 0) {
-      throw WriteSessionRepository.gone(request.sessionId());
+      throw WriteSessionRepository.sessionClosed(request.sessionId());
     }
-    long lowWater = sessions.iterator().next().getLong(1);
+    long lowWatermark = sessions.iterator().next().getLong(1);
     for (var move : request.moves()) {
-      if (CommitDecision.isBelow(move.location().attemptId(), lowWater)) {
+      if (CommitDecision.isBelowWatermark(move.location().attemptId(), lowWatermark)) {
         throw SqlIds.conflict("session", "the move is below the low water of its session");
       }
     }
@@ -176,18 +176,19 @@ public final class ShardLocationUpdater {
   }
 
   /// The shard indexes that have the requested location, and whether any row changed.
-  private record Pointed(List<Integer> indexes, boolean now) {}
+  private record MoveResult(List<Integer> indexes, boolean changed) {}
 
   /// Applies a journaled move without checking the session, the claim or other copies.
   public static Future<?> replay(SqlConnection tx, MoveShards moved) {
     var writeId = SqlIds.uuid(moved.writeId());
-    return point(tx, writeId, moved.moves(), true).compose(_ -> Database.run(tx, PACKED, writeId));
+    return applyMoves(tx, writeId, moved.moves(), true)
+        .compose(_ -> Database.run(tx, REFRESH_PACKED, writeId));
   }
 
-  private static Future<Pointed> point(
-      SqlConnection tx, UUID writeId, List<Move> moves, boolean whatever) {
+  private static Future<MoveResult> applyMoves(
+      SqlConnection tx, UUID writeId, List<ShardMove> moves, boolean force) {
     var moved =
-        grid(
+        toParameters(
             UnnestParameters.Type.INT,
             UnnestParameters.Type.ID,
             UnnestParameters.Type.ID,
@@ -198,7 +199,7 @@ public final class ShardLocationUpdater {
             UnnestParameters.Type.LONG,
             UnnestParameters.Type.LONG);
     var added =
-        grid(
+        toParameters(
             UnnestParameters.Type.INT,
             UnnestParameters.Type.ID,
             UnnestParameters.Type.TEXT,
@@ -210,21 +211,21 @@ public final class ShardLocationUpdater {
     for (var move : moves) {
       add(move, moved, added);
     }
-    var points = moved.isEmpty() ? none() : Database.run(tx, MOVE, moved.values(writeId));
-    return points.compose(first ->
-        (added.isEmpty() ? none() : Database.run(tx, ADD, added.values(writeId, whatever)))
-            .map(second -> pointed(first, second)));
+    var movedRows = moved.isEmpty() ? noRows() : Database.run(tx, MOVE, moved.values(writeId));
+    return movedRows.compose(first ->
+        (added.isEmpty() ? noRows() : Database.run(tx, ADD, added.values(writeId, force)))
+            .map(second -> toResult(first, second)));
   }
 
-  private static UnnestParameters grid(UnnestParameters.Type... types) {
+  private static UnnestParameters toParameters(UnnestParameters.Type... types) {
     return new UnnestParameters(types);
   }
 
-  private static Future<@Nullable RowSet<Row>> none() {
+  private static Future<@Nullable RowSet<Row>> noRows() {
     return Future.succeededFuture();
   }
 
-  private static void add(Move move, UnnestParameters moved, UnnestParameters added) {
+  private static void add(ShardMove move, UnnestParameters moved, UnnestParameters added) {
     var location = move.location();
     var packed = location.packed();
     var old = move.oldAttemptId();
@@ -236,7 +237,7 @@ public final class ShardLocationUpdater {
     var origin = location.originId();
     var incarnation = location.incarnation();
     if (old == null) {
-      added.add(index, attempt, origin, incarnation, location.landed(), pack, offset, length);
+      added.add(index, attempt, origin, incarnation, location.durable(), pack, offset, length);
     } else {
       moved.add(
           index,
@@ -244,7 +245,7 @@ public final class ShardLocationUpdater {
           attempt,
           origin,
           incarnation,
-          location.landed(),
+          location.durable(),
           pack,
           offset,
           length);
@@ -252,48 +253,50 @@ public final class ShardLocationUpdater {
   }
 
   @SafeVarargs
-  private static Pointed pointed(@Nullable RowSet<Row>... responses) {
+  private static MoveResult toResult(@Nullable RowSet<Row>... responses) {
     var indexes = new ArrayList<Integer>();
-    boolean now = false;
+    boolean changed = false;
     for (var rows : responses) {
       if (rows != null) {
         for (var row : rows) {
           indexes.add(row.getInteger(0));
-          now |= row.getBoolean(1);
+          changed |= row.getBoolean(1);
         }
       }
     }
-    return new Pointed(indexes, now);
+    return new MoveResult(indexes, changed);
   }
 
   private static Future<ShardsMoved> moveLive(SqlConnection tx, MoveShards request, UUID writeId) {
-    return point(tx, writeId, request.moves(), false)
-        .compose(pointed -> {
-          var response = new ShardsMoved(pointed.indexes());
-          if (!pointed.now()) {
+    return applyMoves(tx, writeId, request.moves(), false)
+        .compose(result -> {
+          var response = new ShardsMoved(result.indexes());
+          if (!result.changed()) {
             return Future.succeededFuture(response);
           }
-          var tick = new ChangeSequencer();
-          tick.change("shards-moved", moved(request, pointed.indexes()));
-          return Database.run(tx, PACKED, writeId)
-              .compose(_ -> DrainRepository.noteMoved(tx, request.taskId(), writeId, left(request)))
-              .compose(_ -> tick.take(tx))
+          var sequencer = new ChangeSequencer();
+          sequencer.addChange("shards-moved", toChange(request, result.indexes()));
+          return Database.run(tx, REFRESH_PACKED, writeId)
+              .compose(_ ->
+                  DrainRepository.recordProgress(
+                      tx, request.taskId(), writeId, replacedAttemptIds(request)))
+              .compose(_ -> sequencer.append(tx))
               .map(_ -> {
-                CrashPoint.MOVE_OPEN.pass();
+                CrashPoint.MOVE_OPEN.hit();
                 return response;
               });
         });
   }
 
-  private static List<UUID> left(MoveShards request) {
+  private static List<UUID> replacedAttemptIds(MoveShards request) {
     return request.moves().stream()
-        .map(Move::oldAttemptId)
+        .map(ShardMove::oldAttemptId)
         .filter(Objects::nonNull)
         .map(SqlIds::uuid)
         .toList();
   }
 
-  private static MoveShards moved(MoveShards request, List<Integer> indexes) {
+  private static MoveShards toChange(MoveShards request, List<Integer> indexes) {
     return new MoveShards(
         request.sessionId(),
         request.taskId(),

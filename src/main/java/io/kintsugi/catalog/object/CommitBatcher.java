@@ -4,7 +4,7 @@ import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SerialTaskQueue;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -21,88 +21,89 @@ import org.jspecify.annotations.Nullable;
 /// Groups concurrent object commits into one transaction (group commit). Commits that arrive while
 /// a batch is running form the next batch. A rejected commit does not affect the others.
 public final class CommitBatcher {
-  private static final int BATCH_MAX = 64;
+  private static final int MAX_BATCH_SIZE = 64;
   private static final Duration LINGER = Duration.ofMillis(2);
-  private static final int ROUNDS_MAX = 50;
+  private static final int MAX_RETRIES = 50;
 
-  static final class Member {
+  static final class PendingCommit {
     final CommitObject request;
-    final Promise<Committed> promise = Promise.promise();
-    private int rounds;
+    final Promise<CommitResult> promise = Promise.promise();
+    private int retries;
 
-    Member(CommitObject request) {
+    PendingCommit(CommitObject request) {
       this.request = request;
     }
   }
 
   /// The outcome of one commit in a batch.
   sealed interface Outcome {
-    record Done(Committed committed) implements Outcome {}
+    record Success(CommitResult committed) implements Outcome {}
 
-    record Refused(KintsugiException failure) implements Outcome {}
+    record Rejected(KintsugiException failure) implements Outcome {}
 
     /// A concurrent transaction created the key; the commit joins the next batch.
-    record Again() implements Outcome {}
+    record Retry() implements Outcome {}
   }
 
   private final Database db;
-  private final SerialTaskQueue lane;
+  private final SerialTaskQueue commitQueue;
   private final RuntimeEnvironment env;
-  private final ArrayDeque<Member> waiting = new ArrayDeque<>();
+  private final ArrayDeque<PendingCommit> pending = new ArrayDeque<>();
   private boolean scheduled;
 
   /// A decaying maximum of recent batch sizes.
-  private int expected;
+  private int expectedBatchSize;
 
-  private RuntimeEnvironment.@Nullable Timer lingering;
+  private RuntimeEnvironment.@Nullable Timer lingerTimer;
 
-  public CommitBatcher(Database db, SerialTaskQueue lane, RuntimeEnvironment env) {
+  public CommitBatcher(Database db, SerialTaskQueue commitQueue, RuntimeEnvironment env) {
     this.db = db;
-    this.lane = lane;
+    this.commitQueue = commitQueue;
     this.env = env;
   }
 
-  public Future<Committed> commit(CommitObject request) {
-    CommitDecision.require(request);
-    var member = new Member(request);
-    waiting.add(member);
+  public Future<CommitResult> commit(CommitObject request) {
+    CommitDecision.validate(request);
+    var commit = new PendingCommit(request);
+    pending.add(commit);
     schedule();
-    return member.promise.future();
+    return commit.promise.future();
   }
 
   /// Delays a batch only while it is smaller than expected, so a single writer never waits.
   private void schedule() {
-    if (waiting.size() >= expected) {
+    if (pending.size() >= expectedBatchSize) {
       if (!scheduled) {
         scheduled = true;
-        enter();
-      } else if (lingering != null && lingering.cancel()) {
-        lingering = null;
-        enter();
+        submitBatch();
+      } else if (lingerTimer != null && lingerTimer.cancel()) {
+        lingerTimer = null;
+        submitBatch();
       }
     } else if (!scheduled) {
       scheduled = true;
-      lingering =
+      lingerTimer =
           env.after(
               LINGER,
               () -> {
-                lingering = null;
-                enter();
+                lingerTimer = null;
+                submitBatch();
               });
     }
   }
 
-  private void enter() {
-    lane.run(
-            () -> {
-              scheduled = false;
-              var batch = nextBatch();
-              // Decay slowly, since one small batch does not mean that the load has ended.
-              expected = Math.max(batch.size(), expected - Math.ceilDiv(expected, 8));
-              return commitTogether(batch);
-            })
+  private void submitBatch() {
+    commitQueue
+        .submit(() -> {
+          scheduled = false;
+          var batch = nextBatch();
+          // Decay slowly, since one small batch does not mean that the load has ended.
+          expectedBatchSize =
+              Math.max(batch.size(), expectedBatchSize - Math.ceilDiv(expectedBatchSize, 8));
+          return commitBatch(batch);
+        })
         .onComplete(_ -> {
-          if (!waiting.isEmpty()) {
+          if (!pending.isEmpty()) {
             schedule();
           }
         });
@@ -110,66 +111,69 @@ public final class CommitBatcher {
 
   /// Takes at most one commit per key, because a later commit depends on the result of the earlier
   /// one.
-  private List<Member> nextBatch() {
-    var batch = new ArrayList<Member>();
+  private List<PendingCommit> nextBatch() {
+    var batch = new ArrayList<PendingCommit>();
     var keys = new HashSet<String>();
-    var left = new ArrayDeque<Member>();
-    while (batch.size() < BATCH_MAX && !waiting.isEmpty()) {
-      var member = waiting.remove();
-      var chosen = keys.add(member.request.bucket() + "/" + member.request.key());
-      (chosen ? batch : left).add(member);
+    var deferred = new ArrayDeque<PendingCommit>();
+    while (batch.size() < MAX_BATCH_SIZE && !pending.isEmpty()) {
+      var commit = pending.remove();
+      var firstForKey = keys.add(commit.request.bucket() + "/" + commit.request.key());
+      (firstForKey ? batch : deferred).add(commit);
     }
-    left.addAll(waiting);
-    waiting.clear();
-    waiting.addAll(left);
+    deferred.addAll(pending);
+    pending.clear();
+    pending.addAll(deferred);
     return batch;
   }
 
-  private Future<Void> commitTogether(List<Member> batch) {
-    var before = db.progress().known();
-    return db.tx(tx ->
+  private Future<Void> commitBatch(List<PendingCommit> batch) {
+    var watermark = db.rollbackDetector().watermark();
+    return db.inTransaction(tx ->
             new CommitTransaction(batch.stream().map(m -> m.request).toList())
                 .run(tx)
-                .onSuccess(_ -> CrashPoint.COMMIT_OPEN.pass()))
+                .onSuccess(_ -> CrashPoint.COMMIT_OPEN.hit()))
         .<Void>map(outcomes -> {
-          CrashPoint.COMMIT_MADE.pass();
+          CrashPoint.COMMIT_MADE.hit();
           for (int i = 0; i < batch.size(); i++) {
-            settle(batch.get(i), outcomes.get(i), before);
+            complete(batch.get(i), outcomes.get(i), watermark);
           }
           return null;
         })
-        .recover(cause -> apart(batch, KintsugiException.from(cause)));
+        .recover(cause -> retryIndividually(batch, KintsugiException.from(cause)));
   }
 
   /// If one commit may have failed the batch, retries each separately to isolate it.
-  private Future<Void> apart(List<Member> batch, KintsugiException failure) {
-    boolean memberAtFault =
+  private Future<Void> retryIndividually(List<PendingCommit> batch, KintsugiException failure) {
+    boolean causedByOneCommit =
         failure.is(FailureCode.INTERNAL_ERROR) || failure.is(FailureCode.CONFLICT);
-    if (batch.size() == 1 || !memberAtFault) {
-      batch.forEach(member -> member.promise.fail(failure));
+    if (batch.size() == 1 || !causedByOneCommit) {
+      batch.forEach(commit -> commit.promise.fail(failure));
       return Future.succeededFuture();
     }
-    Future<Void> done = Future.succeededFuture();
-    for (var member : batch) {
-      done = done.compose(_ -> commitTogether(List.of(member)));
+    Future<Void> chain = Future.succeededFuture();
+    for (var commit : batch) {
+      chain = chain.compose(_ -> commitBatch(List.of(commit)));
     }
-    return done;
+    return chain;
   }
 
-  private void settle(Member member, Outcome outcome, CatalogRollbackDetector.Known before) {
+  private void complete(
+      PendingCommit commit, Outcome outcome, CatalogRollbackDetector.Watermark watermark) {
     switch (outcome) {
-      case Outcome.Done(var committed) -> {
+      case Outcome.Success(var committed) -> {
         // Until the commit is journaled, only this process can detect its rollback.
-        db.progress().made(committed.seq(), before);
-        member.promise.complete(committed);
+        db.rollbackDetector().recordCommit(committed.seq(), watermark);
+        commit.promise.complete(committed);
       }
-      case Outcome.Refused(var failure) -> member.promise.fail(failure);
-      case Outcome.Again() -> {
-        if (++member.rounds > ROUNDS_MAX) {
-          member.promise.fail(
-              KintsugiException.of(FailureCode.UNAVAILABLE, "Too many concurrent writes to the same key. Try again."));
+      case Outcome.Rejected(var failure) -> commit.promise.fail(failure);
+      case Outcome.Retry() -> {
+        if (++commit.retries > MAX_RETRIES) {
+          commit.promise.fail(
+              KintsugiException.of(
+                  FailureCode.UNAVAILABLE,
+                  "Too many concurrent writes to the same key. Try again."));
         } else {
-          waiting.addFirst(member);
+          pending.addFirst(commit);
         }
       }
     }

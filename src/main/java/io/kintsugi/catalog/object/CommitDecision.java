@@ -3,7 +3,7 @@ package io.kintsugi.catalog.object;
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -21,24 +21,25 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public sealed interface CommitDecision {
   /// The request is a retry and gets the original result.
-  record Known(Committed committed) implements CommitDecision {}
+  record AlreadyCommitted(CommitResult committed) implements CommitDecision {}
 
   /// The commit fails without affecting the rest of its batch.
-  record Refused(KintsugiException failure) implements CommitDecision {}
+  record Rejected(KintsugiException failure) implements CommitDecision {}
 
   /// The key has no version yet.
   record Create(int bucketId, boolean nullVersion) implements CommitDecision {}
 
   /// The commit supersedes the key's current version.
-  record Replace(int bucketId, VersioningMode.Succession succession) implements CommitDecision {}
+  record Replace(int bucketId, VersioningMode.VersionTransition transition)
+      implements CommitDecision {}
 
   /// A concurrent transaction created the key, so the commit must be decided again.
   record Raced() implements CommitDecision {}
 
   /// A version of a key; `etag` is null for a delete marker.
-  record Head(UUID versionId, @Nullable String etag, boolean nullVersion) {}
+  record VersionRef(UUID versionId, @Nullable String etag, boolean nullVersion) {}
 
-  record KnownVersion(String bucketAndKey, Committed committed) {}
+  record ExistingVersion(String bucketAndKey, CommitResult committed) {}
 
   /// The state read under the locks.
   ///
@@ -46,61 +47,67 @@ public sealed interface CommitDecision {
   /// @param bucket null if the bucket does not exist
   /// @param head the key's current version
   /// @param noncurrentNull the key's null version if it exists and is not current
-  record Seen(
-      @Nullable KnownVersion known,
-      @Nullable Long lowWater,
+  record LockedState(
+      @Nullable ExistingVersion existing,
+      @Nullable Long lowWatermark,
       ObjectRowMapper.@Nullable LockedBucket bucket,
-      @Nullable Head head,
-      @Nullable Head pastNull) {}
+      @Nullable VersionRef head,
+      @Nullable VersionRef noncurrentNull) {}
 
-  static CommitDecision decide(CommitObject member, Seen seen) {
-    var known = seen.known();
-    if (known != null) {
-      return known.bucketAndKey().equals(member.bucket() + "/" + member.key())
-          ? new Known(known.committed())
-          : new Refused(SqlIds.conflict("version", "The version id is already used by another key"));
+  static CommitDecision decide(CommitObject request, LockedState state) {
+    var existing = state.existing();
+    if (existing != null) {
+      return existing.bucketAndKey().equals(request.bucket() + "/" + request.key())
+          ? new AlreadyCommitted(existing.committed())
+          : new Rejected(
+              SqlIds.conflict("version", "The version id is already used by another key"));
     }
-    var session = session(member.sessionId(), member.segments(), seen.lowWater());
-    if (session != null) {
-      return new Refused(session);
+    var sessionFailure =
+        checkSession(request.sessionId(), request.segments(), state.lowWatermark());
+    if (sessionFailure != null) {
+      return new Rejected(sessionFailure);
     }
-    var bucket = seen.bucket();
+    var bucket = state.bucket();
     if (bucket == null) {
-      return new Refused(SqlIds.noBucket(member.bucket()));
+      return new Rejected(SqlIds.bucketNotFound(request.bucket()));
     }
-    var head = seen.head();
-    if (!holds(member.condition(), head == null ? null : head.etag())) {
-      return new Refused(
+    var head = state.head();
+    if (!isSatisfied(request.condition(), head == null ? null : head.etag())) {
+      return new Rejected(
           KintsugiException.of(
-              FailureCode.PRECONDITION_FAILED, "The precondition on key " + member.key() + " is not met"));
+              FailureCode.PRECONDITION_FAILED,
+              "The precondition on key " + request.key() + " is not met"));
     }
-    var succession = bucket.versioning().succeed(head, seen.pastNull());
+    var transition = bucket.versioning().transition(head, state.noncurrentNull());
     return head == null
-        ? new Create(bucket.id(), succession.nullVersion())
-        : new Replace(bucket.id(), succession);
+        ? new Create(bucket.id(), transition.nullVersion())
+        : new Replace(bucket.id(), transition);
   }
 
   /// Returns the reason the session cannot commit these segments, or null if it can.
-  static @Nullable KintsugiException session(
-      String sessionId, List<Segment> segments, @Nullable Long lowWater) {
-    if (lowWater == null) {
-      return WriteSessionRepository.gone(sessionId);
+  static @Nullable KintsugiException checkSession(
+      String sessionId, List<Segment> segments, @Nullable Long lowWatermark) {
+    if (lowWatermark == null) {
+      return WriteSessionRepository.sessionClosed(sessionId);
     }
     for (var segment : segments) {
-      if (isBelow(segment.writeId(), lowWater)
-          || segment.locations().stream().anyMatch(l -> isBelow(l.attemptId(), lowWater))) {
-        return SqlIds.conflict("session", "Cannot commit: the write is below the low watermark of session " + sessionId);
+      if (isBelowWatermark(segment.writeId(), lowWatermark)
+          || segment.locations().stream()
+              .anyMatch(l -> isBelowWatermark(l.attemptId(), lowWatermark))) {
+        return SqlIds.conflict(
+            "session",
+            "Cannot commit: the write is below the low watermark of session " + sessionId);
       }
     }
     return null;
   }
 
-  static boolean isBelow(String id, long lowWater) {
-    return Long.compareUnsigned(Long.parseUnsignedLong(id, 16, 32, 16), lowWater) < 0;
+  static boolean isBelowWatermark(String id, long lowWatermark) {
+    return Long.compareUnsigned(Long.parseUnsignedLong(id, 16, 32, 16), lowWatermark) < 0;
   }
 
   /// Evaluates a precondition against the current ETag, which is null if there is no object.
-  static boolean holds(WritePrecondition condition, @Nullable String etag) {
+  static boolean isSatisfied(WritePrecondition condition, @Nullable String etag) {
     var match = condition.ifMatch();
     var noneMatch = condition.ifNoneMatch();
     boolean matches = match == null || (etag != null && (match.equals("*") || match.equals(etag)));
@@ -110,7 +117,7 @@ public sealed interface CommitDecision {
   }
 
   /// Rejects requests that are invalid regardless of the catalog's state.
-  static void require(CommitObject request) {
+  static void validate(CommitObject request) {
     SqlIds.requireKey(request.key());
     requireInfo(request.info());
     SqlIds.uuid(request.versionId());
@@ -138,7 +145,7 @@ public sealed interface CommitDecision {
         throw SqlIds.invalid("Segments must be ordered and contiguous");
       }
       offset += segment.sizeBytes();
-      requireSession(sessionId, segment.writeId());
+      requireIdOfSession(sessionId, segment.writeId());
       requireShards(sessionId, segment);
     }
     if (offset != sizeBytes) {
@@ -150,20 +157,21 @@ public sealed interface CommitDecision {
     int shards = segment.layout().shards();
     var indexes = new HashSet<Integer>();
     for (ShardLocation location : segment.locations()) {
-      requireSession(sessionId, location.attemptId());
+      requireIdOfSession(sessionId, location.attemptId());
       if (location.index() < 0 || location.index() >= shards || !indexes.add(location.index())) {
         throw SqlIds.invalid("Shard index " + location.index() + " is out of range or duplicated");
       }
-      requirePlace(location);
+      requirePackLocation(location);
     }
     if (indexes.size() != shards || segment.shardSha256().size() != shards) {
-      throw SqlIds.invalid("A segment with layout " + segment.layout() + " must have " + shards + " shards");
+      throw SqlIds.invalid(
+          "A segment with layout " + segment.layout() + " must have " + shards + " shards");
     }
     requireDigest(segment.footerSha256());
     segment.shardSha256().forEach(CommitDecision::requireDigest);
   }
 
-  static void requirePlace(ShardLocation location) {
+  static void requirePackLocation(ShardLocation location) {
     var packed = location.packed();
     if (packed != null && (!packed.pack().startsWith("packs/") || packed.offset() < 0)) {
       throw SqlIds.invalid("Invalid pack location: " + packed);
@@ -171,15 +179,15 @@ public sealed interface CommitDecision {
   }
 
   private static void requireDigest(String hex) {
-    boolean good =
+    boolean valid =
         hex.length() == 64
             && hex.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'));
-    if (!good) {
+    if (!valid) {
       throw SqlIds.invalid("A SHA-256 digest must have 64 hex digits");
     }
   }
 
-  static void requireSession(String sessionId, String id) {
+  static void requireIdOfSession(String sessionId, String id) {
     SqlIds.uuid(id);
     if (!id.startsWith(sessionId.toLowerCase(Locale.ROOT)) || sessionId.length() != 16) {
       throw SqlIds.invalid("Id " + id + " does not belong to session " + sessionId);

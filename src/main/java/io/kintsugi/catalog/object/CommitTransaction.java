@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.object;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
@@ -7,18 +8,18 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlKeyOrder;
 import io.kintsugi.catalog.gc.PackDeletionFence;
 import io.kintsugi.catalog.object.CommitBatcher.Outcome;
+import io.kintsugi.catalog.object.CommitDecision.AlreadyCommitted;
 import io.kintsugi.catalog.object.CommitDecision.Create;
-import io.kintsugi.catalog.object.CommitDecision.Head;
-import io.kintsugi.catalog.object.CommitDecision.Known;
-import io.kintsugi.catalog.object.CommitDecision.KnownVersion;
+import io.kintsugi.catalog.object.CommitDecision.ExistingVersion;
+import io.kintsugi.catalog.object.CommitDecision.LockedState;
 import io.kintsugi.catalog.object.CommitDecision.Raced;
-import io.kintsugi.catalog.object.CommitDecision.Refused;
+import io.kintsugi.catalog.object.CommitDecision.Rejected;
 import io.kintsugi.catalog.object.CommitDecision.Replace;
-import io.kintsugi.catalog.object.CommitDecision.Seen;
+import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -43,148 +44,155 @@ import org.jspecify.annotations.Nullable;
 /// in sorted order); insert new keys; write everything else, with the change log last.
 public final class CommitTransaction {
   /// The change log payload for rejected writes, whose shards a rebuild must not import.
-  public record RefusedWrites(List<String> versionIds) {}
+  public record WritesRejected(List<String> versionIds) {}
 
-  private final List<CommitObject> members;
-  private final Map<String, Long> lowWaters = new HashMap<>();
+  private final List<CommitObject> requests;
+  private final Map<String, Long> lowWatermarks = new HashMap<>();
   private final Map<String, LockedBucket> buckets = new HashMap<>();
-  private final Map<String, Head> heads = new HashMap<>();
-  private final Map<BucketKey, Head> pastNulls = new HashMap<>();
-  private final Map<UUID, KnownVersion> known = new HashMap<>();
-  private final Set<ShardLocation> condemned = new HashSet<>();
+  private final Map<String, VersionRef> heads = new HashMap<>();
+  private final Map<BucketKey, VersionRef> noncurrentNulls = new HashMap<>();
+  private final Map<UUID, ExistingVersion> existingVersions = new HashMap<>();
+  private final Set<ShardLocation> markedForDeletion = new HashSet<>();
 
   /// The change log payload for a committed object.
   ///
   /// @param nullVersion whether it was written while versioning was off
   /// @param deletedVersionIds the versions it overwrote
-  public record Entered(
+  public record ObjectCommitted(
       String bucket,
       String key,
       String versionId,
       ObjectInfo info,
       List<Segment> segments,
       @Nullable Boolean nullVersion,
-      @Nullable List<String> died) {}
+      @JsonProperty("died") @Nullable List<String> deletedVersionIds) {}
 
-  CommitTransaction(List<CommitObject> members) {
-    this.members = members;
+  CommitTransaction(List<CommitObject> requests) {
+    this.requests = requests;
   }
 
   /// Returns one outcome per request, in request order.
   Future<List<Outcome>> run(SqlConnection tx) {
     return lock(tx)
-        .map(_ -> members.stream().map(this::decide).toList())
-        .compose(decisions -> create(tx, decisions).compose(created -> write(tx, created)));
+        .map(_ -> requests.stream().map(this::decide).toList())
+        .compose(decisions -> insertNewKeys(tx, decisions).compose(created -> write(tx, created)));
   }
 
   private Future<Void> lock(SqlConnection tx) {
-    var sessions = members.stream().map(CommitObject::sessionId).distinct().toArray(String[]::new);
+    var sessions = requests.stream().map(CommitObject::sessionId).distinct().toArray(String[]::new);
     var sessionRows = Database.run(tx, WriteSessionRepository.LOCK, (Object) sessions);
-    var bucketRows = ObjectRowMapper.lockBuckets(tx, members.stream().map(CommitObject::bucket));
+    var bucketRows = ObjectRowMapper.lockBuckets(tx, requests.stream().map(CommitObject::bucket));
     var headRows =
-        Database.run(tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.headsToLock(keys(members)));
-    var versionIds = members.stream().map(m -> SqlIds.uuid(m.versionId())).toArray(UUID[]::new);
-    var knownRows = Database.run(tx, ObjectRowMapper.FIND_VERSIONS, (Object) versionIds);
-    var places =
-        PackDeletionFence.among(
+        Database.run(
+            tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.sortedKeyParameters(keys(requests)));
+    var versionIds = requests.stream().map(m -> SqlIds.uuid(m.versionId())).toArray(UUID[]::new);
+    var existingRows = Database.run(tx, ObjectRowMapper.FIND_VERSIONS, (Object) versionIds);
+    var markedLocations =
+        PackDeletionFence.findMarked(
             tx,
-            members.stream()
+            requests.stream()
                 .flatMap(m -> m.segments().stream())
                 .flatMap(s -> s.locations().stream()));
-    return Future.all(sessionRows, bucketRows, headRows, knownRows, places)
+    return Future.all(sessionRows, bucketRows, headRows, existingRows, markedLocations)
         .compose(_ -> {
-          sessionRows.result().forEach(row -> lowWaters.put(row.getString(0), row.getLong(1)));
+          sessionRows.result().forEach(row -> lowWatermarks.put(row.getString(0), row.getLong(1)));
           buckets.putAll(bucketRows.result());
           headRows.result().forEach(this::readHead);
-          knownRows.result().forEach(this::readKnown);
-          condemned.addAll(places.result());
-          return findPastNulls(tx);
+          existingRows.result().forEach(this::readExistingVersion);
+          markedForDeletion.addAll(markedLocations.result());
+          return loadNoncurrentNulls(tx);
         });
   }
 
-  private static Stream<BucketKey> keys(List<CommitObject> members) {
-    return members.stream().map(member -> new BucketKey(member.bucket(), member.key()));
+  private static Stream<BucketKey> keys(List<CommitObject> requests) {
+    return requests.stream().map(request -> new BucketKey(request.bucket(), request.key()));
   }
 
   /// A commit can overwrite a noncurrent version only while versioning is suspended.
-  private Future<Void> findPastNulls(SqlConnection tx) {
+  private Future<Void> loadNoncurrentNulls(SqlConnection tx) {
     var suspended =
-        members.stream()
-            .filter(member -> {
-              var bucket = buckets.get(member.bucket());
+        requests.stream()
+            .filter(request -> {
+              var bucket = buckets.get(request.bucket());
               return bucket != null && bucket.versioning() == VersioningMode.SUSPENDED;
             })
             .toList();
     if (suspended.isEmpty()) {
       return Future.succeededFuture();
     }
-    Database.planAnew(tx);
-    return ObjectRowMapper.pastNulls(tx, keys(suspended)).onSuccess(pastNulls::putAll).mapEmpty();
+    Database.useCustomPlans(tx);
+    return ObjectRowMapper.findNoncurrentNulls(tx, keys(suspended))
+        .onSuccess(noncurrentNulls::putAll)
+        .mapEmpty();
   }
 
   private void readHead(Row row) {
-    heads.put(row.getString("name") + "/" + row.getString("key"), ObjectRowMapper.head(row));
+    heads.put(
+        row.getString("name") + "/" + row.getString("key"), ObjectRowMapper.toVersionRef(row));
   }
 
-  private void readKnown(Row row) {
+  private void readExistingVersion(Row row) {
     var versionId = row.getUUID("version_id");
     var committed =
-        new Committed(
+        new CommitResult(
             SqlIds.hex(versionId),
             row.getLong("seq"),
-            ObjectRowMapper.info(row),
+            ObjectRowMapper.toObjectInfo(row),
             ObjectRowMapper.publicId(row));
-    known.put(
-        versionId, new KnownVersion(row.getString("name") + "/" + row.getString("key"), committed));
+    existingVersions.put(
+        versionId,
+        new ExistingVersion(row.getString("name") + "/" + row.getString("key"), committed));
   }
 
-  private CommitDecision decide(CommitObject member) {
-    var seen =
-        new Seen(
-            known.get(SqlIds.uuid(member.versionId())),
-            lowWaters.get(member.sessionId()),
-            buckets.get(member.bucket()),
-            heads.get(member.bucket() + "/" + member.key()),
-            pastNulls.get(new BucketKey(member.bucket(), member.key())));
-    var decision = CommitDecision.decide(member, seen);
-    boolean late =
-        member.segments().stream()
-            .anyMatch(segment -> segment.locations().stream().anyMatch(condemned::contains));
-    return late && !(decision instanceof Known)
-        ? new Refused(PackDeletionFence.refusal())
+  private CommitDecision decide(CommitObject request) {
+    var state =
+        new LockedState(
+            existingVersions.get(SqlIds.uuid(request.versionId())),
+            lowWatermarks.get(request.sessionId()),
+            buckets.get(request.bucket()),
+            heads.get(request.bucket() + "/" + request.key()),
+            noncurrentNulls.get(new BucketKey(request.bucket(), request.key())));
+    var decision = CommitDecision.decide(request, state);
+    boolean inMarkedPack =
+        request.segments().stream()
+            .anyMatch(
+                segment -> segment.locations().stream().anyMatch(markedForDeletion::contains));
+    return inMarkedPack && !(decision instanceof AlreadyCommitted)
+        ? new Rejected(PackDeletionFence.packMarkedForDeletion())
         : decision;
   }
 
   /// A commit whose key was inserted concurrently becomes [Raced].
-  private Future<List<CommitDecision>> create(SqlConnection tx, List<CommitDecision> decisions) {
+  private Future<List<CommitDecision>> insertNewKeys(
+      SqlConnection tx, List<CommitDecision> decisions) {
     var indexes = new ArrayList<Integer>();
-    for (int i = 0; i < members.size(); i++) {
+    for (int i = 0; i < requests.size(); i++) {
       if (decisions.get(i) instanceof Create) {
         indexes.add(i);
       }
     }
-    List<CommitDecision> left = new ArrayList<>(decisions);
+    List<CommitDecision> updated = new ArrayList<>(decisions);
     if (indexes.isEmpty()) {
-      return Future.succeededFuture(left);
+      return Future.succeededFuture(updated);
     }
     indexes.sort(
-        Comparator.<Integer, String>comparing(i -> members.get(i).bucket())
-            .thenComparing(i -> members.get(i).key(), SqlKeyOrder.BY_CODE_POINT));
-    var keys = ObjectRowMapper.headGrid();
+        Comparator.<Integer, String>comparing(i -> requests.get(i).bucket())
+            .thenComparing(i -> requests.get(i).key(), SqlKeyOrder.BY_CODE_POINT));
+    var keys = ObjectRowMapper.newHeadParameters();
     for (int i : indexes) {
       if (decisions.get(i) instanceof Create(var bucketId, var nullVersion)) {
-        ObjectRowMapper.addHead(keys, birth(members.get(i), bucketId, nullVersion));
+        ObjectRowMapper.addHead(keys, toNewVersion(requests.get(i), bucketId, nullVersion));
       }
     }
     return Database.run(tx, ObjectRowMapper.CREATE_HEADS, keys.values())
         .map(rows -> {
           var inserted = inserted(rows);
           for (int i : indexes) {
-            if (!inserted.contains(SqlIds.uuid(members.get(i).versionId()))) {
-              left.set(i, new Raced());
+            if (!inserted.contains(SqlIds.uuid(requests.get(i).versionId()))) {
+              updated.set(i, new Raced());
             }
           }
-          return left;
+          return updated;
         });
   }
 
@@ -194,72 +202,75 @@ public final class CommitTransaction {
     return ids;
   }
 
-  private static ChangeSequencer.Birth birth(
-      CommitObject member, int bucketId, boolean nullVersion) {
-    return new ChangeSequencer.Birth(
-        SqlIds.uuid(member.versionId()),
+  private static ChangeSequencer.NewVersion toNewVersion(
+      CommitObject request, int bucketId, boolean nullVersion) {
+    return new ChangeSequencer.NewVersion(
+        SqlIds.uuid(request.versionId()),
         bucketId,
-        member.key(),
-        ObjectRowMapper.kept(member.info()),
-        member.segments().size(),
+        request.key(),
+        ObjectRowMapper.truncateToMicros(request.info()),
+        request.segments().size(),
         List.of(),
         false,
         nullVersion);
   }
 
   private Future<List<Outcome>> write(SqlConnection tx, List<CommitDecision> decisions) {
-    var replaced = ObjectRowMapper.headGrid();
-    var past = new ArrayList<UUID>();
-    var dead = new ArrayList<UUID>();
+    var replaced = ObjectRowMapper.newHeadParameters();
+    var superseded = new ArrayList<UUID>();
+    var deleted = new ArrayList<UUID>();
     var segments = new SegmentRowMapper();
     var missed = new MissedShardEnqueuer();
-    var tick = new ChangeSequencer();
-    var places = new int[members.size()];
-    var refused = new ArrayList<String>();
-    for (int i = 0; i < members.size(); i++) {
-      var member = members.get(i);
+    var sequencer = new ChangeSequencer();
+    var positions = new int[requests.size()];
+    var rejected = new ArrayList<String>();
+    for (int i = 0; i < requests.size(); i++) {
+      var request = requests.get(i);
       switch (decisions.get(i)) {
         case Create(var bucketId, var nullVersion) -> {
-          var birth = birth(member, bucketId, nullVersion);
-          places[i] = enter(member, birth, List.of(), tick);
-          keep(member, birth, segments, missed);
+          var newVersion = toNewVersion(request, bucketId, nullVersion);
+          positions[i] = logCommit(request, newVersion, List.of(), sequencer);
+          addSegments(request, newVersion, segments, missed);
         }
-        case Replace(var bucketId, var succession) -> {
-          var birth = birth(member, bucketId, succession.nullVersion());
-          places[i] = enter(member, birth, succession.dead(), tick);
-          keep(member, birth, segments, missed);
-          ObjectRowMapper.addHead(replaced, birth);
-          if (succession.past() != null) {
-            past.add(succession.past());
+        case Replace(var bucketId, var transition) -> {
+          var newVersion = toNewVersion(request, bucketId, transition.nullVersion());
+          positions[i] = logCommit(request, newVersion, transition.deleted(), sequencer);
+          addSegments(request, newVersion, segments, missed);
+          ObjectRowMapper.addHead(replaced, newVersion);
+          if (transition.superseded() != null) {
+            superseded.add(transition.superseded());
           }
-          dead.addAll(succession.dead());
+          deleted.addAll(transition.deleted());
         }
-        case Refused _ -> refused.add(member.versionId());
-        case Known _, Raced _ -> {}
+        case Rejected _ -> rejected.add(request.versionId());
+        case AlreadyCommitted _, Raced _ -> {}
       }
     }
-    if (!refused.isEmpty()) {
-      tick.change("writes-refused", new RefusedWrites(refused));
+    if (!rejected.isEmpty()) {
+      sequencer.addChange("writes-refused", new WritesRejected(rejected));
     }
-    if (tick.isEmpty()) {
-      return Future.succeededFuture(outcomes(decisions, places, 0));
+    if (sequencer.isEmpty()) {
+      return Future.succeededFuture(toOutcomes(decisions, positions, 0));
     }
     if (!replaced.isEmpty() || !missed.isEmpty()) {
-      Database.planAnew(tx);
+      Database.useCustomPlans(tx);
     }
     var heads =
         replaced.isEmpty()
             ? Future.succeededFuture()
             : Database.run(tx, ObjectRowMapper.REPLACE_HEADS, replaced.values());
-    var gone = Future.all(ObjectRowMapper.supersede(tx, past), DeadSegmentMarker.bury(tx, dead));
-    var kept = Future.all(segments.insert(tx), missed.insert(tx), refuse(tx, refused));
-    var rest = Future.all(heads, gone, kept);
+    var oldVersionUpdates =
+        Future.all(
+            ObjectRowMapper.supersede(tx, superseded), DeadSegmentMarker.markDead(tx, deleted));
+    var inserts = Future.all(segments.insert(tx), missed.insert(tx), recordRejected(tx, rejected));
+    var statements = Future.all(heads, oldVersionUpdates, inserts);
     // Without deletions there are no follow-up statements, so the append can be pipelined.
-    var base = dead.isEmpty() ? tick.take(tx) : rest.compose(_ -> tick.take(tx));
-    return rest.compose(_ -> base).map(before -> outcomes(decisions, places, before));
+    var baseSeq =
+        deleted.isEmpty() ? sequencer.append(tx) : statements.compose(_ -> sequencer.append(tx));
+    return statements.compose(_ -> baseSeq).map(seq -> toOutcomes(decisions, positions, seq));
   }
 
-  public static Future<?> refuse(SqlConnection tx, List<String> versionIds) {
+  public static Future<?> recordRejected(SqlConnection tx, List<String> versionIds) {
     return versionIds.isEmpty()
         ? Future.succeededFuture()
         : Database.run(
@@ -269,58 +280,62 @@ public final class CommitTransaction {
   }
 
   /// Returns the 1-based position of the change in this transaction.
-  private static int enter(
-      CommitObject member, ChangeSequencer.Birth birth, List<UUID> dead, ChangeSequencer tick) {
-    int place =
-        tick.change(
+  private static int logCommit(
+      CommitObject request,
+      ChangeSequencer.NewVersion newVersion,
+      List<UUID> deleted,
+      ChangeSequencer sequencer) {
+    int position =
+        sequencer.addChange(
             "object-committed",
-            new Entered(
-                member.bucket(),
-                member.key(),
-                member.versionId(),
-                birth.info(),
-                member.segments(),
-                birth.nullVersion(),
-                dead.stream().map(SqlIds::hex).toList()));
-    tick.birth(birth);
-    dead.forEach(tick::death);
-    return place;
+            new ObjectCommitted(
+                request.bucket(),
+                request.key(),
+                request.versionId(),
+                newVersion.info(),
+                request.segments(),
+                newVersion.nullVersion(),
+                deleted.stream().map(SqlIds::hex).toList()));
+    sequencer.addVersion(newVersion);
+    deleted.forEach(sequencer::deleteVersion);
+    return position;
   }
 
-  private static void keep(
-      CommitObject member,
-      ChangeSequencer.Birth birth,
+  private static void addSegments(
+      CommitObject request,
+      ChangeSequencer.NewVersion newVersion,
       SegmentRowMapper rows,
       MissedShardEnqueuer missed) {
-    rows.add(birth.versionId(), member.segments());
-    missed.add(birth.bucketId(), member.segments());
+    rows.add(newVersion.versionId(), request.segments());
+    missed.add(newVersion.bucketId(), request.segments());
   }
 
-  private List<Outcome> outcomes(List<CommitDecision> decisions, int[] places, long base) {
+  private List<Outcome> toOutcomes(List<CommitDecision> decisions, int[] positions, long baseSeq) {
     var outcomes = new ArrayList<Outcome>();
-    for (int i = 0; i < members.size(); i++) {
-      var member = members.get(i);
+    for (int i = 0; i < requests.size(); i++) {
+      var request = requests.get(i);
       outcomes.add(
           switch (decisions.get(i)) {
-            case Known(var committed) -> new Outcome.Done(committed);
-            case Refused(var failure) -> new Outcome.Refused(failure);
-            case Create(_, var nullVersion) -> done(member, base + places[i], nullVersion);
-            case Replace(_, var succession) ->
-                done(member, base + places[i], succession.nullVersion());
-            case Raced _ -> new Outcome.Again();
+            case AlreadyCommitted(var committed) -> new Outcome.Success(committed);
+            case Rejected(var failure) -> new Outcome.Rejected(failure);
+            case Create(_, var nullVersion) ->
+                success(request, baseSeq + positions[i], nullVersion);
+            case Replace(_, var transition) ->
+                success(request, baseSeq + positions[i], transition.nullVersion());
+            case Raced _ -> new Outcome.Retry();
           });
     }
     return outcomes;
   }
 
-  private Outcome done(CommitObject member, long seq, boolean nullVersion) {
-    var bucket = buckets.get(member.bucket());
+  private Outcome success(CommitObject request, long seq, boolean nullVersion) {
+    var bucket = buckets.get(request.bucket());
     var versioning = bucket == null ? VersioningMode.NEVER : bucket.versioning();
-    return new Outcome.Done(
-        new Committed(
-            member.versionId(),
+    return new Outcome.Success(
+        new CommitResult(
+            request.versionId(),
             seq,
-            ObjectRowMapper.kept(member.info()),
-            versioning.publicId(SqlIds.uuid(member.versionId()), nullVersion)));
+            ObjectRowMapper.truncateToMicros(request.info()),
+            versioning.publicId(SqlIds.uuid(request.versionId()), nullVersion)));
   }
 }

@@ -10,7 +10,7 @@ import java.util.UUID;
 /// Marks the segments of deleted versions and parts as dead and closes their heal tasks. Dead
 /// segments await garbage collection and are no longer scanned or healed.
 final class DeadSegmentMarker {
-  private static final String OF_OWNERS =
+  private static final String OWNED_BY =
       "((owner_id = ANY($1::uuid[]) AND owner_id <> write_id)"
           + " OR (write_id = ANY($1::uuid[]) AND owner_id = write_id))";
 
@@ -18,7 +18,7 @@ final class DeadSegmentMarker {
 
   /// Uses three statements so that each sees what was committed while the previous one waited for
   /// locks: first restriped segments, then new heal tasks.
-  static Future<Void> bury(SqlConnection tx, List<UUID> owners) {
+  static Future<Void> markDead(SqlConnection tx, List<UUID> owners) {
     if (owners.isEmpty()) {
       return Future.succeededFuture();
     }
@@ -27,24 +27,24 @@ final class DeadSegmentMarker {
         Database.run(
             tx,
             "SELECT write_id FROM segment WHERE live AND "
-                + OF_OWNERS
+                + OWNED_BY
                 + " ORDER BY write_id FOR NO KEY UPDATE",
             ids);
-    var buried =
+    var marked =
         Database.run(
-            tx, "UPDATE segment SET live = false, died = now() WHERE live AND " + OF_OWNERS, ids);
+            tx, "UPDATE segment SET live = false, died = now() WHERE live AND " + OWNED_BY, ids);
     var closed =
         Database.run(
             tx,
             "UPDATE heal_task SET state = 'done', outcome = 'gone', completed = now(),"
                 + " owner = NULL, lease_until = NULL, asked = false"
                 + " WHERE state = 'open' AND write_id IN (SELECT write_id FROM segment WHERE "
-                + OF_OWNERS
+                + OWNED_BY
                 + ") RETURNING task_id",
             ids);
     return locked
-        .compose(_ -> buried)
+        .compose(_ -> marked)
         .compose(_ -> closed)
-        .compose(rows -> HealRequestCompleter.finish(tx, HealRequestCompleter.ids(rows)));
+        .compose(rows -> HealRequestCompleter.completeRequests(tx, HealRequestCompleter.ids(rows)));
   }
 }

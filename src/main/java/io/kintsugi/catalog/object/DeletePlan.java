@@ -2,12 +2,13 @@ package io.kintsugi.catalog.object;
 
 import static java.util.Objects.requireNonNull;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlKeyOrder;
 import io.kintsugi.catalog.db.UnnestParameters;
-import io.kintsugi.catalog.object.CommitDecision.Head;
+import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
@@ -34,163 +35,170 @@ public final class DeletePlan {
   ///
   /// @param nullVersion whether it was added while versioning was suspended
   /// @param deletedVersionIds the versions it overwrote
-  public record MarkerSet(
+  public record DeleteMarkerAdded(
       String bucket,
       String key,
       String versionId,
       Instant created,
       boolean nullVersion,
-      List<String> died) {}
+      @JsonProperty("died") List<String> deletedVersionIds) {}
 
-  private static final class Known {
-    @Nullable Head head;
-    @Nullable Head pastNull;
-    final Map<UUID, Head> past = new HashMap<>();
-    ChangeSequencer.@Nullable Birth marker;
+  private static final class KeyState {
+    @Nullable VersionRef head;
+    @Nullable VersionRef noncurrentNull;
+    final Map<UUID, VersionRef> noncurrent = new HashMap<>();
+    ChangeSequencer.@Nullable NewVersion marker;
   }
 
   private final String bucketName;
   private final LockedBucket bucket;
   private final Instant now;
-  private final Supplier<UUID> ids;
-  private final Map<String, Known> keys = new LinkedHashMap<>();
-  private final Set<UUID> dead = new LinkedHashSet<>();
-  private final List<DeletedKey> responses = new ArrayList<>();
-  private final ChangeSequencer tick = new ChangeSequencer();
+  private final Supplier<UUID> idGenerator;
+  private final Map<String, KeyState> keys = new LinkedHashMap<>();
+  private final Set<UUID> deleted = new LinkedHashSet<>();
+  private final List<DeletedKey> results = new ArrayList<>();
+  private final ChangeSequencer sequencer = new ChangeSequencer();
 
-  DeletePlan(String bucketName, LockedBucket bucket, Instant now, Supplier<UUID> ids) {
+  DeletePlan(String bucketName, LockedBucket bucket, Instant now, Supplier<UUID> idGenerator) {
     this.bucketName = bucketName;
     this.bucket = bucket;
     this.now = now;
-    this.ids = ids;
+    this.idGenerator = idGenerator;
   }
 
-  private Known known(String key) {
-    return keys.computeIfAbsent(key, _ -> new Known());
+  private KeyState stateOf(String key) {
+    return keys.computeIfAbsent(key, _ -> new KeyState());
   }
 
-  void current(String key, Head head) {
-    known(key).head = head;
+  void setCurrent(String key, VersionRef head) {
+    stateOf(key).head = head;
   }
 
-  void pastNull(String key, Head version) {
-    known(key).pastNull = version;
+  void setNoncurrentNull(String key, VersionRef version) {
+    stateOf(key).noncurrentNull = version;
   }
 
-  void past(String key, Head version) {
-    known(key).past.put(version.versionId(), version);
+  void addNoncurrent(String key, VersionRef version) {
+    stateOf(key).noncurrent.put(version.versionId(), version);
   }
 
   /// Plans one deletion. A missing target is not an error, but the precondition is still evaluated.
   void delete(DeleteKey request) {
-    var known = known(request.key());
-    var target = request.versionId() == null ? current(known) : named(known, request.versionId());
-    if (!CommitDecision.holds(request.condition(), target == null ? null : target.etag())) {
+    var state = stateOf(request.key());
+    var target =
+        request.versionId() == null
+            ? currentVersion(state)
+            : findVersion(state, request.versionId());
+    if (!CommitDecision.isSatisfied(request.condition(), target == null ? null : target.etag())) {
       var code = FailureCode.PRECONDITION_FAILED.name();
       boolean existed = target != null && target.etag() != null;
-      responses.add(new DeletedKey(request.key(), existed, code, request.versionId(), null));
+      results.add(new DeletedKey(request.key(), existed, code, request.versionId(), null));
     } else if (request.versionId() == null && bucket.versioning() != VersioningMode.NEVER) {
-      mark(request, known, target);
+      addDeleteMarker(request, state, target);
     } else {
-      remove(request, target);
+      deleteVersion(request, target);
     }
   }
 
-  private @Nullable Head current(Known known) {
-    return known.marker == null ? alive(known.head) : null;
+  private @Nullable VersionRef currentVersion(KeyState state) {
+    return state.marker == null ? unlessDeleted(state.head) : null;
   }
 
-  private @Nullable Head alive(@Nullable Head version) {
-    return version == null || dead.contains(version.versionId()) ? null : version;
+  private @Nullable VersionRef unlessDeleted(@Nullable VersionRef version) {
+    return version == null || deleted.contains(version.versionId()) ? null : version;
   }
 
-  private @Nullable Head named(Known known, String versionId) {
-    var head = known.head;
+  private @Nullable VersionRef findVersion(KeyState state, String versionId) {
+    var head = state.head;
     if (!versionId.equals(VersioningMode.NULL_ID)) {
       var id = SqlIds.uuidOrNull(versionId);
-      return alive(head != null && head.versionId().equals(id) ? head : known.past.get(id));
+      return unlessDeleted(
+          head != null && head.versionId().equals(id) ? head : state.noncurrent.get(id));
     }
     if (head != null && head.nullVersion()) {
-      return alive(head);
+      return unlessDeleted(head);
     }
-    return alive(known.pastNull);
+    return unlessDeleted(state.noncurrentNull);
   }
 
-  private void remove(DeleteKey request, @Nullable Head target) {
+  private void deleteVersion(DeleteKey request, @Nullable VersionRef target) {
     String markerId = null;
     if (target != null) {
       var id = target.versionId();
-      tick.change("object-deleted", new FindObject(bucketName, request.key(), SqlIds.hex(id)));
-      tick.death(id);
-      dead.add(id);
+      sequencer.addChange(
+          "object-deleted", new FindObject(bucketName, request.key(), SqlIds.hex(id)));
+      sequencer.deleteVersion(id);
+      deleted.add(id);
       if (target.etag() == null) {
-        markerId = VersioningMode.anyId(id, target.nullVersion());
+        markerId = VersioningMode.formatId(id, target.nullVersion());
       }
     }
-    responses.add(
-        new DeletedKey(request.key(), target != null, null, request.versionId(), markerId));
+    results.add(new DeletedKey(request.key(), target != null, null, request.versionId(), markerId));
   }
 
   /// Duplicate entries for a key share one delete marker.
-  private void mark(DeleteKey request, Known known, @Nullable Head target) {
-    var marker = known.marker;
+  private void addDeleteMarker(DeleteKey request, KeyState state, @Nullable VersionRef target) {
+    var marker = state.marker;
     if (marker == null) {
-      var succession = bucket.versioning().succeed(alive(known.head), alive(known.pastNull));
-      marker = birth(request.key(), succession.nullVersion());
-      known.marker = marker;
-      tick.change(
+      var transition =
+          bucket
+              .versioning()
+              .transition(unlessDeleted(state.head), unlessDeleted(state.noncurrentNull));
+      marker = newDeleteMarker(request.key(), transition.nullVersion());
+      state.marker = marker;
+      sequencer.addChange(
           "marker-set",
-          new MarkerSet(
+          new DeleteMarkerAdded(
               bucketName,
               request.key(),
               SqlIds.hex(marker.versionId()),
               now,
-              succession.nullVersion(),
-              succession.dead().stream().map(SqlIds::hex).toList()));
-      tick.birth(marker);
-      succession.dead().forEach(tick::death);
-      dead.addAll(succession.dead());
+              transition.nullVersion(),
+              transition.deleted().stream().map(SqlIds::hex).toList()));
+      sequencer.addVersion(marker);
+      transition.deleted().forEach(sequencer::deleteVersion);
+      deleted.addAll(transition.deleted());
     }
-    var markerId = VersioningMode.anyId(marker.versionId(), marker.nullVersion());
+    var markerId = VersioningMode.formatId(marker.versionId(), marker.nullVersion());
     boolean existed = target != null && target.etag() != null;
-    responses.add(new DeletedKey(request.key(), existed, null, null, markerId));
+    results.add(new DeletedKey(request.key(), existed, null, null, markerId));
   }
 
-  private ChangeSequencer.Birth birth(String key, boolean nullVersion) {
+  private ChangeSequencer.NewVersion newDeleteMarker(String key, boolean nullVersion) {
     var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), now);
-    return new ChangeSequencer.Birth(
-        ids.get(), bucket.id(), key, info, 0, List.of(), true, nullVersion);
+    return new ChangeSequencer.NewVersion(
+        idGenerator.get(), bucket.id(), key, info, 0, List.of(), true, nullVersion);
   }
 
-  List<DeletedKey> answers() {
-    return responses;
+  List<DeletedKey> results() {
+    return results;
   }
 
-  ChangeSequencer tick() {
-    return tick;
+  ChangeSequencer sequencer() {
+    return sequencer;
   }
 
-  List<UUID> dead() {
-    return List.copyOf(dead);
+  List<UUID> deletedVersions() {
+    return List.copyOf(deleted);
   }
 
   /// Returns the keys whose current version is deleted without a replacement.
-  List<String> headless() {
-    var headless = new ArrayList<String>();
-    keys.forEach((key, known) -> {
-      if (known.marker == null && known.head != null && alive(known.head) == null) {
-        headless.add(key);
+  List<String> keysToPromote() {
+    var result = new ArrayList<String>();
+    keys.forEach((key, state) -> {
+      if (state.marker == null && state.head != null && unlessDeleted(state.head) == null) {
+        result.add(key);
       }
     });
-    return headless;
+    return result;
   }
 
   /// Returns the versions that a new delete marker makes noncurrent.
-  List<UUID> superseded() {
+  List<UUID> supersededVersions() {
     var superseded = new ArrayList<UUID>();
-    for (var known : keys.values()) {
-      var head = alive(known.head);
-      if (known.marker != null && head != null) {
+    for (var state : keys.values()) {
+      var head = unlessDeleted(state.head);
+      if (state.marker != null && head != null) {
         superseded.add(head.versionId());
       }
     }
@@ -198,22 +206,22 @@ public final class DeletePlan {
   }
 
   /// Returns the delete markers of keys that had no version.
-  UnnestParameters created() {
+  UnnestParameters headsToCreate() {
     return markers(false);
   }
 
   /// Returns the delete markers of keys that had a current version.
-  UnnestParameters replaced() {
+  UnnestParameters headsToReplace() {
     return markers(true);
   }
 
   private UnnestParameters markers(boolean hadHead) {
-    var grid = ObjectRowMapper.headGrid();
+    var params = ObjectRowMapper.newHeadParameters();
     keys.entrySet().stream()
         .filter(entry -> entry.getValue().marker != null)
         .filter(entry -> (entry.getValue().head != null) == hadHead)
         .sorted(Map.Entry.comparingByKey(SqlKeyOrder.BY_CODE_POINT))
-        .forEach(entry -> ObjectRowMapper.addHead(grid, requireNonNull(entry.getValue().marker)));
-    return grid;
+        .forEach(entry -> ObjectRowMapper.addHead(params, requireNonNull(entry.getValue().marker)));
+    return params;
   }
 }

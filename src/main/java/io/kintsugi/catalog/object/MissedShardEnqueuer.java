@@ -39,7 +39,7 @@ public final class MissedShardEnqueuer {
 
   public void add(int bucketId, List<Segment> segments) {
     for (var segment : segments) {
-      var missed = segment.locations().stream().filter(l -> !l.landed()).toList();
+      var missed = segment.locations().stream().filter(l -> !l.durable()).toList();
       if (missed.isEmpty()) {
         continue;
       }

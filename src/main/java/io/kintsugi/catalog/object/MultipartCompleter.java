@@ -1,15 +1,16 @@
 package io.kintsugi.catalog.object;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.TransactionConflictException;
 import io.kintsugi.catalog.db.UnnestParameters;
-import io.kintsugi.catalog.object.CommitDecision.Head;
-import io.kintsugi.catalog.object.MultipartPartValidator.Kept;
+import io.kintsugi.catalog.object.CommitDecision.VersionRef;
+import io.kintsugi.catalog.object.MultipartPartValidator.StoredPart;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -38,7 +39,7 @@ public final class MultipartCompleter {
   /// Assigns the segments of each part to version `$1` and shifts their ordinals and offsets. First
   /// and later segments are selected separately, because a combined condition would scan the entire
   /// index once per part.
-  public static final String ADOPT =
+  public static final String REASSIGN_SEGMENTS =
       """
       WITH u AS (
         SELECT * FROM unnest($2::uuid[], $3::int[], $4::bigint[]) AS u(part_id, ordinal, start)
@@ -67,29 +68,29 @@ public final class MultipartCompleter {
   ///
   /// @param nullVersion whether it was completed while versioning was off
   /// @param deletedVersionIds the versions it overwrote
-  public record Completed(
+  public record UploadCompleted(
       String bucket,
       String key,
       String uploadId,
       String versionId,
       ObjectInfo info,
-      List<PartOf> parts,
+      List<CompletedPart> parts,
       @Nullable Boolean nullVersion,
-      @Nullable List<String> died) {
-    public record PartOf(int number, String partId) {}
+      @JsonProperty("died") @Nullable List<String> deletedVersionIds) {
+    public record CompletedPart(int number, String partId) {}
   }
 
   /// A completion request with the state read under its locks.
-  private record Draft(
+  private record LockedUpload(
       CompleteUpload request,
       UUID uploadId,
       Row upload,
       LockedBucket bucket,
-      Map<Integer, Kept> kept) {
-    List<Kept> parts() {
-      var parts = new ArrayList<Kept>();
+      Map<Integer, StoredPart> storedParts) {
+    List<StoredPart> parts() {
+      var parts = new ArrayList<StoredPart>();
       for (var ref : request.parts()) {
-        var part = kept.get(ref.number());
+        var part = storedParts.get(ref.number());
         if (part != null) {
           parts.add(part);
         }
@@ -98,22 +99,22 @@ public final class MultipartCompleter {
     }
   }
 
-  public Future<Committed> complete(CompleteUpload request) {
-    var uploadId = MultipartUploadRepository.id(request.uploadId());
-    return etag(request.parts())
-        .compose(etag -> db.tx(tx -> completeLocked(tx, request, uploadId, etag)))
-        .onSuccess(_ -> CrashPoint.COMPLETE_MADE.pass());
+  public Future<CommitResult> complete(CompleteUpload request) {
+    var uploadId = MultipartUploadRepository.parseId(request.uploadId());
+    return computeEtag(request.parts())
+        .compose(etag -> db.inTransaction(tx -> completeLocked(tx, request, uploadId, etag)))
+        .onSuccess(_ -> CrashPoint.COMPLETE_MADE.hit());
   }
 
   /// Returns a placeholder if an ETag is malformed; part validation rejects the request later.
-  private Future<String> etag(List<PartRef> parts) {
-    boolean digests = parts.stream().allMatch(ref -> ref.etag().matches("[0-9a-fA-F]{32}"));
-    return digests
-        ? env.compute(() -> MultipartPartValidator.etag(parts))
+  private Future<String> computeEtag(List<PartRef> parts) {
+    boolean allMd5 = parts.stream().allMatch(ref -> ref.etag().matches("[0-9a-fA-F]{32}"));
+    return allMd5
+        ? env.compute(() -> MultipartPartValidator.multipartEtag(parts))
         : Future.succeededFuture("");
   }
 
-  private Future<Committed> completeLocked(
+  private Future<CommitResult> completeLocked(
       SqlConnection tx, CompleteUpload request, UUID uploadId, String etag) {
     var bucket = ObjectRowMapper.lockBucket(tx, request.bucket());
     var uploads =
@@ -123,96 +124,104 @@ public final class MultipartCompleter {
             uploadId,
             request.bucket(),
             request.key());
-    var kept = Database.run(tx, PARTS, uploadId);
-    return Future.all(bucket, uploads, kept)
+    var storedParts = Database.run(tx, PARTS, uploadId);
+    return Future.all(bucket, uploads, storedParts)
         .compose(_ -> {
           if (uploads.result().size() == 0) {
-            throw MultipartUploadRepository.noUpload(request.uploadId());
+            throw MultipartUploadRepository.uploadNotFound(request.uploadId());
           }
           var row = uploads.result().iterator().next();
-          var locked = bucket.result().get(request.bucket());
-          if (locked == null) {
-            throw SqlIds.noBucket(request.bucket());
+          var lockedBucket = bucket.result().get(request.bucket());
+          if (lockedBucket == null) {
+            throw SqlIds.bucketNotFound(request.bucket());
           }
           return switch (row.getString("state")) {
-            case "completed" -> again(tx, request, row);
+            case "completed" -> findPreviousResult(tx, request, row);
             case "open" ->
-                create(tx, new Draft(request, uploadId, row, locked, kept(kept.result())), etag);
-            default -> throw MultipartUploadRepository.noUpload(request.uploadId());
+                createVersion(
+                    tx,
+                    new LockedUpload(
+                        request, uploadId, row, lockedBucket, toStoredParts(storedParts.result())),
+                    etag);
+            default -> throw MultipartUploadRepository.uploadNotFound(request.uploadId());
           };
         });
   }
 
-  private static Future<Committed> again(SqlConnection tx, CompleteUpload request, Row upload) {
-    if (!MultipartPartValidator.named(request.parts()).equals(upload.getString("named"))) {
-      throw MultipartUploadRepository.noUpload(request.uploadId());
+  private static Future<CommitResult> findPreviousResult(
+      SqlConnection tx, CompleteUpload request, Row upload) {
+    if (!MultipartPartValidator.formatPartList(request.parts()).equals(upload.getString("named"))) {
+      throw MultipartUploadRepository.uploadNotFound(request.uploadId());
     }
     var versionId = upload.getUUID("version_id");
     return Database.run(tx, ObjectRowMapper.FIND_VERSIONS, (Object) new UUID[] {versionId})
         .map(rows -> {
           if (rows.size() == 0) {
             // The resulting version has since been deleted and purged.
-            throw MultipartUploadRepository.noUpload(request.uploadId());
+            throw MultipartUploadRepository.uploadNotFound(request.uploadId());
           }
           var row = rows.iterator().next();
-          return new Committed(
+          return new CommitResult(
               SqlIds.hex(versionId),
               row.getLong("seq"),
-              ObjectRowMapper.info(row),
+              ObjectRowMapper.toObjectInfo(row),
               ObjectRowMapper.publicId(row));
         });
   }
 
-  private static Map<Integer, Kept> kept(RowSet<Row> rows) {
-    var kept = new HashMap<Integer, Kept>();
+  private static Map<Integer, StoredPart> toStoredParts(RowSet<Row> rows) {
+    var storedParts = new HashMap<Integer, StoredPart>();
     for (var row : rows) {
       var part =
-          new Kept(
+          new StoredPart(
               row.getInteger("number"),
               row.getUUID("part_id"),
               row.getLong("size_bytes"),
               row.getString("etag"),
               row.getInteger("segments"));
-      kept.put(part.number(), part);
+      storedParts.put(part.number(), part);
     }
-    return kept;
+    return storedParts;
   }
 
-  private Future<Committed> create(SqlConnection tx, Draft draft, String etag) {
-    var request = draft.request();
-    var refusal =
-        MultipartPartValidator.refusal(request.parts(), draft.kept(), request.sizeBytes());
-    if (refusal != null) {
-      throw refusal;
+  private Future<CommitResult> createVersion(SqlConnection tx, LockedUpload locked, String etag) {
+    var request = locked.request();
+    var failure =
+        MultipartPartValidator.validate(request.parts(), locked.storedParts(), request.sizeBytes());
+    if (failure != null) {
+      throw failure;
     }
     var key = new ObjectRowMapper.BucketKey(request.bucket(), request.key());
     var heads =
-        Database.run(tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.headsToLock(Stream.of(key)));
-    var pastNulls = ObjectRowMapper.pastNulls(tx, Stream.of(key));
-    return Future.all(heads, pastNulls)
+        Database.run(
+            tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.sortedKeyParameters(Stream.of(key)));
+    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, Stream.of(key));
+    return Future.all(heads, noncurrentNulls)
         .compose(_ -> {
-          var head = head(heads.result());
-          if (!CommitDecision.holds(request.condition(), head == null ? null : head.etag())) {
+          var head = toHead(heads.result());
+          if (!CommitDecision.isSatisfied(request.condition(), head == null ? null : head.etag())) {
             throw KintsugiException.of(
                 FailureCode.PRECONDITION_FAILED,
                 "The precondition on key " + request.key() + " is not met");
           }
-          var succession = draft.bucket().versioning().succeed(head, pastNulls.result().get(key));
-          return write(tx, draft, head != null, succession, birth(draft, succession, etag));
+          var transition =
+              locked.bucket().versioning().transition(head, noncurrentNulls.result().get(key));
+          return write(
+              tx, locked, head != null, transition, toNewVersion(locked, transition, etag));
         });
   }
 
-  private static @Nullable Head head(RowSet<Row> rows) {
+  private static @Nullable VersionRef toHead(RowSet<Row> rows) {
     for (var row : rows) {
-      return ObjectRowMapper.head(row);
+      return ObjectRowMapper.toVersionRef(row);
     }
     return null;
   }
 
-  private ObjectInfo info(Draft draft, String etag) {
-    var info = MultipartUploadRepository.upload(draft.upload()).info();
-    long size = draft.parts().stream().mapToLong(Kept::sizeBytes).sum();
-    return ObjectRowMapper.kept(
+  private ObjectInfo toObjectInfo(LockedUpload locked, String etag) {
+    var info = MultipartUploadRepository.toUpload(locked.upload()).info();
+    long size = locked.parts().stream().mapToLong(StoredPart::sizeBytes).sum();
+    return ObjectRowMapper.truncateToMicros(
         new ObjectInfo(
             size,
             etag,
@@ -222,80 +231,81 @@ public final class MultipartCompleter {
             env.clock().instant()));
   }
 
-  private ChangeSequencer.Birth birth(
-      Draft draft, VersioningMode.Succession succession, String etag) {
-    var parts = draft.parts();
-    return new ChangeSequencer.Birth(
+  private ChangeSequencer.NewVersion toNewVersion(
+      LockedUpload locked, VersioningMode.VersionTransition transition, String etag) {
+    var parts = locked.parts();
+    return new ChangeSequencer.NewVersion(
         parts.getFirst().partId(),
-        draft.bucket().id(),
-        draft.request().key(),
-        info(draft, etag),
-        parts.stream().mapToInt(Kept::segments).sum(),
-        parts.stream().map(Kept::sizeBytes).toList(),
+        locked.bucket().id(),
+        locked.request().key(),
+        toObjectInfo(locked, etag),
+        parts.stream().mapToInt(StoredPart::segments).sum(),
+        parts.stream().map(StoredPart::sizeBytes).toList(),
         false,
-        succession.nullVersion());
+        transition.nullVersion());
   }
 
-  private static Future<Committed> write(
+  private static Future<CommitResult> write(
       SqlConnection tx,
-      Draft draft,
+      LockedUpload locked,
       boolean replaces,
-      VersioningMode.Succession succession,
-      ChangeSequencer.Birth birth) {
-    var parts = draft.parts();
-    var versionId = birth.versionId();
-    var adoption = adoption(parts);
-    var past = succession.past() == null ? List.<UUID>of() : List.of(succession.past());
-    return setHead(tx, replaces, birth)
-        .compose(_ -> ObjectRowMapper.supersede(tx, past))
-        .compose(_ -> Database.run(tx, ADOPT, adoption.values(versionId)))
-        .compose(_ -> MultipartUploadRepository.removeParts(tx, draft.uploadId()))
+      VersioningMode.VersionTransition transition,
+      ChangeSequencer.NewVersion newVersion) {
+    var parts = locked.parts();
+    var versionId = newVersion.versionId();
+    var partPositions = partPositions(parts);
+    var superseded =
+        transition.superseded() == null ? List.<UUID>of() : List.of(transition.superseded());
+    return setHead(tx, replaces, newVersion)
+        .compose(_ -> ObjectRowMapper.supersede(tx, superseded))
+        .compose(_ -> Database.run(tx, REASSIGN_SEGMENTS, partPositions.values(versionId)))
+        .compose(_ -> MultipartUploadRepository.removeParts(tx, locked.uploadId()))
         .compose(ids -> {
-          var dead = new ArrayList<>(ids);
-          parts.forEach(part -> dead.remove(part.partId()));
-          dead.addAll(succession.dead());
-          return DeadSegmentMarker.bury(tx, dead);
+          var deleted = new ArrayList<>(ids);
+          parts.forEach(part -> deleted.remove(part.partId()));
+          deleted.addAll(transition.deleted());
+          return DeadSegmentMarker.markDead(tx, deleted);
         })
         .compose(_ ->
             Database.run(
                 tx,
                 "UPDATE upload SET state = 'completed', version_id = $2, named = $3"
                     + " WHERE upload_id = $1",
-                draft.uploadId(),
+                locked.uploadId(),
                 versionId,
-                MultipartPartValidator.named(draft.request().parts())))
-        .compose(_ -> tick(draft, succession, birth).take(tx))
-        .onSuccess(_ -> CrashPoint.COMPLETE_OPEN.pass())
-        .map(base ->
-            new Committed(
+                MultipartPartValidator.formatPartList(locked.request().parts())))
+        .compose(_ -> collectChanges(locked, transition, newVersion).append(tx))
+        .onSuccess(_ -> CrashPoint.COMPLETE_OPEN.hit())
+        .map(baseSeq ->
+            new CommitResult(
                 SqlIds.hex(versionId),
-                base + 1,
-                birth.info(),
-                draft.bucket().versioning().publicId(versionId, succession.nullVersion())));
+                baseSeq + 1,
+                newVersion.info(),
+                locked.bucket().versioning().publicId(versionId, transition.nullVersion())));
   }
 
-  private static UnnestParameters adoption(List<Kept> parts) {
-    var grid =
+  private static UnnestParameters partPositions(List<StoredPart> parts) {
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.ID, UnnestParameters.Type.INT, UnnestParameters.Type.LONG);
     int ordinal = 0;
     long offset = 0;
     for (var part : parts) {
-      grid.add(part.partId(), ordinal, offset);
+      params.add(part.partId(), ordinal, offset);
       ordinal += part.segments();
       offset += part.sizeBytes();
     }
-    return grid;
+    return params;
   }
 
   private static Future<Void> setHead(
-      SqlConnection tx, boolean replaces, ChangeSequencer.Birth birth) {
-    var grid = ObjectRowMapper.headGrid();
-    ObjectRowMapper.addHead(grid, birth);
+      SqlConnection tx, boolean replaces, ChangeSequencer.NewVersion newVersion) {
+    var params = ObjectRowMapper.newHeadParameters();
+    ObjectRowMapper.addHead(params, newVersion);
     if (replaces) {
-      return Database.run(tx, ObjectRowMapper.REPLACE_HEADS, grid.values()).mapEmpty();
+      return Database.run(tx, ObjectRowMapper.REPLACE_HEADS, params.values()).mapEmpty();
     }
-    return Database.run(tx, ObjectRowMapper.CREATE_HEADS, grid.values())
+    return Database.run(tx, ObjectRowMapper.CREATE_HEADS, params.values())
         .map(rows -> {
           if (rows.size() == 0) {
             throw new TransactionConflictException();
@@ -304,25 +314,28 @@ public final class MultipartCompleter {
         });
   }
 
-  private static ChangeSequencer tick(
-      Draft draft, VersioningMode.Succession succession, ChangeSequencer.Birth birth) {
-    var request = draft.request();
-    var tick = new ChangeSequencer();
-    tick.change(
+  private static ChangeSequencer collectChanges(
+      LockedUpload locked,
+      VersioningMode.VersionTransition transition,
+      ChangeSequencer.NewVersion newVersion) {
+    var request = locked.request();
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(
         "upload-completed",
-        new Completed(
+        new UploadCompleted(
             request.bucket(),
             request.key(),
             request.uploadId(),
-            SqlIds.hex(birth.versionId()),
-            birth.info(),
-            draft.parts().stream()
-                .map(part -> new Completed.PartOf(part.number(), SqlIds.hex(part.partId())))
+            SqlIds.hex(newVersion.versionId()),
+            newVersion.info(),
+            locked.parts().stream()
+                .map(part ->
+                    new UploadCompleted.CompletedPart(part.number(), SqlIds.hex(part.partId())))
                 .toList(),
-            succession.nullVersion(),
-            succession.dead().stream().map(SqlIds::hex).toList()));
-    tick.birth(birth);
-    succession.dead().forEach(tick::death);
-    return tick;
+            transition.nullVersion(),
+            transition.deleted().stream().map(SqlIds::hex).toList()));
+    sequencer.addVersion(newVersion);
+    transition.deleted().forEach(sequencer::deleteVersion);
+    return sequencer;
   }
 }

@@ -14,7 +14,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.FindUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListParts;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
-import io.kintsugi.contract.catalog.CatalogMultipartContract.Parts;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -54,7 +54,7 @@ public final class MultipartUploadRepository {
           + " AND (u.key > $4 OR (u.key = $4 AND u.upload_id > $5::uuid))"
           + " ORDER BY u.key, u.upload_id LIMIT $6";
 
-  private static final int PAGE_MAX = 1000;
+  private static final int MAX_PAGE_SIZE = 1000;
   private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
   private static final String FIRST_ID = "00000000-0000-0000-0000-000000000000";
 
@@ -74,12 +74,12 @@ public final class MultipartUploadRepository {
     var id =
         new UUID(
             env.clock().millis() << 16 | env.random().nextInt(0x10000), env.random().nextLong());
-    return db.tx(tx ->
+    return db.inTransaction(tx ->
         ObjectRowMapper.lockBucket(tx, request.bucket())
             .compose(buckets -> {
               var bucket = buckets.get(request.bucket());
               if (bucket == null) {
-                throw SqlIds.noBucket(request.bucket());
+                throw SqlIds.bucketNotFound(request.bucket());
               }
               return Database.run(
                   tx,
@@ -90,62 +90,62 @@ public final class MultipartUploadRepository {
                   bucket.id(),
                   request.key(),
                   info.contentType(),
-                  ChangeSequencer.canonical(info.headers()),
-                  ChangeSequencer.canonical(info.metadata()));
+                  ChangeSequencer.toSortedJson(info.headers()),
+                  ChangeSequencer.toSortedJson(info.metadata()));
             })
             .compose(_ -> Database.run(tx, FIND, id, request.bucket(), request.key()))
-            .map(rows -> upload(rows.iterator().next()))
-            .compose(upload -> noted(tx, "upload-created", upload)));
+            .map(rows -> toUpload(rows.iterator().next()))
+            .compose(upload -> logChange(tx, "upload-created", upload)));
   }
 
   public Future<Upload> find(FindUpload request) {
-    var id = id(request.uploadId());
+    var id = parseId(request.uploadId());
     return db.query(FIND, id, request.bucket(), request.key())
-        .map(rows -> upload(open(rows, request.uploadId())));
+        .map(rows -> toUpload(requireOpen(rows, request.uploadId())));
   }
 
-  public Future<Parts> parts(ListParts request) {
-    var id = id(request.uploadId());
+  public Future<PartPage> listParts(ListParts request) {
+    var id = parseId(request.uploadId());
     return db.query(FIND, id, request.bucket(), request.key())
-        .map(rows -> upload(open(rows, request.uploadId())))
+        .map(rows -> toUpload(requireOpen(rows, request.uploadId())))
         .compose(upload ->
-            db.query(PARTS, id, request.afterNumber(), bounded(request.max()) + 1)
-                .map(rows -> parts(upload, rows, request.max())));
+            db.query(PARTS, id, request.afterNumber(), requireMax(request.max()) + 1)
+                .map(rows -> toPartPage(upload, rows, request.max())));
   }
 
-  private static Parts parts(Upload upload, RowSet<Row> rows, int max) {
+  private static PartPage toPartPage(Upload upload, RowSet<Row> rows, int max) {
     var parts = new ArrayList<Part>();
-    rows.forEach(row -> parts.add(part(row)));
-    return new Parts(upload, parts.subList(0, Math.min(max, parts.size())), parts.size() > max);
+    rows.forEach(row -> parts.add(toPart(row)));
+    return new PartPage(upload, parts.subList(0, Math.min(max, parts.size())), parts.size() > max);
   }
 
-  public Future<CatalogMultipartContract.Uploads> list(ListUploads request) {
+  public Future<CatalogMultipartContract.UploadPage> list(ListUploads request) {
     SqlIds.requireText("prefix", request.prefix());
     var afterKey = request.afterKey() == null ? "" : request.afterKey();
     SqlIds.requireText("key marker", afterKey);
     var afterId = request.afterId() == null ? null : SqlIds.uuidOrNull(request.afterId());
-    var behind = SqlKeyOrder.behind(request.prefix());
+    var upperBound = SqlKeyOrder.prefixUpperBound(request.prefix());
     // A key marker without an upload id skips all uploads of that key.
-    var from = request.afterKey() == null ? FIRST_ID : LAST_ID;
+    var defaultAfterId = request.afterKey() == null ? FIRST_ID : LAST_ID;
     return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
         .compose(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.noBucket(request.bucket());
+            throw SqlIds.bucketNotFound(request.bucket());
           }
           return db.query(
               LIST,
               request.bucket(),
               request.prefix(),
-              behind == null ? "" : behind,
+              upperBound == null ? "" : upperBound,
               afterKey,
-              afterId == null ? UUID.fromString(from) : afterId,
-              bounded(request.max()) + 1);
+              afterId == null ? UUID.fromString(defaultAfterId) : afterId,
+              requireMax(request.max()) + 1);
         })
         .map(rows -> {
           var uploads = new ArrayList<Upload>();
-          rows.forEach(row -> uploads.add(upload(row)));
+          rows.forEach(row -> uploads.add(toUpload(row)));
           int size = Math.min(request.max(), uploads.size());
-          return new CatalogMultipartContract.Uploads(
+          return new CatalogMultipartContract.UploadPage(
               uploads.subList(0, size), uploads.size() > request.max());
         });
   }
@@ -153,23 +153,23 @@ public final class MultipartUploadRepository {
   /// Commits a part. Follows the global lock order: session, upload, part.
   public Future<Part> commitPart(CommitPart request) {
     requirePart(request);
-    var uploadId = id(request.uploadId());
+    var uploadId = parseId(request.uploadId());
     var partId = SqlIds.uuid(request.segments().getFirst().writeId());
-    return db.<Part>tx(
+    return db.<Part>inTransaction(
             tx -> {
               var sessions = WriteSessionRepository.lock(tx, request.sessionId());
               var uploads =
                   Database.run(
                       tx, FIND + " FOR SHARE OF u", uploadId, request.bucket(), request.key());
-              var known =
+              var existing =
                   Database.run(tx, "SELECT s.created FROM segment s WHERE s.write_id = $1", partId);
-              var condemned =
-                  PackDeletionFence.among(
+              var markedForDeletion =
+                  PackDeletionFence.findMarked(
                       tx,
                       request.segments().stream().flatMap(segment -> segment.locations().stream()));
-              return Future.all(sessions, uploads, known, condemned)
+              return Future.all(sessions, uploads, existing, markedForDeletion)
                   .compose(_ -> {
-                    for (var row : known.result()) {
+                    for (var row : existing.result()) {
                       return Future.succeededFuture(
                           new Part(
                               request.number(),
@@ -177,28 +177,30 @@ public final class MultipartUploadRepository {
                               request.etag(),
                               row.getOffsetDateTime(0).toInstant()));
                     }
-                    var upload = open(uploads.result(), request.uploadId());
+                    var upload = requireOpen(uploads.result(), request.uploadId());
                     requireSession(request, sessions.result());
-                    if (!condemned.result().isEmpty()) {
-                      throw PackDeletionFence.refusal();
+                    if (!markedForDeletion.result().isEmpty()) {
+                      throw PackDeletionFence.packMarkedForDeletion();
                     }
-                    return enter(tx, request, uploadId, partId, upload.getInteger("bucket_id"));
+                    return writePart(tx, request, uploadId, partId, upload.getInteger("bucket_id"));
                   });
             })
-        .onSuccess(_ -> CrashPoint.PART_MADE.pass());
+        .onSuccess(_ -> CrashPoint.PART_MADE.hit());
   }
 
   private static void requireSession(CommitPart request, RowSet<Row> sessions) {
-    Long lowWater = sessions.size() == 0 ? null : sessions.iterator().next().getLong(1);
-    var failure = CommitDecision.session(request.sessionId(), request.segments(), lowWater);
+    Long lowWatermark = sessions.size() == 0 ? null : sessions.iterator().next().getLong(1);
+    var failure =
+        CommitDecision.checkSession(request.sessionId(), request.segments(), lowWatermark);
     if (failure != null) {
       throw failure;
     }
   }
 
   private static void requirePart(CommitPart request) {
-    if (request.number() < 1 || request.number() > MultipartPartValidator.PARTS_MAX) {
-      throw SqlIds.invalid("The part number must be between 1 and " + MultipartPartValidator.PARTS_MAX);
+    if (request.number() < 1 || request.number() > MultipartPartValidator.MAX_PARTS) {
+      throw SqlIds.invalid(
+          "The part number must be between 1 and " + MultipartPartValidator.MAX_PARTS);
     }
     if (!MultipartPartValidator.isMd5(request.etag())) {
       throw SqlIds.invalid("The part ETag must be an MD5 digest of 32 hex digits");
@@ -206,33 +208,34 @@ public final class MultipartUploadRepository {
     CommitDecision.requireSegments(request.sessionId(), request.segments(), request.sizeBytes());
   }
 
-  private static Future<Part> enter(
+  private static Future<Part> writePart(
       SqlConnection tx, CommitPart request, UUID uploadId, UUID partId, int bucketId) {
     var segments = new SegmentRowMapper();
     segments.add(partId, request.segments());
     var missed = new MissedShardEnqueuer();
     missed.add(bucketId, request.segments());
-    return replaced(tx, uploadId, request.number())
-        .compose(old -> DeadSegmentMarker.bury(tx, old))
-        .compose(_ -> save(tx, request, uploadId, partId))
+    return deletePreviousPart(tx, uploadId, request.number())
+        .compose(replacedIds -> DeadSegmentMarker.markDead(tx, replacedIds))
+        .compose(_ -> insertPart(tx, request, uploadId, partId))
         .compose(part ->
             Future.all(segments.insert(tx), missed.insert(tx))
                 .compose(_ -> {
-                  var tick = new ChangeSequencer();
-                  tick.change("part-committed", request);
-                  tick.segmentsWritten();
-                  return tick.take(tx);
+                  var sequencer = new ChangeSequencer();
+                  sequencer.addChange("part-committed", request);
+                  sequencer.markDataWritten();
+                  return sequencer.append(tx);
                 })
                 .map(_ -> {
-                  CrashPoint.PART_OPEN.pass();
+                  CrashPoint.PART_OPEN.hit();
                   return part;
                 }));
   }
 
   /// Returns only the part this transaction deleted, so concurrent writers of the same number never
   /// mark each other's segments dead by mistake.
-  private static Future<List<UUID>> replaced(SqlConnection tx, UUID uploadId, int number) {
-    return removed(
+  private static Future<List<UUID>> deletePreviousPart(
+      SqlConnection tx, UUID uploadId, int number) {
+    return deleteParts(
         tx,
         "DELETE FROM part WHERE upload_id = $1 AND number = $2 RETURNING part_id",
         uploadId,
@@ -240,7 +243,7 @@ public final class MultipartUploadRepository {
   }
 
   /// Retries the transaction if a concurrent writer inserted the part first.
-  private static Future<Part> save(
+  private static Future<Part> insertPart(
       SqlConnection tx, CommitPart request, UUID uploadId, UUID partId) {
     return Database.run(
             tx,
@@ -257,13 +260,13 @@ public final class MultipartUploadRepository {
           if (rows.size() == 0) {
             throw new TransactionConflictException();
           }
-          return part(rows.iterator().next());
+          return toPart(rows.iterator().next());
         });
   }
 
   public Future<EmptyResponse> abort(AbortUpload request) {
-    var uploadId = id(request.uploadId());
-    return db.tx(tx ->
+    var uploadId = parseId(request.uploadId());
+    return db.inTransaction(tx ->
         Database.run(tx, FIND + " FOR UPDATE OF u", uploadId, request.bucket(), request.key())
             .compose(rows -> {
               for (var row : rows) {
@@ -271,23 +274,23 @@ public final class MultipartUploadRepository {
                   return Future.succeededFuture(new EmptyResponse());
                 }
               }
-              open(rows, request.uploadId());
-              return abandon(tx, uploadId, request);
+              requireOpen(rows, request.uploadId());
+              return abortLocked(tx, uploadId, request);
             }));
   }
 
-  private static Future<EmptyResponse> abandon(
+  private static Future<EmptyResponse> abortLocked(
       SqlConnection tx, UUID uploadId, AbortUpload request) {
     return Database.run(tx, "UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
         .compose(_ -> removeParts(tx, uploadId))
-        .compose(parts -> DeadSegmentMarker.bury(tx, parts))
-        .compose(_ -> noted(tx, "upload-aborted", request))
+        .compose(parts -> DeadSegmentMarker.markDead(tx, parts))
+        .compose(_ -> logChange(tx, "upload-aborted", request))
         .map(_ -> new EmptyResponse());
   }
 
   /// Aborts all open uploads of a bucket that is being deleted.
-  public static Future<Void> abandonAll(
-      SqlConnection tx, ChangeSequencer tick, int bucketId, String bucket) {
+  public static Future<Void> abortAll(
+      SqlConnection tx, ChangeSequencer sequencer, int bucketId, String bucket) {
     return Database.run(
             tx,
             "UPDATE upload SET state = 'aborted' WHERE bucket_id = $1 AND state = 'open'"
@@ -298,22 +301,22 @@ public final class MultipartUploadRepository {
           for (var row : rows) {
             var id = row.getUUID("upload_id");
             ids.add(id);
-            tick.change(
+            sequencer.addChange(
                 "upload-aborted", new AbortUpload(bucket, row.getString("key"), SqlIds.hex(id)));
           }
-          return removed(
+          return deleteParts(
               tx,
               "DELETE FROM part WHERE upload_id = ANY($1::uuid[]) RETURNING part_id",
               (Object) ids.toArray(UUID[]::new));
         })
-        .compose(parts -> DeadSegmentMarker.bury(tx, parts));
+        .compose(parts -> DeadSegmentMarker.markDead(tx, parts));
   }
 
   static Future<List<UUID>> removeParts(SqlConnection tx, UUID uploadId) {
-    return removed(tx, "DELETE FROM part WHERE upload_id = $1 RETURNING part_id", uploadId);
+    return deleteParts(tx, "DELETE FROM part WHERE upload_id = $1 RETURNING part_id", uploadId);
   }
 
-  private static Future<List<UUID>> removed(SqlConnection tx, String sql, Object... values) {
+  private static Future<List<UUID>> deleteParts(SqlConnection tx, String sql, Object... values) {
     return Database.run(tx, sql, values)
         .map(rows -> {
           var ids = new ArrayList<UUID>();
@@ -322,49 +325,49 @@ public final class MultipartUploadRepository {
         });
   }
 
-  private static <R extends Record> Future<R> noted(SqlConnection tx, String kind, R body) {
-    var tick = new ChangeSequencer();
-    tick.change(kind, body);
-    return tick.take(tx).map(_ -> body);
+  private static <R extends Record> Future<R> logChange(SqlConnection tx, String kind, R body) {
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(kind, body);
+    return sequencer.append(tx).map(_ -> body);
   }
 
-  static UUID id(String uploadId) {
+  static UUID parseId(String uploadId) {
     var id = SqlIds.uuidOrNull(uploadId);
     if (id == null) {
-      throw noUpload(uploadId);
+      throw uploadNotFound(uploadId);
     }
     return id;
   }
 
-  static KintsugiException noUpload(String uploadId) {
+  static KintsugiException uploadNotFound(String uploadId) {
     return SqlIds.notFound("upload", "Upload " + uploadId + " does not exist or has ended");
   }
 
-  private static Row open(RowSet<Row> rows, String uploadId) {
+  private static Row requireOpen(RowSet<Row> rows, String uploadId) {
     for (var row : rows) {
       if (row.getString("state").equals("open")) {
         return row;
       }
     }
-    throw noUpload(uploadId);
+    throw uploadNotFound(uploadId);
   }
 
-  private static int bounded(int max) {
-    if (max < 0 || max > PAGE_MAX) {
-      throw SqlIds.invalid("max must be 0 to " + PAGE_MAX);
+  private static int requireMax(int max) {
+    if (max < 0 || max > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
     }
     return max;
   }
 
-  static Upload upload(Row row) {
+  static Upload toUpload(Row row) {
     var created = row.getOffsetDateTime("created").toInstant();
     var info =
         new ObjectInfo(
             0,
             "",
             row.getString("content_type"),
-            ObjectRowMapper.texts(row.getJsonObject("headers")),
-            ObjectRowMapper.texts(row.getJsonObject("metadata")),
+            ObjectRowMapper.toStringMap(row.getJsonObject("headers")),
+            ObjectRowMapper.toStringMap(row.getJsonObject("metadata")),
             created);
     return new Upload(
         SqlIds.hex(row.getUUID("upload_id")),
@@ -374,7 +377,7 @@ public final class MultipartUploadRepository {
         created);
   }
 
-  private static Part part(Row row) {
+  private static Part toPart(Row row) {
     return new Part(
         row.getInteger("number"),
         row.getLong("size_bytes"),

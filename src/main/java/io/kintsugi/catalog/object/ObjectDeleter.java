@@ -7,7 +7,7 @@ import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
-import io.kintsugi.contract.catalog.CatalogContract.Deleted;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -19,9 +19,9 @@ import java.util.stream.Stream;
 /// Deletes objects and versions, or adds delete markers, by locking the keys and executing a
 /// [DeletePlan].
 public final class ObjectDeleter {
-  private static final int KEYS_MAX = 1000;
+  private static final int MAX_KEYS = 1000;
 
-  private static final String NAMED =
+  private static final String FIND_NONCURRENT =
       "SELECT version_id, key, etag, marker, null_version FROM version"
           + " WHERE version_id = ANY($1::uuid[]) AND bucket_id = $2 AND past";
 
@@ -57,42 +57,50 @@ public final class ObjectDeleter {
     this.env = env;
   }
 
-  public Future<Deleted> delete(DeleteObjects request) {
-    if (request.keys().size() > KEYS_MAX) {
-      throw SqlIds.invalid("at most " + KEYS_MAX + " keys at once");
+  public Future<DeleteResult> delete(DeleteObjects request) {
+    if (request.keys().size() > MAX_KEYS) {
+      throw SqlIds.invalid("at most " + MAX_KEYS + " keys at once");
     }
     request.keys().forEach(key -> SqlIds.requireText("key", key.key()));
     SqlIds.requireText("bucket", request.bucket());
     // A retry after an in-doubt commit could delete an object written since.
-    return db.once(tx ->
+    return db.inTransactionAtMostOnce(tx ->
             ObjectRowMapper.lockBucket(tx, request.bucket())
                 .compose(buckets -> {
                   var bucket = buckets.get(request.bucket());
                   if (bucket == null) {
-                    throw SqlIds.noBucket(request.bucket());
+                    throw SqlIds.bucketNotFound(request.bucket());
                   }
-                  return deleteIn(tx, bucket, request);
+                  return planAndExecute(tx, bucket, request);
                 }))
-        .onSuccess(_ -> CrashPoint.DELETE_MADE.pass());
+        .onSuccess(_ -> CrashPoint.DELETE_MADE.hit());
   }
 
   /// Locks the keys first, because their versions are stable only under those locks.
-  private Future<Deleted> deleteIn(SqlConnection tx, LockedBucket bucket, DeleteObjects request) {
+  private Future<DeleteResult> planAndExecute(
+      SqlConnection tx, LockedBucket bucket, DeleteObjects request) {
     var heads =
-        Database.run(tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.headsToLock(keys(request)));
-    var nulls = ObjectRowMapper.pastNulls(tx, keys(request));
-    var named = Database.run(tx, NAMED, namedIds(request), bucket.id());
-    return Future.all(heads, nulls, named)
+        Database.run(
+            tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.sortedKeyParameters(keys(request)));
+    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, keys(request));
+    var noncurrent = Database.run(tx, FIND_NONCURRENT, requestedVersionIds(request), bucket.id());
+    return Future.all(heads, noncurrentNulls, noncurrent)
         .compose(_ -> {
-          var now = ObjectRowMapper.kept(env.clock().instant());
-          var plan = new DeletePlan(request.bucket(), bucket, now, this::freshId);
+          var now = ObjectRowMapper.truncateToMicros(env.clock().instant());
+          var plan = new DeletePlan(request.bucket(), bucket, now, this::newMarkerId);
           heads
               .result()
-              .forEach(row -> plan.current(row.getString("key"), ObjectRowMapper.head(row)));
-          nulls.result().forEach((key, version) -> plan.pastNull(key.key(), version));
-          named.result().forEach(row -> plan.past(row.getString("key"), ObjectRowMapper.head(row)));
+              .forEach(
+                  row -> plan.setCurrent(row.getString("key"), ObjectRowMapper.toVersionRef(row)));
+          noncurrentNulls
+              .result()
+              .forEach((key, version) -> plan.setNoncurrentNull(key.key(), version));
+          noncurrent
+              .result()
+              .forEach(row ->
+                  plan.addNoncurrent(row.getString("key"), ObjectRowMapper.toVersionRef(row)));
           request.keys().forEach(plan::delete);
-          return carryOut(tx, bucket, plan);
+          return execute(tx, bucket, plan);
         });
   }
 
@@ -100,7 +108,7 @@ public final class ObjectDeleter {
     return request.keys().stream().map(key -> new BucketKey(request.bucket(), key.key()));
   }
 
-  private static UUID[] namedIds(DeleteObjects request) {
+  private static UUID[] requestedVersionIds(DeleteObjects request) {
     return request.keys().stream()
         .map(DeleteKey::versionId)
         .filter(Objects::nonNull)
@@ -110,52 +118,57 @@ public final class ObjectDeleter {
   }
 
   /// A delete marker has no write id, so it gets a random id.
-  private UUID freshId() {
+  private UUID newMarkerId() {
     return new UUID(env.random().nextLong(), env.random().nextLong());
   }
 
-  private static Future<Deleted> carryOut(SqlConnection tx, LockedBucket bucket, DeletePlan plan) {
-    if (plan.tick().isEmpty()) {
-      return Future.succeededFuture(new Deleted(plan.answers()));
+  private static Future<DeleteResult> execute(
+      SqlConnection tx, LockedBucket bucket, DeletePlan plan) {
+    if (plan.sequencer().isEmpty()) {
+      return Future.succeededFuture(new DeleteResult(plan.results()));
     }
-    var dead = plan.dead();
-    var headless = plan.headless();
-    var moved =
-        headless.isEmpty()
+    var deleted = plan.deletedVersions();
+    var keysToPromote = plan.keysToPromote();
+    var promoted =
+        keysToPromote.isEmpty()
             ? Future.succeededFuture()
             : Database.run(
                 tx,
                 PROMOTE,
                 bucket.id(),
-                headless.toArray(String[]::new),
-                dead.toArray(UUID[]::new));
-    var past = ObjectRowMapper.supersede(tx, plan.superseded());
+                keysToPromote.toArray(String[]::new),
+                deleted.toArray(UUID[]::new));
+    var superseded = ObjectRowMapper.supersede(tx, plan.supersededVersions());
     return Future.all(
-            moved, past, create(tx, plan), replace(tx, plan), DeadSegmentMarker.bury(tx, dead))
-        .compose(_ -> plan.tick().take(tx))
-        .onSuccess(_ -> CrashPoint.DELETE_OPEN.pass())
-        .map(_ -> new Deleted(plan.answers()));
+            promoted,
+            superseded,
+            createHeads(tx, plan),
+            replaceHeads(tx, plan),
+            DeadSegmentMarker.markDead(tx, deleted))
+        .compose(_ -> plan.sequencer().append(tx))
+        .onSuccess(_ -> CrashPoint.DELETE_OPEN.hit())
+        .map(_ -> new DeleteResult(plan.results()));
   }
 
   /// Retries the transaction if one of the keys was created concurrently.
-  private static Future<Void> create(SqlConnection tx, DeletePlan plan) {
-    var grid = plan.created();
-    if (grid.isEmpty()) {
+  private static Future<Void> createHeads(SqlConnection tx, DeletePlan plan) {
+    var params = plan.headsToCreate();
+    if (params.isEmpty()) {
       return Future.succeededFuture();
     }
-    return Database.run(tx, ObjectRowMapper.CREATE_HEADS, grid.values())
+    return Database.run(tx, ObjectRowMapper.CREATE_HEADS, params.values())
         .map(rows -> {
-          if (rows.size() < grid.size()) {
+          if (rows.size() < params.size()) {
             throw new TransactionConflictException();
           }
           return null;
         });
   }
 
-  private static Future<Void> replace(SqlConnection tx, DeletePlan plan) {
-    var grid = plan.replaced();
-    return grid.isEmpty()
+  private static Future<Void> replaceHeads(SqlConnection tx, DeletePlan plan) {
+    var params = plan.headsToReplace();
+    return params.isEmpty()
         ? Future.succeededFuture()
-        : Database.run(tx, ObjectRowMapper.REPLACE_HEADS, grid.values()).mapEmpty();
+        : Database.run(tx, ObjectRowMapper.REPLACE_HEADS, params.values()).mapEmpty();
   }
 }

@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
 /// Lists the keys of a bucket page by page. With a delimiter it uses a skip scan, which seeks past
 /// all keys under each common prefix.
 public final class ObjectListQuery {
-  private static final int PAGE_MAX = 1000;
+  private static final int MAX_PAGE_SIZE = 1000;
 
-  private static final String OPEN_END = "";
+  private static final String NO_UPPER_BOUND = "";
 
-  private static final String PLAIN =
+  private static final String LIST_FLAT =
       """
       SELECT key, version_id, size_bytes, etag, created, false AS common
         FROM object
@@ -32,7 +32,7 @@ public final class ObjectListQuery {
       """;
 
   /// `$5` is the prefix, `$6` the delimiter and `$7` the successor of its last character.
-  private static final String SKIPPING =
+  private static final String LIST_DELIMITED =
       """
       WITH RECURSIVE b AS (SELECT bucket_id FROM bucket WHERE name = $1), walk AS (
         (SELECT o.*, 1 AS n FROM b, LATERAL (
@@ -69,8 +69,8 @@ public final class ObjectListQuery {
   }
 
   public Future<ObjectPage> list(ListObjects request) {
-    if (request.max() < 0 || request.max() > PAGE_MAX) {
-      throw SqlIds.invalid("max must be 0 to " + PAGE_MAX);
+    if (request.max() < 0 || request.max() > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
     }
     SqlIds.requireText("prefix", request.prefix());
     SqlIds.requireText("delimiter", request.delimiter());
@@ -78,11 +78,11 @@ public final class ObjectListQuery {
     return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
         .compose(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.noBucket(request.bucket());
+            throw SqlIds.bucketNotFound(request.bucket());
           }
           return request.max() == 0
               ? Future.succeededFuture(new ObjectPage(List.of(), List.of(), null))
-              : page(request);
+              : queryPage(request);
         });
   }
 
@@ -90,39 +90,39 @@ public final class ObjectListQuery {
     return db.query(COUNT, request.bucket())
         .map(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.noBucket(request.bucket());
+            throw SqlIds.bucketNotFound(request.bucket());
           }
           return new ObjectCount(rows.iterator().next().getLong(0));
         });
   }
 
-  private Future<ObjectPage> page(ListObjects request) {
+  private Future<ObjectPage> queryPage(ListObjects request) {
     var prefix = request.prefix();
     var delimiter = request.delimiter();
-    var end = SqlKeyOrder.behind(prefix);
-    var start = start(request);
+    var end = SqlKeyOrder.prefixUpperBound(prefix);
+    var start = lowerBound(request);
     if (start == null) {
       return Future.succeededFuture(new ObjectPage(List.of(), List.of(), null));
     }
     int limit = request.max() + 1;
-    var bound = end == null ? OPEN_END : end;
+    var bound = end == null ? NO_UPPER_BOUND : end;
     var rows =
         delimiter == null || delimiter.isEmpty()
-            ? db.query(PLAIN, request.bucket(), start, bound, limit)
+            ? db.query(LIST_FLAT, request.bucket(), start, bound, limit)
             : db.query(
-                SKIPPING,
+                LIST_DELIMITED,
                 request.bucket(),
                 start,
                 bound,
                 limit,
                 prefix,
                 delimiter,
-                successor(delimiter));
-    return rows.map(found -> read(found, request.max()));
+                delimiterSuccessor(delimiter));
+    return rows.map(result -> toPage(result, request.max()));
   }
 
   /// Returns the inclusive lower bound of the page, or null if no key can follow the cursor.
-  public static @Nullable String start(ListObjects request) {
+  public static @Nullable String lowerBound(ListObjects request) {
     var prefix = request.prefix();
     var after = request.after();
     if (after == null || SqlKeyOrder.compare(after, prefix) < 0) {
@@ -130,24 +130,24 @@ public final class ObjectListQuery {
     }
     var delimiter = request.delimiter();
     if (delimiter != null && !delimiter.isEmpty() && after.startsWith(prefix)) {
-      int at = after.indexOf(delimiter, prefix.length());
-      if (at >= 0) {
-        return SqlKeyOrder.behind(after.substring(0, at + delimiter.length()));
+      int index = after.indexOf(delimiter, prefix.length());
+      if (index >= 0) {
+        return SqlKeyOrder.prefixUpperBound(after.substring(0, index + delimiter.length()));
       }
     }
-    return SqlKeyOrder.after(after);
+    return SqlKeyOrder.successor(after);
   }
 
-  static String successor(String delimiter) {
+  static String delimiterSuccessor(String delimiter) {
     int last = delimiter.codePointBefore(delimiter.length());
-    var next = SqlKeyOrder.behind(Character.toString(last));
+    var next = SqlKeyOrder.prefixUpperBound(Character.toString(last));
     if (next == null) {
       throw SqlIds.invalid("The delimiter must not end with U+10FFFF");
     }
     return next;
   }
 
-  private static ObjectPage read(RowSet<Row> rows, int max) {
+  private static ObjectPage toPage(RowSet<Row> rows, int max) {
     var objects = new ArrayList<ListedObject>();
     var prefixes = new ArrayList<String>();
     String last = null;

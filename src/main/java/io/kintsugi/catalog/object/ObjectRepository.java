@@ -9,7 +9,7 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
-import io.kintsugi.contract.catalog.CatalogContract.Wanted;
+import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -22,20 +22,20 @@ import org.jspecify.annotations.Nullable;
 
 /// Looks up object versions and their segments for reads.
 public final class ObjectRepository {
-  private static final String CURRENT =
+  private static final String FIND_CURRENT =
       "SELECT b.bucket_id, b.versioning, "
           + ObjectRowMapper.VERSION_COLUMNS
           + " FROM bucket b"
           + " LEFT JOIN object o ON o.bucket_id = b.bucket_id AND o.key = $2"
           + " LEFT JOIN version v ON v.version_id = o.version_id WHERE b.name = $1";
 
-  private static final String NAMED =
+  private static final String FIND_BY_ID =
       "SELECT b.bucket_id, b.versioning, "
           + ObjectRowMapper.VERSION_COLUMNS
           + " FROM bucket b LEFT JOIN version v ON v.version_id = $3 AND v.key = $2"
           + " AND v.bucket_id = b.bucket_id AND v.died_at IS NULL WHERE b.name = $1";
 
-  private static final String NAMED_NULL =
+  private static final String FIND_NULL_VERSION =
       "SELECT b.bucket_id, b.versioning, "
           + ObjectRowMapper.VERSION_COLUMNS
           + " FROM bucket b LEFT JOIN LATERAL ("
@@ -52,102 +52,118 @@ public final class ObjectRepository {
   }
 
   public Future<ObjectEntry> find(FindObject request) {
-    return version(request.bucket(), request.key(), request.versionId())
+    return findVersion(request.bucket(), request.key(), request.versionId())
         .compose(row ->
-            segments(row, request.wanted())
+            findSegments(row, request.range())
                 .map(segments ->
                     new ObjectEntry(
                         request.bucket(),
                         request.key(),
                         SqlIds.hex(row.getUUID("version_id")),
-                        ObjectRowMapper.info(row),
+                        ObjectRowMapper.toObjectInfo(row),
                         segments,
                         ObjectRowMapper.publicId(row))));
   }
 
   /// Loads only the segments in the range, since an object can have 10,000 parts.
-  private Future<List<Segment>> segments(Row row, @Nullable Wanted wanted) {
+  private Future<List<Segment>> findSegments(Row row, @Nullable RequestedRange range) {
     var owner = row.getUUID("version_id");
-    if (wanted == null) {
-      return db.segments(owner, -1, Long.MAX_VALUE);
+    if (range == null) {
+      return db.findSegments(owner, -1, Long.MAX_VALUE);
     }
-    @Nullable Long suffix = wanted.suffixBytes();
+    @Nullable Long suffix = range.suffixBytes();
     long first =
         suffix == null
-            ? requireNonNullElse(wanted.first(), -1L)
+            ? requireNonNullElse(range.first(), -1L)
             : row.getLong("size_bytes") - suffix;
-    return db.segments(owner, first, requireNonNullElse(wanted.last(), Long.MAX_VALUE));
+    return db.findSegments(owner, first, requireNonNullElse(range.last(), Long.MAX_VALUE));
   }
 
   public Future<ObjectHead> head(HeadObject request) {
-    return version(request.bucket(), request.key(), request.versionId())
+    return findVersion(request.bucket(), request.key(), request.versionId())
         .map(row ->
             new ObjectHead(
                 request.bucket(),
                 request.key(),
                 SqlIds.hex(row.getUUID("version_id")),
-                ObjectRowMapper.info(row),
+                ObjectRowMapper.toObjectInfo(row),
                 List.of(row.getArrayOfLongs("part_sizes")),
                 ObjectRowMapper.publicId(row)));
   }
 
-  private Future<Row> version(String bucket, String key, @Nullable String versionId) {
-    if (!SqlIds.isSound(bucket)) {
-      return Future.failedFuture(SqlIds.noBucket("(invalid name)"));
+  private Future<Row> findVersion(String bucket, String key, @Nullable String versionId) {
+    if (!SqlIds.isStorable(bucket)) {
+      return Future.failedFuture(SqlIds.bucketNotFound("(invalid name)"));
     }
-    if (!SqlIds.isSound(key)) {
-      return Future.failedFuture(noKey(bucket, key));
+    if (!SqlIds.isStorable(key)) {
+      return Future.failedFuture(keyNotFound(bucket, key));
     }
-    return rows(bucket, key, versionId)
-        .map(found -> {
-          if (found.size() == 0) {
-            throw SqlIds.noBucket(bucket);
+    return queryVersion(bucket, key, versionId)
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw SqlIds.bucketNotFound(bucket);
           }
-          var row = found.iterator().next();
+          var row = rows.iterator().next();
           if (row.getUUID("version_id") == null) {
-            throw versionId == null ? noKey(bucket, key) : noVersion(bucket, key, versionId);
+            throw versionId == null
+                ? keyNotFound(bucket, key)
+                : versionNotFound(bucket, key, versionId);
           }
           if (row.getBoolean("marker")) {
-            throw marked(row, bucket, key, versionId != null);
+            throw deleteMarkerFailure(row, bucket, key, versionId != null);
           }
           return row;
         });
   }
 
-  private Future<RowSet<Row>> rows(String bucket, String key, @Nullable String versionId) {
+  private Future<RowSet<Row>> queryVersion(String bucket, String key, @Nullable String versionId) {
     if (versionId == null) {
-      return db.query(CURRENT, bucket, key);
+      return db.query(FIND_CURRENT, bucket, key);
     }
     if (versionId.equals(VersioningMode.NULL_ID)) {
-      return db.query(NAMED_NULL, bucket, key);
+      return db.query(FIND_NULL_VERSION, bucket, key);
     }
-    var named = SqlIds.uuidOrNull(versionId);
-    return named == null
-        ? Future.failedFuture(noVersion(bucket, key, versionId))
-        : db.query(NAMED, bucket, key, named);
+    var id = SqlIds.uuidOrNull(versionId);
+    return id == null
+        ? Future.failedFuture(versionNotFound(bucket, key, versionId))
+        : db.query(FIND_BY_ID, bucket, key, id);
   }
 
-  private static KintsugiException marked(Row row, String bucket, String key, boolean named) {
-    var markerId = VersioningMode.anyId(row.getUUID("version_id"), row.getBoolean("null_version"));
+  private static KintsugiException deleteMarkerFailure(
+      Row row, String bucket, String key, boolean requestedById) {
+    var markerId =
+        VersioningMode.formatId(row.getUUID("version_id"), row.getBoolean("null_version"));
     return new KintsugiException(
         FailureCode.NOT_FOUND,
-        named
-            ? "Version " + markerId + " of object " + key + " in bucket " + bucket + " is a delete marker"
-            : "Object " + key + " does not exist in bucket " + bucket + ": its current version is a delete marker",
+        requestedById
+            ? "Version "
+                + markerId
+                + " of object "
+                + key
+                + " in bucket "
+                + bucket
+                + " is a delete marker"
+            : "Object "
+                + key
+                + " does not exist in bucket "
+                + bucket
+                + ": its current version is a delete marker",
         Map.of(
             "what",
-            named ? "delete-marker" : "key",
+            requestedById ? "delete-marker" : "key",
             "marker",
             markerId,
             "created",
             row.getOffsetDateTime("created").toInstant().toString()));
   }
 
-  public static KintsugiException noKey(String bucket, String key) {
+  public static KintsugiException keyNotFound(String bucket, String key) {
     return SqlIds.notFound("key", "Object " + key + " does not exist in bucket " + bucket);
   }
 
-  private static KintsugiException noVersion(String bucket, String key, String versionId) {
-    return SqlIds.notFound("version", "Version " + versionId + " of object " + key + " does not exist in bucket " + bucket);
+  private static KintsugiException versionNotFound(String bucket, String key, String versionId) {
+    return SqlIds.notFound(
+        "version",
+        "Version " + versionId + " of object " + key + " does not exist in bucket " + bucket);
   }
 }

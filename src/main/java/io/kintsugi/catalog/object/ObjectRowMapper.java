@@ -6,7 +6,7 @@ import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlKeyOrder;
 import io.kintsugi.catalog.db.UnnestParameters;
-import io.kintsugi.catalog.object.CommitDecision.Head;
+import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -45,7 +45,7 @@ public final class ObjectRowMapper {
           + " WHERE h.bucket_id = (SELECT b.bucket_id FROM bucket b WHERE b.name = u.bucket)"
           + " AND h.key = u.key FOR UPDATE OF h) o";
 
-  private static final String PAST_NULLS =
+  private static final String FIND_NONCURRENT_NULLS =
       "SELECT u.bucket AS name, v.key, v.version_id, v.etag, v.marker, v.null_version"
           + " FROM unnest($1::text[], $2::text[]) AS u(bucket, key), LATERAL ("
           + "SELECT p.* FROM version p"
@@ -54,9 +54,9 @@ public final class ObjectRowMapper {
 
   static final String CREATE_HEADS =
       "INSERT INTO object (bucket_id, key, version_id, size_bytes, etag, created, marker,"
-          + " null_version)"
-          + " SELECT * FROM unnest($1::int[], $2::text[], $3::uuid[], $4::bigint[], $5::text[],"
-          + " $6::timestamptz[], $7::bool[], $8::bool[]) ON CONFLICT (bucket_id, key) DO NOTHING RETURNING version_id";
+          + " null_version) SELECT * FROM unnest($1::int[], $2::text[], $3::uuid[], $4::bigint[],"
+          + " $5::text[], $6::timestamptz[], $7::bool[], $8::bool[]) ON CONFLICT (bucket_id, key)"
+          + " DO NOTHING RETURNING version_id";
 
   static final String REPLACE_HEADS =
       "UPDATE object o SET version_id = u.v, size_bytes = u.s, etag = u.e, created = u.c,"
@@ -87,7 +87,8 @@ public final class ObjectRowMapper {
           rows.forEach(row ->
               buckets.put(
                   row.getString(0),
-                  new LockedBucket(row.getInteger(1), VersioningMode.of(row.getString(2)))));
+                  new LockedBucket(
+                      row.getInteger(1), VersioningMode.fromStatus(row.getString(2)))));
           return buckets;
         });
   }
@@ -95,25 +96,27 @@ public final class ObjectRowMapper {
   /// Like [#lockBuckets], but with a fair lock, so that overlapping transactions cannot starve a
   /// bucket update.
   static Future<Map<String, LockedBucket>> lockBucket(SqlClient tx, String name) {
-    AdvisoryLocks.share(tx, name);
+    AdvisoryLocks.lockShared(tx, name);
     return lockBuckets(tx, Stream.of(name));
   }
 
-  public static Head head(Row row) {
-    return new Head(
+  public static VersionRef toVersionRef(Row row) {
+    return new VersionRef(
         row.getUUID("version_id"),
         row.getBoolean("marker") ? null : row.getString("etag"),
         row.getBoolean("null_version"));
   }
 
   /// Finds null versions that are not current. The result is stable only under [#LOCK_HEADS].
-  public static Future<Map<BucketKey, Head>> pastNulls(SqlClient tx, Stream<BucketKey> keys) {
-    return Database.run(tx, PAST_NULLS, headsToLock(keys))
+  public static Future<Map<BucketKey, VersionRef>> findNoncurrentNulls(
+      SqlClient tx, Stream<BucketKey> keys) {
+    return Database.run(tx, FIND_NONCURRENT_NULLS, sortedKeyParameters(keys))
         .map(rows -> {
-          var found = new HashMap<BucketKey, Head>();
+          var versions = new HashMap<BucketKey, VersionRef>();
           rows.forEach(row ->
-              found.put(new BucketKey(row.getString("name"), row.getString("key")), head(row)));
-          return found;
+              versions.put(
+                  new BucketKey(row.getString("name"), row.getString("key")), toVersionRef(row)));
+          return versions;
         });
   }
 
@@ -126,24 +129,24 @@ public final class ObjectRowMapper {
   /// Returns the client-visible id from a version row that includes the bucket's `versioning`
   /// column.
   static @Nullable String publicId(Row row) {
-    return VersioningMode.of(row.getString("versioning"))
+    return VersioningMode.fromStatus(row.getString("versioning"))
         .publicId(row.getUUID("version_id"), row.getBoolean("null_version"));
   }
 
   /// Returns the parameters of [#LOCK_HEADS] in the global lock order.
-  public static Object[] headsToLock(Stream<BucketKey> keys) {
-    var grid = new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT);
+  public static Object[] sortedKeyParameters(Stream<BucketKey> keys) {
+    var params = new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT);
     keys.distinct()
         .sorted(
             Comparator.comparing(BucketKey::bucket)
                 .thenComparing(BucketKey::key, SqlKeyOrder.BY_CODE_POINT))
-        .forEach(key -> grid.add(key.bucket(), key.key()));
-    return grid.values();
+        .forEach(key -> params.add(key.bucket(), key.key()));
+    return params.values();
   }
 
   public record BucketKey(String bucket, String key) {}
 
-  static UnnestParameters headGrid() {
+  static UnnestParameters newHeadParameters() {
     return new UnnestParameters(
         UnnestParameters.Type.INT,
         UnnestParameters.Type.TEXT,
@@ -155,47 +158,47 @@ public final class ObjectRowMapper {
         UnnestParameters.Type.BOOL);
   }
 
-  static void addHead(UnnestParameters grid, ChangeSequencer.Birth birth) {
-    var info = birth.info();
-    grid.add(
-        birth.bucketId(),
-        birth.key(),
-        birth.versionId(),
+  static void addHead(UnnestParameters params, ChangeSequencer.NewVersion newVersion) {
+    var info = newVersion.info();
+    params.add(
+        newVersion.bucketId(),
+        newVersion.key(),
+        newVersion.versionId(),
         info.sizeBytes(),
         info.etag(),
-        kept(info).created().atOffset(ZoneOffset.UTC),
-        birth.marker(),
-        birth.nullVersion());
+        truncateToMicros(info).created().atOffset(ZoneOffset.UTC),
+        newVersion.marker(),
+        newVersion.nullVersion());
   }
 
   /// Truncates the creation time to PostgreSQL's precision.
-  public static ObjectInfo kept(ObjectInfo info) {
+  public static ObjectInfo truncateToMicros(ObjectInfo info) {
     return new ObjectInfo(
         info.sizeBytes(),
         info.etag(),
         info.contentType(),
         info.headers(),
         info.metadata(),
-        kept(info.created()));
+        truncateToMicros(info.created()));
   }
 
-  static Instant kept(Instant time) {
+  static Instant truncateToMicros(Instant time) {
     return time.truncatedTo(ChronoUnit.MICROS);
   }
 
-  static ObjectInfo info(Row row) {
+  static ObjectInfo toObjectInfo(Row row) {
     return new ObjectInfo(
         row.getLong("size_bytes"),
         row.getString("etag"),
         row.getString("content_type"),
-        texts(row.getJsonObject("headers")),
-        texts(row.getJsonObject("metadata")),
+        toStringMap(row.getJsonObject("headers")),
+        toStringMap(row.getJsonObject("metadata")),
         row.getOffsetDateTime("created").toInstant());
   }
 
-  static Map<String, String> texts(JsonObject json) {
-    var texts = new HashMap<String, String>();
-    json.forEach(entry -> texts.put(entry.getKey(), String.valueOf(entry.getValue())));
-    return texts;
+  static Map<String, String> toStringMap(JsonObject json) {
+    var map = new HashMap<String, String>();
+    json.forEach(entry -> map.put(entry.getKey(), String.valueOf(entry.getValue())));
+    return map;
   }
 }

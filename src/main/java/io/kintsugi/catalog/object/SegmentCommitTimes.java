@@ -11,18 +11,18 @@ import java.util.List;
 
 /// Restores the original commit times of segments that are inserted during journal replay.
 public final class SegmentCommitTimes {
-  private final UnnestParameters grid =
+  private final UnnestParameters params =
       new UnnestParameters(UnnestParameters.Type.ID, UnnestParameters.Type.TIME);
 
   public void add(List<Segment> segments, OffsetDateTime at) {
-    segments.forEach(segment -> grid.add(SqlIds.uuid(segment.writeId()), at));
+    segments.forEach(segment -> params.add(SqlIds.uuid(segment.writeId()), at));
   }
 
-  public Future<?> set(SqlConnection tx) {
+  public Future<?> apply(SqlConnection tx) {
     return Database.run(
         tx,
         "UPDATE segment s SET created = u.at FROM unnest($1::uuid[], $2::timestamptz[])"
             + " AS u(write_id, at) WHERE s.write_id = u.write_id",
-        grid.values());
+        params.values());
   }
 }

@@ -33,7 +33,7 @@ public final class SegmentRowMapper {
 
   /// Selects the segments of version or part `$1` that overlap bytes `$2` to `$3`. The first
   /// segment shares its owner's id.
-  private static final String OF_OWNER =
+  private static final String FIND_BY_OWNER =
       "SELECT "
           + COLUMNS
           + " FROM (SELECT * FROM segment WHERE write_id = $1 AND owner_id = $1 AND NOT relaid"
@@ -97,7 +97,7 @@ public final class SegmentRowMapper {
       segments.add(
           writeId,
           owner,
-          leaf(segment.writeId()),
+          partitionOf(segment.writeId()),
           segment.ordinal(),
           segment.offset(),
           segment.sizeBytes(),
@@ -107,7 +107,7 @@ public final class SegmentRowMapper {
           Buffer.buffer(HEX.parseHex(segment.footerSha256())),
           Buffer.buffer(HEX.parseHex(String.join("", segment.shardSha256()))),
           segment.shardBytes(),
-          segment.locations().stream().allMatch(at -> at.packed() != null));
+          segment.locations().stream().allMatch(location -> location.packed() != null));
       for (var location : segment.locations()) {
         var packed = location.packed();
         locations.add(
@@ -119,7 +119,7 @@ public final class SegmentRowMapper {
             packed == null ? segment.shardBytes() : packed.sizeBytes(),
             packed == null ? null : packed.pack(),
             packed == null ? 0 : packed.offset(),
-            location.landed());
+            location.durable());
       }
     }
   }
@@ -134,39 +134,40 @@ public final class SegmentRowMapper {
         .mapEmpty();
   }
 
-  public static Future<List<Segment>> ofOwner(SqlClient client, UUID owner, long first, long last) {
-    return Database.run(client, OF_OWNER, owner, first, last)
-        .map(rows -> List.copyOf(read(rows).values()));
+  public static Future<List<Segment>> findByOwner(
+      SqlClient client, UUID owner, long first, long last) {
+    return Database.run(client, FIND_BY_OWNER, owner, first, last)
+        .map(rows -> List.copyOf(toSegments(rows).values()));
   }
 
   /// Groups rows of [#COLUMNS] into segments by write id, preserving their order.
-  public static Map<UUID, Segment> read(RowSet<Row> rows) {
-    var first = new LinkedHashMap<UUID, Row>();
+  public static Map<UUID, Segment> toSegments(RowSet<Row> rows) {
+    var firstRows = new LinkedHashMap<UUID, Row>();
     var locations = new LinkedHashMap<UUID, List<ShardLocation>>();
     for (var row : rows) {
       var writeId = row.getUUID("write_id");
-      first.putIfAbsent(writeId, row);
-      locations.computeIfAbsent(writeId, _ -> new ArrayList<>()).add(location(row));
+      firstRows.putIfAbsent(writeId, row);
+      locations.computeIfAbsent(writeId, _ -> new ArrayList<>()).add(toLocation(row));
     }
     var segments = new LinkedHashMap<UUID, Segment>();
-    locations.forEach((writeId, places) -> {
-      var row = first.get(writeId);
+    locations.forEach((writeId, segmentLocations) -> {
+      var row = firstRows.get(writeId);
       if (row != null) {
-        segments.put(writeId, segment(row, places));
+        segments.put(writeId, toSegment(row, segmentLocations));
       }
     });
     return segments;
   }
 
-  static int leaf(String writeId) {
-    return Integer.parseInt(StoragePaths.leaf(WriteId.parse(writeId)), 16);
+  static int partitionOf(String writeId) {
+    return Integer.parseInt(StoragePaths.partition(WriteId.parse(writeId)), 16);
   }
 
-  private static Segment segment(Row row, List<ShardLocation> locations) {
+  private static Segment toSegment(Row row, List<ShardLocation> locations) {
     var digests = row.getBuffer("shard_sha256").getBytes();
     var shardSha256 = new ArrayList<String>();
-    for (int at = 0; at < digests.length; at += SHA256_BYTES) {
-      shardSha256.add(HEX.formatHex(digests, at, at + SHA256_BYTES));
+    for (int offset = 0; offset < digests.length; offset += SHA256_BYTES) {
+      shardSha256.add(HEX.formatHex(digests, offset, offset + SHA256_BYTES));
     }
     return new Segment(
         row.getInteger("ordinal"),
@@ -181,17 +182,17 @@ public final class SegmentRowMapper {
         locations);
   }
 
-  private static ShardLocation location(Row row) {
+  private static ShardLocation toLocation(Row row) {
     return new ShardLocation(
         row.getInteger("shard_index"),
         SqlIds.hex(row.getUUID("attempt_id")),
         row.getString("origin_id"),
         row.getString("origin_incarnation"),
         row.getBoolean("landed"),
-        packed(row));
+        toPackLocation(row));
   }
 
-  private static @Nullable PackLocation packed(Row row) {
+  private static @Nullable PackLocation toPackLocation(Row row) {
     var pack = row.getString("container");
     return pack == null
         ? null

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 /// Lists versions and delete markers page by page. Every key with a version has a row in `object`,
 /// so the query skip-scans that table like [ObjectListQuery] and joins the versions.
 public final class VersionListQuery {
-  private static final int PAGE_MAX = 1000;
-  private static final String OPEN_END = "";
+  private static final int MAX_PAGE_SIZE = 1000;
+  private static final String NO_UPPER_BOUND = "";
 
   /// Parameters: `$1` bucket, `$2` lower bound, `$3` upper bound, `$4` limit, `$5` prefix, `$6`
   /// delimiter or empty, `$7` the successor of its last character.
@@ -83,8 +83,8 @@ public final class VersionListQuery {
   }
 
   public Future<VersionPage> list(ListVersions request) {
-    if (request.max() < 0 || request.max() > PAGE_MAX) {
-      throw SqlIds.invalid("max must be 0 to " + PAGE_MAX);
+    if (request.max() < 0 || request.max() > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
     }
     SqlIds.requireText("prefix", request.prefix());
     SqlIds.requireText("delimiter", request.delimiter());
@@ -92,66 +92,66 @@ public final class VersionListQuery {
     return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
         .compose(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.noBucket(request.bucket());
+            throw SqlIds.bucketNotFound(request.bucket());
           }
           return request.max() == 0
-              ? Future.succeededFuture(empty())
-              : seq(request).compose(seq -> page(request, seq));
+              ? Future.succeededFuture(emptyPage())
+              : findMarkerSeq(request).compose(markerSeq -> queryPage(request, markerSeq));
         });
   }
 
-  private static VersionPage empty() {
+  private static VersionPage emptyPage() {
     return new VersionPage(List.of(), List.of(), null, null);
   }
 
   /// Returns the version marker's sequence number, or null if there is no marker. If that version
   /// was purged, the key is listed from its start: duplicates are preferable to omissions.
-  private Future<@Nullable Long> seq(ListVersions request) {
+  private Future<@Nullable Long> findMarkerSeq(ListVersions request) {
     var key = request.afterKey();
     var version = request.afterVersion();
     if (key == null || version == null) {
       return Future.succeededFuture(null);
     }
-    var named = SqlIds.uuidOrNull(version);
-    if (named == null && !version.equals(VersioningMode.NULL_ID)) {
+    var versionId = SqlIds.uuidOrNull(version);
+    if (versionId == null && !version.equals(VersioningMode.NULL_ID)) {
       throw SqlIds.invalid("Invalid version id '" + version + "'");
     }
     var rows =
-        named == null
+        versionId == null
             ? db.query(NULL_SEQ, request.bucket(), key)
-            : db.query(SEQ, request.bucket(), key, named);
+            : db.query(SEQ, request.bucket(), key, versionId);
     return rows.map(
-        found -> found.size() == 0 ? Long.MAX_VALUE : found.iterator().next().getLong(0));
+        result -> result.size() == 0 ? Long.MAX_VALUE : result.iterator().next().getLong(0));
   }
 
-  private Future<VersionPage> page(ListVersions request, @Nullable Long seq) {
+  private Future<VersionPage> queryPage(ListVersions request, @Nullable Long markerSeq) {
     var delimiter = request.delimiter() == null ? "" : request.delimiter();
-    var start = start(request, delimiter, seq);
+    var start = lowerBound(request, delimiter, markerSeq);
     if (start == null) {
-      return Future.succeededFuture(empty());
+      return Future.succeededFuture(emptyPage());
     }
-    var end = SqlKeyOrder.behind(request.prefix());
+    var end = SqlKeyOrder.prefixUpperBound(request.prefix());
     // Fetch two extra entries: the marker key may yield nothing, and one more detects truncation.
     return db.query(
             PAGE,
             request.bucket(),
             start,
-            end == null ? OPEN_END : end,
+            end == null ? NO_UPPER_BOUND : end,
             request.max() + 2,
             request.prefix(),
             delimiter,
-            delimiter.isEmpty() ? "" : ObjectListQuery.successor(delimiter),
-            seq == null ? "" : request.afterKey(),
-            seq == null ? Long.MAX_VALUE : seq)
-        .map(found -> read(found, request.max()));
+            delimiter.isEmpty() ? "" : ObjectListQuery.delimiterSuccessor(delimiter),
+            markerSeq == null ? "" : request.afterKey(),
+            markerSeq == null ? Long.MAX_VALUE : markerSeq)
+        .map(result -> toPage(result, request.max()));
   }
 
   /// Starts at the marker key itself if some of its versions may remain to be listed.
-  private static @Nullable String start(
-      ListVersions request, String delimiter, @Nullable Long seq) {
+  private static @Nullable String lowerBound(
+      ListVersions request, String delimiter, @Nullable Long markerSeq) {
     var prefix = request.prefix();
     var key = request.afterKey();
-    if (seq != null && key != null && SqlKeyOrder.compare(key, prefix) >= 0) {
+    if (markerSeq != null && key != null && SqlKeyOrder.compare(key, prefix) >= 0) {
       boolean grouped =
           !delimiter.isEmpty()
               && key.startsWith(prefix)
@@ -160,11 +160,11 @@ public final class VersionListQuery {
         return key;
       }
     }
-    return ObjectListQuery.start(
+    return ObjectListQuery.lowerBound(
         new ListObjects(request.bucket(), prefix, delimiter, key, request.max()));
   }
 
-  private static VersionPage read(RowSet<Row> rows, int max) {
+  private static VersionPage toPage(RowSet<Row> rows, int max) {
     var versions = new ArrayList<ListedVersion>();
     var prefixes = new ArrayList<String>();
     String lastKey = null;
@@ -178,7 +178,7 @@ public final class VersionListQuery {
         prefixes.add(lastKey);
         lastVersion = null;
       } else {
-        var version = version(row, lastKey);
+        var version = toVersion(row, lastKey);
         versions.add(version);
         lastVersion = version.publicId();
       }
@@ -186,10 +186,10 @@ public final class VersionListQuery {
     return new VersionPage(versions, prefixes, null, null);
   }
 
-  private static ListedVersion version(Row row, String key) {
+  private static ListedVersion toVersion(Row row, String key) {
     return new ListedVersion(
         key,
-        VersioningMode.anyId(row.getUUID("version_id"), row.getBoolean("null_version")),
+        VersioningMode.formatId(row.getUUID("version_id"), row.getBoolean("null_version")),
         row.getBoolean("latest"),
         row.getBoolean("marker"),
         row.getLong("size_bytes"),

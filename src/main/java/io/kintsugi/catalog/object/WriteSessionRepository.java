@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.object;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.Database;
@@ -33,7 +34,7 @@ public final class WriteSessionRepository {
           + " AND closed IS NULL AND lease_until > clock_timestamp()"
           + " ORDER BY session_id FOR SHARE";
 
-  private static final String CLOSE_EARLIER_LIVES =
+  private static final String CLOSE_PREVIOUS_INSTANCES =
       """
       UPDATE write_session SET closed = clock_timestamp() WHERE session_id IN (
         SELECT session_id FROM write_session
@@ -45,26 +46,27 @@ public final class WriteSessionRepository {
       """;
 
   /// Deletes the rejected writes of session `$1` that its low watermark `$2` already excludes.
-  public static final String FORGET_REFUSED =
+  public static final String PURGE_REJECTED_WRITES =
       "DELETE FROM refused_write WHERE write_id >= ($1 || repeat('0', 16))::uuid"
           + " AND write_id < ($1 || lpad(to_hex($2::bigint), 16, '0'))::uuid";
 
   /// The change log payload that tells a rebuild which writes can no longer be committed: those
   /// below the low watermark, or all if the session is closed.
-  public record Settled(String sessionId, long lowWater, boolean closed) {}
+  public record SessionAdvanced(
+      String sessionId, @JsonProperty("lowWater") long lowWatermark, boolean closed) {}
 
   private final Database db;
-  private final SerialTaskQueue lane;
+  private final SerialTaskQueue commitQueue;
   private final RuntimeEnvironment env;
   private final long leaseMillis;
 
   /// The last low watermark written to the change log, by session id.
-  private final Map<String, Long> settled = new HashMap<>();
+  private final Map<String, Long> loggedWatermarks = new HashMap<>();
 
   public WriteSessionRepository(
-      Database db, SerialTaskQueue lane, RuntimeEnvironment env, long leaseMillis) {
+      Database db, SerialTaskQueue commitQueue, RuntimeEnvironment env, long leaseMillis) {
     this.db = db;
-    this.lane = lane;
+    this.commitQueue = commitQueue;
     this.env = env;
     this.leaseMillis = leaseMillis;
   }
@@ -72,7 +74,7 @@ public final class WriteSessionRepository {
   /// Locks a session for a transaction outside the commit queue. The fair lock keeps overlapping
   /// transactions from starving a renewal, which would block all commits.
   public static Future<RowSet<Row>> lock(SqlConnection tx, String sessionId) {
-    AdvisoryLocks.share(tx, sessionId);
+    AdvisoryLocks.lockShared(tx, sessionId);
     return Database.run(tx, LOCK, (Object) new String[] {sessionId});
   }
 
@@ -80,9 +82,9 @@ public final class WriteSessionRepository {
   public Future<Session> open(OpenSession request) {
     SqlIds.requireText("holder", request.holder());
     var id = HexFormat.of().toHexDigits(env.random().nextLong());
-    return db.tx(tx ->
-        Future.all(closeExpired(tx), closeEarlierLives(tx, request))
-            .compose(closed -> insert(tx, id, request).compose(_ -> noteClosed(tx, closed.list())))
+    return db.inTransaction(tx ->
+        Future.all(closeExpired(tx), closePreviousInstances(tx, request))
+            .compose(closed -> insert(tx, id, request).compose(_ -> logClosed(tx, closed.list())))
             .map(_ -> new Session(id, leaseMillis)));
   }
 
@@ -98,27 +100,33 @@ public final class WriteSessionRepository {
                 + " AND write_session.low_water = 0",
             id,
             request.holder(),
-            request.life(),
+            request.processInstanceId(),
             (double) leaseMillis)
         .compose(rows ->
             rows.rowCount() == 0
-                ? Future.failedFuture(SqlIds.conflict("session", "Cannot open a write session: the generated id is already in use"))
+                ? Future.failedFuture(
+                    SqlIds.conflict(
+                        "session",
+                        "Cannot open a write session: the generated id is already in use"))
                 : Future.succeededFuture());
   }
 
   /// Renews a session. An expired lease is never revived, since garbage collection may have relied
   /// on its expiry.
   public Future<Session> renew(RenewSession request) {
-    if (request.lowWater() < 0) {
+    if (request.lowWatermark() < 0) {
       throw SqlIds.invalid("The low watermark must not be negative");
     }
-    boolean moved = request.lowWater() > settled.getOrDefault(request.sessionId(), 0L);
-    return lane.run(() -> db.tx(tx -> renew(tx, request, moved)))
-        .onSuccess(_ -> settled.merge(request.sessionId(), request.lowWater(), Math::max));
+    boolean advanced =
+        request.lowWatermark() > loggedWatermarks.getOrDefault(request.sessionId(), 0L);
+    return commitQueue
+        .submit(() -> db.inTransaction(tx -> renew(tx, request, advanced)))
+        .onSuccess(
+            _ -> loggedWatermarks.merge(request.sessionId(), request.lowWatermark(), Math::max));
   }
 
-  private Future<Session> renew(SqlConnection tx, RenewSession request, boolean moved) {
-    AdvisoryLocks.take(tx, request.sessionId());
+  private Future<Session> renew(SqlConnection tx, RenewSession request, boolean advanced) {
+    AdvisoryLocks.lockExclusive(tx, request.sessionId());
     return Database.run(
             tx,
             "UPDATE write_session SET low_water = greatest(low_water, $2),"
@@ -126,37 +134,42 @@ public final class WriteSessionRepository {
                 + " WHERE session_id = $1 AND closed IS NULL"
                 + " AND lease_until > clock_timestamp()",
             request.sessionId(),
-            request.lowWater(),
+            request.lowWatermark(),
             (double) leaseMillis)
-        .map(rows -> renewed(rows, request.sessionId()))
+        .map(rows -> requireRenewed(rows, request.sessionId()))
         .compose(session ->
-            moved
-                ? note(tx, List.of(new Settled(session.sessionId(), request.lowWater(), false)))
+            advanced
+                ? logChanges(
+                        tx,
+                        List.of(
+                            new SessionAdvanced(
+                                session.sessionId(), request.lowWatermark(), false)))
                     .map(session)
                 : Future.succeededFuture(session));
   }
 
-  private Session renewed(RowSet<Row> rows, String sessionId) {
+  private Session requireRenewed(RowSet<Row> rows, String sessionId) {
     if (rows.rowCount() == 0) {
-      throw gone(sessionId);
+      throw sessionClosed(sessionId);
     }
     return new Session(sessionId, leaseMillis);
   }
 
   public Future<EmptyResponse> close(CloseSession request) {
-    return lane.run(() ->
-            db.tx(tx -> {
-              AdvisoryLocks.take(tx, request.sessionId());
+    return commitQueue
+        .submit(() ->
+            db.inTransaction(tx -> {
+              AdvisoryLocks.lockExclusive(tx, request.sessionId());
               return Database.run(
                       tx,
                       "UPDATE write_session SET closed = coalesce(closed, clock_timestamp())"
                           + " WHERE session_id = $1 RETURNING session_id",
                       request.sessionId())
-                  .compose(closed -> HealClaimRepository.giveBack(tx, closed).map(ids(closed)))
-                  .compose(closed -> noteClosed(tx, List.of(closed)))
+                  .compose(closed -> HealClaimRepository.releaseClaims(tx, closed).map(ids(closed)))
+                  .compose(closed -> logClosed(tx, List.of(closed)))
                   .map(_ -> new EmptyResponse());
             }))
-        .onSuccess(_ -> settled.remove(request.sessionId()));
+        .onSuccess(_ -> loggedWatermarks.remove(request.sessionId()));
   }
 
   /// Closes expired sessions, releases their heal claims and returns their ids for [#logClosed].
@@ -167,11 +180,11 @@ public final class WriteSessionRepository {
                 + "SELECT session_id FROM write_session WHERE closed IS NULL"
                 + " AND lease_until < clock_timestamp() ORDER BY session_id"
                 + " FOR UPDATE SKIP LOCKED) RETURNING session_id")
-        .compose(closed -> HealClaimRepository.giveBack(client, closed).map(ids(closed)));
+        .compose(closed -> HealClaimRepository.releaseClaims(client, closed).map(ids(closed)));
   }
 
-  public static Future<?> settleExpired(SqlConnection tx) {
-    return closeExpired(tx).compose(closed -> noteClosed(tx, List.of(closed)));
+  public static Future<?> closeAndLogExpired(SqlConnection tx) {
+    return closeExpired(tx).compose(closed -> logClosed(tx, List.of(closed)));
   }
 
   private static List<String> ids(RowSet<Row> rows) {
@@ -181,38 +194,40 @@ public final class WriteSessionRepository {
   }
 
   /// Must be the last statement of a transaction that closed sessions.
-  public static Future<?> noteClosed(SqlConnection tx, List<List<String>> closed) {
-    return note(
+  public static Future<?> logClosed(SqlConnection tx, List<List<String>> closed) {
+    return logChanges(
         tx,
         closed.stream()
             .flatMap(List::stream)
-            .map(id -> new Settled(id, Long.MAX_VALUE, true))
+            .map(id -> new SessionAdvanced(id, Long.MAX_VALUE, true))
             .toList());
   }
 
-  private static Future<?> note(SqlConnection tx, List<Settled> moves) {
-    var tick = new ChangeSequencer();
-    Future<?> forgotten = Future.succeededFuture();
-    for (var moved : moves) {
-      tick.change("writes-settled", moved);
-      forgotten =
-          forgotten.compose(
-              _ -> Database.run(tx, FORGET_REFUSED, moved.sessionId(), moved.lowWater()));
+  private static Future<?> logChanges(SqlConnection tx, List<SessionAdvanced> changes) {
+    var sequencer = new ChangeSequencer();
+    Future<?> purged = Future.succeededFuture();
+    for (var change : changes) {
+      sequencer.addChange("writes-settled", change);
+      purged =
+          purged.compose(_ ->
+              Database.run(tx, PURGE_REJECTED_WRITES, change.sessionId(), change.lowWatermark()));
     }
-    return moves.isEmpty() ? forgotten : forgotten.compose(_ -> tick.take(tx));
+    return changes.isEmpty() ? purged : purged.compose(_ -> sequencer.append(tx));
   }
 
   /// Closes the sessions of the holder's earlier processes without waiting for their leases. Only
   /// sessions older than this process's first one are closed, so two processes that accidentally
   /// share a name do not keep closing each other's.
-  private static Future<List<String>> closeEarlierLives(SqlClient client, OpenSession request) {
-    return request.life() == null
+  private static Future<List<String>> closePreviousInstances(
+      SqlClient client, OpenSession request) {
+    return request.processInstanceId() == null
         ? Future.succeededFuture(List.of())
-        : Database.run(client, CLOSE_EARLIER_LIVES, request.holder(), request.life())
-            .compose(closed -> HealClaimRepository.giveBack(client, closed).map(ids(closed)));
+        : Database.run(
+                client, CLOSE_PREVIOUS_INSTANCES, request.holder(), request.processInstanceId())
+            .compose(closed -> HealClaimRepository.releaseClaims(client, closed).map(ids(closed)));
   }
 
-  public static KintsugiException gone(String sessionId) {
+  public static KintsugiException sessionClosed(String sessionId) {
     return SqlIds.conflict("session", "Write session " + sessionId + " is closed or has expired");
   }
 }

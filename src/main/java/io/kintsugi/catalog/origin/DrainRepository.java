@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.origin;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -8,13 +9,13 @@ import io.kintsugi.catalog.heal.DamageReportRepository;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueMoves;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesOpened;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.OpenMoves;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.Usages;
-import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.UsageList;
+import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -32,15 +33,15 @@ import org.jspecify.annotations.Nullable;
 /// Stores the state and progress of drains and rebalancing, and enqueues their shard moves as heal
 /// tasks.
 public final class DrainRepository {
-  private static final int OPENED_MAX = 10_000;
+  private static final int MAX_TASKS = 10_000;
   private static final Set<String> STATES = Set.of("running", "paused", "done");
   private static final Set<String> CAUSES = Set.of("drain", "rebalance");
 
   /// SQL condition: location `l` is on one of the origins `$1`, and no other origin that is not out
   /// has an undamaged copy.
-  private static final String NEEDED =
+  private static final String IS_SOLE_COPY =
       "l.origin_id = ANY($1::text[]) AND s.live AND "
-          + OriginOutageRepository.VALID
+          + OriginOutageRepository.IS_VALID_LOCATION
           + """
            AND NOT EXISTS (
              SELECT FROM location x JOIN origin q ON q.origin_id = x.origin_id
@@ -56,10 +57,10 @@ public final class DrainRepository {
 
   /// Counts each origin's sole copies. Copies on origins that are merely down do not count here
   /// either.
-  static final String LEFT =
+  static final String COUNT_REMAINING =
       "SELECT l.origin_id, count(*), sum(l.length)::bigint FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
-          + NEEDED.replace(" AND a.absent", "")
+          + IS_SOLE_COPY.replace(" AND a.absent", "")
           + " GROUP BY l.origin_id";
 
   private static final String LIST =
@@ -72,7 +73,7 @@ public final class DrainRepository {
           + " SELECT * FROM unnest($2::text[], $3::text[], $4::bool[]) AS s(origin_id, domain,"
           + " usable)), candidate AS (SELECT l.write_id, s.k, s.m FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
-          + NEEDED
+          + IS_SOLE_COPY
           + """
            AND NOT EXISTS (SELECT FROM heal_task t
                             WHERE t.write_id = l.write_id AND t.state = 'open')
@@ -81,7 +82,7 @@ public final class DrainRepository {
 
   /// SQL condition: a writable failure domain has no shard of segment `c`, apart from those being
   /// moved.
-  private static final String FREE =
+  private static final String HAS_FREE_DOMAIN =
       """
       EXISTS (
         SELECT FROM spot s WHERE s.usable AND s.domain NOT IN (
@@ -91,7 +92,7 @@ public final class DrainRepository {
 
   /// SQL condition: segment `c` is in a Replicated bucket and has at least `$7` usable replicas
   /// elsewhere.
-  private static final String SPARED =
+  private static final String HAS_ENOUGH_REPLICAS =
       """
       c.k = 1 AND $7::int <= (
         SELECT count(DISTINCT x.origin_id) FROM location x JOIN origin q USING (origin_id)
@@ -101,9 +102,9 @@ public final class DrainRepository {
                             WHERE a.origin_id = x.origin_id AND a.absent)) AND\
       """
           + " "
-          + DamageReportRepository.EVERYWHERE;
+          + DamageReportRepository.IN_REPLICATED_BUCKET;
 
-  private static final String OPEN =
+  private static final String ENQUEUE =
       CANDIDATES
           + """
           , opened AS (
@@ -112,13 +113,13 @@ public final class DrainRepository {
               FROM (SELECT c.write_id, c.m FROM candidate c WHERE\
           """
           + " CASE WHEN $5 = 'drain' THEN "
-          + FREE
+          + HAS_FREE_DOMAIN
           + " OR "
-          + SPARED
+          + HAS_ENOUGH_REPLICAS
           + " ELSE NOT (c.k = 1 AND "
-          + DamageReportRepository.EVERYWHERE
+          + DamageReportRepository.IN_REPLICATED_BUCKET
           + ") AND "
-          + FREE
+          + HAS_FREE_DOMAIN
           + " END"
           + """
            AND c.write_id > $8 ORDER BY c.write_id LIMIT $6) f ORDER BY f.write_id
@@ -128,7 +129,7 @@ public final class DrainRepository {
           SELECT count(*), max(write_id::text)::uuid FROM opened
           """;
 
-  private static final String WAITING =
+  private static final String COUNT_WAITING =
       CANDIDATES + "SELECT count(DISTINCT write_id) FROM candidate";
 
   /// Waits for concurrent damage reports on these tasks, so that [#DEQUEUE] sees them.
@@ -137,7 +138,7 @@ public final class DrainRepository {
           + " ORDER BY write_id FOR UPDATE";
 
   /// Closes unclaimed move tasks that have no damage and no heal request.
-  private static final String UNQUEUE =
+  private static final String DEQUEUE =
       """
       UPDATE heal_task t SET state = 'done', outcome = 'interrupted', completed = now()
        WHERE state = 'open' AND owner IS NULL AND cause = $1 AND NOT asked
@@ -147,7 +148,7 @@ public final class DrainRepository {
             WHERE l.write_id = t.write_id AND r.state = 'running'))
       """;
 
-  private static final String MOVED =
+  private static final String ADD_PROGRESS =
       """
       WITH gone AS (
         SELECT r.origin_id, count(*) AS shards, sum(r.length) AS bytes FROM remnant r
@@ -178,47 +179,49 @@ public final class DrainRepository {
   private final Database db;
 
   /// The position of the segment scan, by cause.
-  private final Map<String, Reached> reached = new HashMap<>();
+  private final Map<String, Cursor> cursors = new HashMap<>();
 
-  private @Nullable Counting counting;
+  private @Nullable RemainingQuery remainingQuery;
 
-  private record Reached(List<String> from, UUID writeId) {}
+  private record Cursor(List<String> sourceOriginIds, UUID writeId) {}
 
-  private record Counting(List<String> ids, Future<RowSet<Row>> left) {}
+  private record RemainingQuery(List<String> ids, Future<RowSet<Row>> remaining) {}
 
   public DrainRepository(Database db) {
     this.db = db;
   }
 
-  public Future<CatalogRegistryContract.Drains> list(ListDrains request) {
+  public Future<CatalogRegistryContract.DrainList> list(ListDrains request) {
     return db.query(LIST)
         .compose(rows -> {
           var ids = new ArrayList<String>();
           rows.forEach(row -> ids.add(row.getString("origin_id")));
-          return request.counted() && !ids.isEmpty()
-              ? left(ids).map(left -> read(rows, left))
-              : Future.succeededFuture(read(rows, null));
+          return request.countRemaining() && !ids.isEmpty()
+              ? countRemaining(ids).map(remaining -> toDrains(rows, remaining))
+              : Future.succeededFuture(toDrains(rows, null));
         });
   }
 
   /// Concurrent callers share one query.
-  private Future<RowSet<Row>> left(List<String> ids) {
-    var running = counting;
-    if (running != null && running.ids().equals(ids) && !running.left().isComplete()) {
-      return running.left();
+  private Future<RowSet<Row>> countRemaining(List<String> ids) {
+    var running = remainingQuery;
+    if (running != null && running.ids().equals(ids) && !running.remaining().isComplete()) {
+      return running.remaining();
     }
-    var begun = new Counting(ids, db.query(LEFT, (Object) ids.toArray(String[]::new)));
-    counting = begun;
-    return begun.left();
+    var query =
+        new RemainingQuery(ids, db.query(COUNT_REMAINING, (Object) ids.toArray(String[]::new)));
+    remainingQuery = query;
+    return query.remaining();
   }
 
-  private static CatalogRegistryContract.Drains read(RowSet<Row> rows, @Nullable RowSet<Row> left) {
+  private static CatalogRegistryContract.DrainList toDrains(
+      RowSet<Row> rows, @Nullable RowSet<Row> remaining) {
     var drains = new ArrayList<Drain>();
     for (var row : rows) {
       var id = row.getString("origin_id");
-      long segments = left == null ? -1 : 0;
+      long segments = remaining == null ? -1 : 0;
       long bytes = segments;
-      for (var count : left == null ? List.<Row>of() : left) {
+      for (var count : remaining == null ? List.<Row>of() : remaining) {
         if (count.getString(0).equals(id)) {
           segments = count.getLong(1);
           bytes = count.getLong(2);
@@ -235,38 +238,41 @@ public final class DrainRepository {
               row.getLong("moved_segments"),
               row.getLong("moved_bytes")));
     }
-    return new CatalogRegistryContract.Drains(drains);
+    return new CatalogRegistryContract.DrainList(drains);
   }
 
   /// The change log payload for a drain; a null `state` deletes it.
-  public record Saved(String originId, @Nullable String state, @Nullable String towards) {}
+  public record DrainSaved(
+      String originId,
+      @Nullable String state,
+      @JsonProperty("towards") @Nullable String targetOriginId) {}
 
-  public Future<CatalogRegistryContract.Drains> save(SaveDrain request) {
+  public Future<CatalogRegistryContract.DrainList> save(SaveDrain request) {
     var state = request.state();
     if (state != null && !STATES.contains(state)) {
       throw SqlIds.invalid("The drain state must be one of " + STATES.stream().sorted().toList());
     }
     var cause =
         request.originId().equals(CatalogRegistryContract.REBALANCE) ? "rebalance" : "drain";
-    return db.tx(
+    return db.inTransaction(
             tx -> {
-              var saved = new Saved(request.originId(), state, request.towards());
-              var tick = new ChangeSequencer();
-              tick.change("drain-saved", saved);
-              return replay(tx, saved, null)
+              var saved = new DrainSaved(request.originId(), state, request.targetOriginId());
+              var sequencer = new ChangeSequencer();
+              sequencer.addChange("drain-saved", saved);
+              return apply(tx, saved, null)
                   .compose(_ ->
                       Objects.equals(state, "running")
                           ? Future.succeededFuture()
                           : Database.run(tx, LOCK_QUEUED, cause)
-                              .compose(_ -> Database.run(tx, UNQUEUE, cause)))
-                  .compose(_ -> tick.take(tx));
+                              .compose(_ -> Database.run(tx, DEQUEUE, cause)))
+                  .compose(_ -> sequencer.append(tx));
             })
         .compose(_ -> list(new ListDrains(false)));
   }
 
   /// Writes the drain's state. Restarting a finished drain resets its counters; resuming a paused
   /// one does not.
-  public static Future<?> replay(SqlConnection tx, Saved saved, @Nullable OffsetDateTime at) {
+  public static Future<?> apply(SqlConnection tx, DrainSaved saved, @Nullable OffsetDateTime at) {
     return saved.state() == null
         ? Database.run(tx, "DELETE FROM origin_drain WHERE origin_id = $1", saved.originId())
         : Database.run(
@@ -281,89 +287,97 @@ public final class DrainRepository {
                 + " ELSE d.moved_bytes END",
             saved.originId(),
             saved.state(),
-            saved.towards(),
+            saved.targetOriginId(),
             at);
   }
 
   /// Enqueues the next page of moves. Segments that have an open task are skipped.
-  public Future<MovesOpened> open(OpenMoves request) {
+  public Future<MovesEnqueued> enqueueMoves(EnqueueMoves request) {
     requireMax(request.max());
     if (!CAUSES.contains(request.cause())) {
       throw SqlIds.invalid("The move cause must be one of " + CAUSES.stream().sorted().toList());
     }
-    var spots =
+    var candidates =
         new UnnestParameters(
             UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT, UnnestParameters.Type.BOOL);
-    request.spots().forEach(spot -> spots.add(spot.originId(), spot.domain(), spot.usable()));
-    var from = (Object) request.from().toArray(String[]::new);
-    var values = spots.values(from);
-    return open(request, values)
-        .compose(opened -> {
+    request
+        .candidates()
+        .forEach(candidate ->
+            candidates.add(candidate.originId(), candidate.domain(), candidate.writable()));
+    var sourceOriginIds = (Object) request.sourceOriginIds().toArray(String[]::new);
+    var values = candidates.values(sourceOriginIds);
+    return enqueueNextPage(request, values)
+        .compose(enqueued -> {
           // Restart from the beginning, since skipped segments may now have a free failure domain.
-          boolean again = opened == 0 && reached.remove(request.cause()) != null;
-          return again ? open(request, values) : Future.succeededFuture(opened);
+          boolean restart = enqueued == 0 && cursors.remove(request.cause()) != null;
+          return restart ? enqueueNextPage(request, values) : Future.succeededFuture(enqueued);
         })
-        .compose(opened ->
-            opened > 0
-                ? Future.succeededFuture(new MovesOpened(opened, 0))
-                : db.query(WAITING, values)
-                    .map(left -> new MovesOpened(0, left.iterator().next().getLong(0))));
+        .compose(enqueued ->
+            enqueued > 0
+                ? Future.succeededFuture(new MovesEnqueued(enqueued, 0))
+                : db.query(COUNT_WAITING, values)
+                    .map(
+                        remaining -> new MovesEnqueued(0, remaining.iterator().next().getLong(0))));
   }
 
   /// Continues after the last enqueued segment to avoid rescanning earlier ones for each page.
-  private Future<Long> open(OpenMoves request, @Nullable Object[] values) {
-    var last = reached.get(request.cause());
+  private Future<Long> enqueueNextPage(EnqueueMoves request, @Nullable Object[] values) {
+    var cursor = cursors.get(request.cause());
     var after =
-        last != null && last.from().equals(request.from()) ? last.writeId() : new UUID(0, 0);
-    return db.tx(tx ->
+        cursor != null && cursor.sourceOriginIds().equals(request.sourceOriginIds())
+            ? cursor.writeId()
+            : new UUID(0, 0);
+    return db.inTransaction(tx ->
             Database.run(
                 tx,
-                OPEN,
+                ENQUEUE,
                 values[0],
                 values[1],
                 values[2],
                 values[3],
                 request.cause(),
                 request.max(),
-                request.copies(),
+                request.minReplicas(),
                 after))
         .map(rows -> {
           var row = rows.iterator().next();
           var writeId = row.getUUID(1);
           if (writeId != null) {
-            reached.put(request.cause(), new Reached(request.from(), writeId));
+            cursors.put(request.cause(), new Cursor(request.sourceOriginIds(), writeId));
           }
           return row.getLong(0);
         });
   }
 
   private static void requireMax(int max) {
-    if (max < 1 || max > OPENED_MAX) {
-      throw SqlIds.invalid("max must be 1 to " + OPENED_MAX);
+    if (max < 1 || max > MAX_TASKS) {
+      throw SqlIds.invalid("max must be 1 to " + MAX_TASKS);
     }
   }
 
   /// Adds moved shards to the drain's counters, in the transaction that moved them.
-  public static Future<?> noteMoved(SqlConnection tx, long taskId, UUID writeId, List<UUID> old) {
-    return old.isEmpty()
+  public static Future<?> recordProgress(
+      SqlConnection tx, long taskId, UUID writeId, List<UUID> oldAttemptIds) {
+    return oldAttemptIds.isEmpty()
         ? Future.succeededFuture()
-        : Database.run(tx, MOVED, writeId, old.toArray(UUID[]::new), taskId);
+        : Database.run(tx, ADD_PROGRESS, writeId, oldAttemptIds.toArray(UUID[]::new), taskId);
   }
 
-  public Future<Usages> usage(CountUsage request) {
+  public Future<UsageList> countUsage(CountUsage request) {
     return db.query(USAGE)
         .map(rows -> {
-          var found = new ArrayList<OriginUsage>();
+          var usages = new ArrayList<OriginUsage>();
           for (var row : rows) {
-            found.add(
+            usages.add(
                 new OriginUsage(
-                    row.getString(0), new Usage(number(row, 1), number(row, 2), number(row, 3))));
+                    row.getString(0),
+                    new SpaceUsage(longOrZero(row, 1), longOrZero(row, 2), longOrZero(row, 3))));
           }
-          return new Usages(found);
+          return new UsageList(usages);
         });
   }
 
-  private static long number(Row row, int column) {
+  private static long longOrZero(Row row, int column) {
     var value = row.getLong(column);
     return value == null ? 0 : value;
   }

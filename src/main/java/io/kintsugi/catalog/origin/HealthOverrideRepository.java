@@ -1,8 +1,8 @@
 package io.kintsugi.catalog.origin;
 
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.ForcedWord;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.GetForcedHealth;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.GetHealthOverride;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.vertx.core.Future;
 import java.time.OffsetDateTime;
@@ -17,22 +17,22 @@ public final class HealthOverrideRepository {
     this.db = db;
   }
 
-  public Future<ForcedWord> get(GetForcedHealth request) {
+  public Future<HealthOverrideRow> get(GetHealthOverride request) {
     var id = request.originId();
     return db.query("SELECT state, until_when FROM forced_health WHERE origin_id = $1", id)
         .map(rows -> {
           if (rows.size() == 0) {
-            return new ForcedWord(id, null, null);
+            return new HealthOverrideRow(id, null, null);
           }
           var row = rows.iterator().next();
-          return new ForcedWord(id, row.getString(0), row.getOffsetDateTime(1).toInstant());
+          return new HealthOverrideRow(id, row.getString(0), row.getOffsetDateTime(1).toInstant());
         });
   }
 
-  public Future<EmptyResponse> save(ForcedWord word) {
-    var id = word.originId();
-    var state = word.state();
-    var until = word.until();
+  public Future<EmptyResponse> save(HealthOverrideRow override) {
+    var id = override.originId();
+    var state = override.state();
+    var until = override.until();
     var saved =
         state == null || until == null
             ? db.query("DELETE FROM forced_health WHERE origin_id = $1", id)

@@ -31,7 +31,7 @@ public final class OriginDefinitionRepository {
           + " LEFT JOIN origin_secret s USING (origin_id) ORDER BY origin_id";
 
   /// Deletes an origin's state but retains its row, so that the id is never reused.
-  private static final String FORGET =
+  private static final String REMOVE_ORIGIN =
       "WITH a AS (DELETE FROM origin_definition WHERE origin_id = $1),"
           + " b AS (DELETE FROM origin_secret WHERE origin_id = $1),"
           + " c AS (DELETE FROM origin_drain WHERE origin_id = $1),"
@@ -48,42 +48,46 @@ public final class OriginDefinitionRepository {
     this.db = db;
   }
 
-  public Future<CatalogRegistryContract.Definitions> list(ListDefinitions request) {
+  public Future<CatalogRegistryContract.DefinitionList> list(ListDefinitions request) {
     return db.query(LIST)
         .map(rows -> {
-          var found = new ArrayList<DefinitionRow>();
+          var definitions = new ArrayList<DefinitionRow>();
           for (var row : rows) {
-            found.add(new DefinitionRow(definition(row), row.getString("wrapped"), row.getLong(1)));
+            definitions.add(
+                new DefinitionRow(toDefinition(row), row.getString("wrapped"), row.getLong(1)));
           }
-          return new CatalogRegistryContract.Definitions(found);
+          return new CatalogRegistryContract.DefinitionList(definitions);
         });
   }
 
-  private static OriginDefinition definition(Row row) {
+  private static OriginDefinition toDefinition(Row row) {
     return JsonCodec.decode(row.getString(0), OriginDefinition.class);
   }
 
   public Future<DefinitionRow> save(SaveDefinition request) {
     var id = request.definition().id();
-    var json = JsonCodec.text(request.definition());
-    SqlIds.requireSound("definition", json);
-    return db.tx(tx ->
+    var json = JsonCodec.encodeToString(request.definition());
+    SqlIds.requireStorableJson("definition", json);
+    return db.inTransaction(tx ->
         Database.run(tx, "SELECT state FROM origin WHERE origin_id = $1 FOR SHARE", id)
             .compose(rows -> {
               if (rows.size() > 0 && rows.iterator().next().getString(0).equals("removed")) {
                 throw SqlIds.conflict(
-                    "origin", "Origin " + id + " was removed and its id cannot be reused. Choose another id.");
+                    "origin",
+                    "Origin "
+                        + id
+                        + " was removed and its id cannot be reused. Choose another id.");
               }
-              return replace(tx, id, json, request.replaces());
+              return compareAndSet(tx, id, json, request.expectedVersion());
             })
             .compose(rows -> {
               if (rows.size() == 0) {
-                return savedBefore(tx, request);
+                return findAlreadySaved(tx, request);
               }
               var saved = new DefinitionRow(request.definition(), null, version(rows));
-              var tick = new ChangeSequencer();
-              tick.change("origin-defined", saved);
-              return secrets(tx, request).compose(_ -> tick.take(tx)).map(_ -> saved);
+              var sequencer = new ChangeSequencer();
+              sequencer.addChange("origin-defined", saved);
+              return saveSecrets(tx, request).compose(_ -> sequencer.append(tx)).map(_ -> saved);
             }));
   }
 
@@ -91,9 +95,9 @@ public final class OriginDefinitionRepository {
     return rows.iterator().next().getLong(1);
   }
 
-  private static Future<RowSet<Row>> replace(
-      SqlConnection tx, String id, String json, long replaces) {
-    return replaces == 0
+  private static Future<RowSet<Row>> compareAndSet(
+      SqlConnection tx, String id, String json, long expectedVersion) {
+    return expectedVersion == 0
         ? Database.run(
             tx,
             "INSERT INTO origin_definition (origin_id, definition, version)"
@@ -108,11 +112,11 @@ public final class OriginDefinitionRepository {
                 + COLUMNS,
             id,
             json,
-            replaces);
+            expectedVersion);
   }
 
   /// Returns the stored definition if this request is a retry; otherwise fails with CONFLICT.
-  private static Future<DefinitionRow> savedBefore(SqlConnection tx, SaveDefinition request) {
+  private static Future<DefinitionRow> findAlreadySaved(SqlConnection tx, SaveDefinition request) {
     var id = request.definition().id();
     return Database.run(
             tx,
@@ -121,13 +125,13 @@ public final class OriginDefinitionRepository {
                 + " FROM origin_definition WHERE origin_id = $1 AND version = $2"
                 + " AND definition = $3::text::jsonb",
             id,
-            request.replaces() + 1,
-            JsonCodec.text(request.definition()))
+            request.expectedVersion() + 1,
+            JsonCodec.encodeToString(request.definition()))
         .map(rows -> {
           if (rows.size() == 0) {
             throw SqlIds.conflict(
                 "origin",
-                request.replaces() == 0
+                request.expectedVersion() == 0
                     ? "Origin " + id + " already exists"
                     : "Origin " + id + " was modified concurrently. Reload it and try again.");
           }
@@ -135,7 +139,7 @@ public final class OriginDefinitionRepository {
         });
   }
 
-  private static Future<?> secrets(SqlConnection tx, SaveDefinition request) {
+  private static Future<?> saveSecrets(SqlConnection tx, SaveDefinition request) {
     var id = request.definition().id();
     var wrapped = request.wrappedSecrets();
     return wrapped == null
@@ -155,24 +159,26 @@ public final class OriginDefinitionRepository {
             + " VALUES ($1, $2::text::jsonb, $3)"
             + " ON CONFLICT (origin_id) DO UPDATE SET definition = $2::text::jsonb, version = $3",
         row.definition().id(),
-        JsonCodec.text(row.definition()),
+        JsonCodec.encodeToString(row.definition()),
         row.version());
   }
 
   /// Removes an origin. Idempotent.
   public Future<OriginDropped> drop(DropOrigin request) {
     var id = request.originId();
-    return db.tx(tx ->
+    return db.inTransaction(tx ->
         // Serialize removals, so that two origins cannot each rely on the other's copies.
         Database.run(tx, "SELECT FROM origin ORDER BY origin_id FOR UPDATE")
             .compose(_ -> requireNoTree(tx, request))
-            .compose(_ -> Database.run(tx, DrainRepository.LEFT, (Object) new String[] {id}))
+            .compose(
+                _ -> Database.run(tx, DrainRepository.COUNT_REMAINING, (Object) new String[] {id}))
             .compose(rows -> {
               long segments = rows.size() == 0 ? 0 : rows.iterator().next().getLong(1);
               if (segments > 0 && !request.force()) {
                 throw new KintsugiException(
                     FailureCode.CONFLICT,
-                    "Cannot remove the origin: %d segments still have a shard on %s".formatted(segments, id),
+                    "Cannot remove the origin: %d segments still have a shard on %s"
+                        .formatted(segments, id),
                     Map.of(
                         "what",
                         "origin",
@@ -181,17 +187,17 @@ public final class OriginDefinitionRepository {
                         "hint",
                         "Drain the origin first, or set force=true if its data is lost."));
               }
-              var gone = new OriginOutageRepository.ListedOrigin(id);
-              var tick = new ChangeSequencer();
-              tick.change("origin-dropped", gone);
-              return drop(tx, gone)
-                  .compose(_ -> tick.take(tx))
+              var removed = new OriginOutageRepository.OriginChange(id);
+              var sequencer = new ChangeSequencer();
+              sequencer.addChange("origin-dropped", removed);
+              return drop(tx, removed)
+                  .compose(_ -> sequencer.append(tx))
                   .map(_ -> new OriginDropped(segments));
             }));
   }
 
   private static Future<?> requireNoTree(SqlConnection tx, DropOrigin request) {
-    return TreeRepository.on(tx, request.originId())
+    return TreeRepository.findNamesByOrigin(tx, request.originId())
         .map(names -> {
           if (!names.isEmpty() && !request.force()) {
             throw new KintsugiException(
@@ -208,7 +214,7 @@ public final class OriginDefinitionRepository {
         });
   }
 
-  public static Future<?> drop(SqlConnection tx, OriginOutageRepository.ListedOrigin gone) {
-    return Database.run(tx, FORGET, gone.originId());
+  public static Future<?> drop(SqlConnection tx, OriginOutageRepository.OriginChange removed) {
+    return Database.run(tx, REMOVE_ORIGIN, removed.originId());
   }
 }

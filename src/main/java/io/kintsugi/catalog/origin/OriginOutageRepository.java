@@ -5,13 +5,13 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.recovery.ChangeReplayer;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Absence;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Absences;
-import io.kintsugi.contract.catalog.CatalogOutageContract.DeclareLost;
-import io.kintsugi.contract.catalog.CatalogOutageContract.FindNeeded;
-import io.kintsugi.contract.catalog.CatalogOutageContract.ListAbsences;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Needed;
-import io.kintsugi.contract.catalog.CatalogOutageContract.NoteAbsences;
+import io.kintsugi.contract.catalog.CatalogOutageContract.FindNeededOrigins;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ListOutages;
+import io.kintsugi.contract.catalog.CatalogOutageContract.MarkLost;
+import io.kintsugi.contract.catalog.CatalogOutageContract.NeededOrigins;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
+import io.kintsugi.contract.catalog.CatalogOutageContract.OutageList;
+import io.kintsugi.contract.catalog.CatalogOutageContract.RecordOutages;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -25,20 +25,20 @@ import java.util.List;
 public final class OriginOutageRepository {
   /// SQL condition: location `l` is durable, and its origin `o` is ready and has the same
   /// incarnation.
-  public static final String VALID =
+  public static final String IS_VALID_LOCATION =
       "(l.state = 'landed' AND o.state = 'ready' AND o.incarnation = l.origin_incarnation)";
 
   private static final String LIST =
       "SELECT origin_id, since, declared, absent FROM origin_absence ORDER BY origin_id";
 
-  private static final String AWAY =
+  private static final String UPSERT_OUTAGES =
       """
       INSERT INTO origin_absence (origin_id, since, absent)
       SELECT * FROM unnest($1::text[], $2::timestamptz[], $3::bool[]) AS u(o, s, a) ORDER BY o
       ON CONFLICT (origin_id) DO UPDATE SET absent = excluded.absent
       """;
 
-  private static final String LOST =
+  private static final String MARK_LOST =
       """
       INSERT INTO origin_absence (origin_id, since, declared) VALUES ($1, $2, $3)
       ON CONFLICT (origin_id) DO UPDATE SET declared = $3
@@ -47,7 +47,7 @@ public final class OriginOutageRepository {
   /// Finds origins that have the only copy of a shard. If all copies are on the given origins, only
   /// the one that went down last counts, so that successive failures are not treated as
   /// simultaneous.
-  private static final String NEEDED =
+  private static final String FIND_NEEDED =
       """
       SELECT u.id FROM unnest($1::text[]) AS u(id) LEFT JOIN origin_absence a ON a.origin_id = u.id
        WHERE EXISTS (
@@ -55,7 +55,7 @@ public final class OriginOutageRepository {
           WHERE l.origin_id = u.id AND s.live AND\
       """
           + " "
-          + VALID
+          + IS_VALID_LOCATION
           + """
 
                 AND NOT EXISTS (
@@ -75,89 +75,92 @@ public final class OriginOutageRepository {
     this.db = db;
   }
 
-  public Future<Absences> list(ListAbsences request) {
-    return db.query(LIST).map(OriginOutageRepository::read);
+  public Future<OutageList> list(ListOutages request) {
+    return db.query(LIST).map(OriginOutageRepository::toOutages);
   }
 
-  public Future<Absences> note(NoteAbsences request) {
-    var grid =
+  public Future<OutageList> record(RecordOutages request) {
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.TEXT, UnnestParameters.Type.TIME, UnnestParameters.Type.BOOL);
-    for (var absence : request.away()) {
-      grid.add(absence.originId(), ChangeReplayer.time(absence.since()), absence.absent());
+    for (var outage : request.down()) {
+      params.add(outage.originId(), ChangeReplayer.toUtc(outage.since()), outage.out());
     }
-    var back = request.back();
-    return db.tx(tx ->
-        Database.run(tx, AWAY, grid.values())
+    var recovered = request.recovered();
+    return db.inTransaction(tx ->
+        Database.run(tx, UPSERT_OUTAGES, params.values())
             .compose(_ ->
                 Database.run(
                     tx,
                     "DELETE FROM origin_absence WHERE origin_id = ANY($1::text[])"
                         + " RETURNING origin_id, declared",
-                    (Object) back.toArray(String[]::new)))
-            .compose(gone -> noteFound(tx, gone)));
+                    (Object) recovered.toArray(String[]::new)))
+            .compose(endedOutages -> logRecoveries(tx, endedOutages)));
   }
 
   /// Ending an outage also clears its lost mark, which must be journaled.
-  private static Future<Absences> noteFound(SqlConnection tx, RowSet<Row> gone) {
-    var tick = new ChangeSequencer();
-    for (var row : gone) {
+  private static Future<OutageList> logRecoveries(SqlConnection tx, RowSet<Row> endedOutages) {
+    var sequencer = new ChangeSequencer();
+    for (var row : endedOutages) {
       if (row.getBoolean(1)) {
-        tick.change("origin-found", new ListedOrigin(row.getString(0)));
+        sequencer.addChange("origin-found", new OriginChange(row.getString(0)));
       }
     }
     return Database.run(tx, LIST)
-        .map(OriginOutageRepository::read)
-        .compose(now -> tick.isEmpty() ? Future.succeededFuture(now) : tick.take(tx).map(now));
+        .map(OriginOutageRepository::toOutages)
+        .compose(outages ->
+            sequencer.isEmpty()
+                ? Future.succeededFuture(outages)
+                : sequencer.append(tx).map(outages));
   }
 
   /// The payload of change log entries that only identify an origin.
-  public record ListedOrigin(String originId) {}
+  public record OriginChange(String originId) {}
 
-  public Future<Absences> declare(DeclareLost request) {
+  public Future<OutageList> markLost(MarkLost request) {
     SqlIds.requireText("origin", request.originId());
-    return db.tx(tx ->
-        declare(tx, request)
+    return db.inTransaction(tx ->
+        markLost(tx, request)
             .compose(_ -> Database.run(tx, LIST))
-            .map(OriginOutageRepository::read)
-            .compose(now -> {
-              var tick = new ChangeSequencer();
-              tick.change("origin-declared", request);
-              return tick.take(tx).map(now);
+            .map(OriginOutageRepository::toOutages)
+            .compose(outages -> {
+              var sequencer = new ChangeSequencer();
+              sequencer.addChange("origin-declared", request);
+              return sequencer.append(tx).map(outages);
             }));
   }
 
-  public static Future<?> declare(SqlClient client, DeclareLost declared) {
+  public static Future<?> markLost(SqlClient client, MarkLost request) {
     return Database.run(
-        client, LOST, declared.originId(), ChangeReplayer.time(declared.at()), declared.lost());
+        client, MARK_LOST, request.originId(), ChangeReplayer.toUtc(request.at()), request.lost());
   }
 
-  public static Future<?> found(SqlClient client, ListedOrigin origin) {
+  public static Future<?> deleteOutage(SqlClient client, OriginChange origin) {
     return Database.run(
         client, "DELETE FROM origin_absence WHERE origin_id = $1", origin.originId());
   }
 
-  public Future<Needed> needed(FindNeeded request) {
+  public Future<NeededOrigins> findNeeded(FindNeededOrigins request) {
     if (request.originIds().isEmpty()) {
-      return Future.succeededFuture(new Needed(List.of()));
+      return Future.succeededFuture(new NeededOrigins(List.of()));
     }
-    return db.query(NEEDED, (Object) request.originIds().toArray(String[]::new))
+    return db.query(FIND_NEEDED, (Object) request.originIds().toArray(String[]::new))
         .map(rows -> {
           var ids = new ArrayList<String>();
           rows.forEach(row -> ids.add(row.getString(0)));
-          return new Needed(ids);
+          return new NeededOrigins(ids);
         });
   }
 
-  private static Absences read(RowSet<Row> rows) {
-    var absences = new ArrayList<Absence>();
+  private static OutageList toOutages(RowSet<Row> rows) {
+    var outages = new ArrayList<Outage>();
     rows.forEach(row ->
-        absences.add(
-            new Absence(
+        outages.add(
+            new Outage(
                 row.getString(0),
                 row.getOffsetDateTime(1).toInstant(),
                 row.getBoolean(2),
                 row.getBoolean(3))));
-    return new Absences(absences);
+    return new OutageList(outages);
   }
 }

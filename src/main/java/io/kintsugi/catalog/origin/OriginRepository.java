@@ -33,7 +33,7 @@ public final class OriginRepository {
   /// is evaluated twice: with all shards, and without those that are damaged or marked lost.
   /// Origins that are only down count as available. The scan is skipped if there is no other outage
   /// and no open heal task.
-  private static final String LOST_WITH =
+  private static final String COUNT_DEPENDENT_SEGMENTS =
       """
       WITH shard AS (
         SELECT l.write_id, l.shard_index, s.k, l.origin_id <> $1 AS other,
@@ -49,7 +49,7 @@ public final class OriginRepository {
                                        OR EXISTS (SELECT FROM heal_task WHERE state = 'open')) AND\
       """
           + " "
-          + OriginOutageRepository.VALID
+          + OriginOutageRepository.IS_VALID_LOCATION
           + """
             OFFSET 0
           )
@@ -63,23 +63,23 @@ public final class OriginRepository {
 
   private final Database db;
   private final RuntimeEnvironment env;
-  private final CatalogFence guard;
+  private final CatalogFence fence;
 
-  public OriginRepository(Database db, RuntimeEnvironment env, CatalogFence guard) {
+  public OriginRepository(Database db, RuntimeEnvironment env, CatalogFence fence) {
     this.db = db;
     this.env = env;
-    this.guard = guard;
+    this.fence = fence;
   }
 
   /// Generates the cluster id if the database has none.
-  public Future<Void> found() {
+  public Future<Void> initializeCluster() {
     var hex = HexFormat.of();
     var id = hex.toHexDigits(env.random().nextLong()) + hex.toHexDigits(env.random().nextLong());
     return db.query("INSERT INTO cluster (cluster_id) VALUES ($1) ON CONFLICT DO NOTHING", id)
         .mapEmpty();
   }
 
-  public Future<Cluster> cluster(GetCluster request) {
+  public Future<Cluster> getCluster(GetCluster request) {
     return db.query("SELECT cluster_id, created, NOT written FROM cluster, clock")
         .map(rows -> {
           var row = rows.iterator().next();
@@ -87,7 +87,7 @@ public final class OriginRepository {
               row.getString(0),
               row.getOffsetDateTime(1).toInstant(),
               row.getBoolean(2),
-              guard.state().isFree() ? null : guard.state().code());
+              fence.state().isUnfenced() ? null : fence.state().code());
         });
   }
 
@@ -99,7 +99,7 @@ public final class OriginRepository {
                 + " ORDER BY origin_id")
         .map(rows -> {
           var origins = new ArrayList<OriginRow>();
-          rows.forEach(row -> origins.add(origin(row, row.getString("reason"))));
+          rows.forEach(row -> origins.add(toOrigin(row, row.getString("reason"))));
           return new CatalogOriginContract.OriginRows(origins);
         });
   }
@@ -108,17 +108,18 @@ public final class OriginRepository {
     if (!STATES.contains(request.state())) {
       throw SqlIds.invalid("The origin state must be new, ready or removed");
     }
-    return db.tx(tx ->
+    return db.inTransaction(tx ->
         Database.run(
                 tx,
                 "SELECT " + COLUMNS + " FROM origin WHERE origin_id = $1 FOR UPDATE",
                 request.originId())
             .compose(rows -> {
-              var now = rows.size() == 0 ? null : origin(rows.iterator().next());
-              return switch (Step.of(now, request)) {
-                case DONE -> Future.succeededFuture(now);
-                case WRITE -> requireSpared(tx, now, request).compose(_ -> write(tx, request));
-                case REFUSE ->
+              var current = rows.size() == 0 ? null : toOrigin(rows.iterator().next());
+              return switch (SaveAction.decide(current, request)) {
+                case UNCHANGED -> Future.succeededFuture(current);
+                case WRITE ->
+                    requireReplaceable(tx, current, request).compose(_ -> write(tx, request));
+                case REJECT ->
                     throw SqlIds.conflict(
                         "origin", "Origin " + request.originId() + " was modified concurrently");
               };
@@ -127,14 +128,14 @@ public final class OriginRepository {
 
   /// A new incarnation invalidates all shards on the origin. Rejects it if that would make objects
   /// unreadable, since the original disk may merely be unmounted.
-  private static Future<?> requireSpared(
-      SqlConnection tx, @Nullable OriginRow now, SaveOriginRow request) {
+  private static Future<?> requireReplaceable(
+      SqlConnection tx, @Nullable OriginRow current, SaveOriginRow request) {
     boolean replaced =
-        now != null
-            && now.state().equals("ready")
-            && !now.incarnation().equals(request.incarnation());
+        current != null
+            && current.state().equals("ready")
+            && !current.incarnation().equals(request.incarnation());
     return replaced
-        ? Database.run(tx, LOST_WITH, request.originId())
+        ? Database.run(tx, COUNT_DEPENDENT_SEGMENTS, request.originId())
             .map(rows -> {
               long segments = rows.iterator().next().getLong(0);
               if (segments > 0) {
@@ -148,29 +149,34 @@ public final class OriginRepository {
                         "segments",
                         Long.toString(segments),
                         "hint",
-                        "Check that the correct disks are mounted. If this disk is lost, remove the origin with force=true and add the new disk under another id."));
+                        "Check that the correct disks are mounted. If this disk is lost, remove the"
+                            + " origin with force=true and add the new disk under another id."));
               }
               return null;
             })
         : Future.succeededFuture();
   }
 
-  enum Step {
-    DONE,
+  enum SaveAction {
+    UNCHANGED,
     WRITE,
-    REFUSE;
+    REJECT;
 
-    static Step of(@Nullable OriginRow now, SaveOriginRow request) {
-      if (now == null) {
-        return request.replaces() == null ? WRITE : REFUSE;
+    static SaveAction decide(@Nullable OriginRow current, SaveOriginRow request) {
+      if (current == null) {
+        return request.expectedIncarnation() == null ? WRITE : REJECT;
       }
-      boolean sameIncarnation = now.incarnation().equals(request.incarnation());
-      if (sameIncarnation && now.state().equals(request.state())) {
-        return DONE;
+      boolean sameIncarnation = current.incarnation().equals(request.incarnation());
+      if (sameIncarnation && current.state().equals(request.state())) {
+        return UNCHANGED;
       }
-      boolean back = sameIncarnation && request.state().equals("new");
-      boolean removed = now.state().equals("removed");
-      return !removed && !back && now.incarnation().equals(request.replaces()) ? WRITE : REFUSE;
+      boolean revertsToNew = sameIncarnation && request.state().equals("new");
+      boolean removed = current.state().equals("removed");
+      return !removed
+              && !revertsToNew
+              && current.incarnation().equals(request.expectedIncarnation())
+          ? WRITE
+          : REJECT;
     }
   }
 
@@ -187,21 +193,23 @@ public final class OriginRepository {
             request.path(),
             request.state(),
             request.incarnation(),
-            request.replaces())
+            request.expectedIncarnation())
         .compose((RowSet<Row> rows) -> {
           if (rows.size() == 0) {
             throw new TransactionConflictException();
           }
-          var saved = origin(rows.iterator().next());
-          var tick = new ChangeSequencer();
-          tick.change("origin-saved", saved);
-          return release(tx, request).compose(_ -> tick.take(tx)).map(_ -> saved);
+          var saved = toOrigin(rows.iterator().next());
+          var sequencer = new ChangeSequencer();
+          sequencer.addChange("origin-saved", saved);
+          return resetSafeModeIfReplaced(tx, request)
+              .compose(_ -> sequencer.append(tx))
+              .map(_ -> saved);
         });
   }
 
   /// The verification history of the old disk does not apply to its replacement.
-  private static Future<?> release(SqlConnection tx, SaveOriginRow request) {
-    return request.incarnation().equals(request.replaces())
+  private static Future<?> resetSafeModeIfReplaced(SqlConnection tx, SaveOriginRow request) {
+    return request.incarnation().equals(request.expectedIncarnation())
         ? Future.succeededFuture()
         : Future.all(
             Database.run(tx, "DELETE FROM origin_brake WHERE origin_id = $1", request.originId()),
@@ -209,11 +217,11 @@ public final class OriginRepository {
                 tx, "DELETE FROM origin_verdict WHERE origin_id = $1", request.originId()));
   }
 
-  private static OriginRow origin(Row row) {
-    return origin(row, null);
+  private static OriginRow toOrigin(Row row) {
+    return toOrigin(row, null);
   }
 
-  private static OriginRow origin(Row row, @Nullable String braked) {
+  private static OriginRow toOrigin(Row row, @Nullable String safeModeReason) {
     return new OriginRow(
         row.getString("origin_id"),
         row.getString("kind"),
@@ -221,6 +229,6 @@ public final class OriginRepository {
         row.getString("state"),
         row.getString("incarnation"),
         row.getOffsetDateTime("created").toInstant(),
-        braked);
+        safeModeReason);
   }
 }

@@ -4,21 +4,21 @@ import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.contract.catalog.CatalogJournalContract.AdoptVersion;
-import io.kintsugi.contract.catalog.CatalogJournalContract.Adopted;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
+import io.kintsugi.contract.catalog.CatalogJournalContract.CatalogContents;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
-import io.kintsugi.contract.catalog.CatalogJournalContract.Contents;
-import io.kintsugi.contract.catalog.CatalogJournalContract.FindGapped;
-import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknown;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FindPacksWithGaps;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FindUnknownWrites;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
-import io.kintsugi.contract.catalog.CatalogJournalContract.Gapped;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ImportResult;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.PackFile;
+import io.kintsugi.contract.catalog.CatalogJournalContract.PacksWithGaps;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
-import io.kintsugi.contract.catalog.CatalogJournalContract.Replayed;
-import io.kintsugi.contract.catalog.CatalogJournalContract.Unknown;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayResult;
+import io.kintsugi.contract.catalog.CatalogJournalContract.UnknownWrites;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
@@ -31,21 +31,22 @@ import java.util.UUID;
 /// transaction and the change sequence number records the progress, so an interrupted rebuild can
 /// resume.
 public final class CatalogRebuildRepository {
-  public static final String SET_BUCKET_IDS =
+  public static final String RESET_BUCKET_SEQUENCE =
       "SELECT setval(pg_get_serial_sequence('bucket', 'bucket_id'), greatest("
           + "(SELECT coalesce(max(bucket_id), 0) FROM bucket),"
           + " (SELECT coalesce(max(bucket_id), 0) FROM version),"
           + " (SELECT coalesce(max(bucket_id), 0) FROM upload)) + 1, false)";
 
-  private static final String EMPTY =
+  private static final String TRUNCATE_TABLES =
       "TRUNCATE bucket, origin, policy, version, object, segment, location, upload, part, change,"
           + " write_session, refused_write, remnant, collected, origin_verdict, origin_absence,"
-          + " scan, scan_issue, coverage, pack_coverage, origin_definition, origin_drain, tree, tree_deed, unreferenced, heal_task, heal_damage,"
-          + " heal_request, heal_request_task RESTART IDENTITY CASCADE";
+          + " scan, scan_issue, coverage, pack_coverage, origin_definition, origin_drain, tree,"
+          + " tree_deed, unreferenced, heal_task, heal_damage, heal_request, heal_request_task"
+          + " RESTART IDENTITY CASCADE";
 
   /// Safe mode survives a rebuild, but sample numbers restart. Lowers the stored sample number so
   /// that new samples count as later.
-  public static final String SET_BRAKES =
+  public static final String REBASE_SAFE_MODE =
       "UPDATE origin_brake b SET verdict = least(b.verdict, (SELECT coalesce(max(number), 0)"
           + " FROM origin_verdict v WHERE v.origin_id = b.origin_id))";
 
@@ -60,7 +61,7 @@ public final class CatalogRebuildRepository {
       ON CONFLICT (session_id) DO UPDATE SET closed = coalesce(write_session.closed, now())
       """;
 
-  private static final String MISSED =
+  private static final String ENQUEUE_MISSED_SHARDS =
       """
       WITH missed AS (
         SELECT s.write_id, s.m - count(*) AS redundancy
@@ -79,14 +80,14 @@ public final class CatalogRebuildRepository {
       """;
 
   /// After an accepted gap, the journal restarts with a snapshot.
-  private static final String FORGET_BEFORE_GAP =
+  private static final String TRUNCATE_BEFORE_GAP =
       """
       DELETE FROM change WHERE seq < (
         SELECT max(seq) FROM (SELECT seq, lag(seq) OVER (ORDER BY seq) AS before FROM change) c
          WHERE seq > before + 1)
       """;
 
-  private static final String UNKNOWN =
+  private static final String FIND_UNKNOWN_WRITES =
       """
       SELECT u.id FROM (SELECT id, replace(id::text, '-', '') AS hex FROM unnest($1::uuid[]) i(id)) u
        WHERE NOT EXISTS (SELECT FROM segment s WHERE s.write_id = u.id)
@@ -97,118 +98,125 @@ public final class CatalogRebuildRepository {
       """;
 
   /// Pack records are contiguous and padded to multiples of 64 bytes.
-  private static final String FILLED =
+  private static final String REFERENCED_PACK_BYTES =
       "SELECT container, sum((length + 63) / 64 * 64)::bigint FROM location"
           + " WHERE origin_id = $1 AND container = ANY($2::text[]) GROUP BY container";
 
-  private static final List<String> COUNTED =
+  private static final List<String> COUNTED_TABLES =
       List.of("bucket", "object", "version", "segment", "location", "part", "policy", "origin");
 
   private final Database db;
-  private final CatalogFence guard;
-  private final ChangeLogRepository changes;
+  private final CatalogFence fence;
+  private final ChangeLogRepository changeLog;
 
-  public CatalogRebuildRepository(Database db, CatalogFence guard, ChangeLogRepository changes) {
+  public CatalogRebuildRepository(Database db, CatalogFence fence, ChangeLogRepository changeLog) {
     this.db = db;
-    this.guard = guard;
-    this.changes = changes;
+    this.fence = fence;
+    this.changeLog = changeLog;
   }
 
   public Future<JournalState> begin(BeginRebuild request) {
-    guard.requireHeld();
-    return db.tx(tx ->
+    fence.requireFenced();
+    return db.inTransaction(tx ->
             Database.run(tx, "INSERT INTO rebuild DEFAULT VALUES ON CONFLICT DO NOTHING")
-                .compose(_ -> request.fromEmpty() ? empty(tx) : Future.succeededFuture()))
-        .compose(_ -> changes.state(new GetJournalState()));
+                .compose(_ -> request.fromEmpty() ? truncate(tx) : Future.succeededFuture()))
+        .compose(_ -> changeLog.getState(new GetJournalState()));
   }
 
-  private static Future<?> empty(SqlConnection tx) {
-    return Database.run(tx, EMPTY)
+  private static Future<?> truncate(SqlConnection tx) {
+    return Database.run(tx, TRUNCATE_TABLES)
         .compose(_ -> Database.run(tx, "UPDATE clock SET seq = 0, written = false"))
-        .compose(_ -> Database.run(tx, SET_BRAKES));
+        .compose(_ -> Database.run(tx, REBASE_SAFE_MODE));
   }
 
-  public Future<Replayed> replay(ReplayChanges request) {
-    guard.requireHeld();
-    return db.tx(tx ->
+  public Future<ReplayResult> replay(ReplayChanges request) {
+    fence.requireFenced();
+    return db.inTransaction(tx ->
         Database.run(tx, "SELECT seq FROM clock FOR UPDATE")
             .compose(rows -> {
-              long base = rows.iterator().next().getLong(0);
-              var left = request.changes().stream().filter(c -> c.seq() > base).toList();
-              requireNoGap(base, left, request.acceptGap());
-              return left.isEmpty()
-                  ? Future.succeededFuture(new Replayed(base))
-                  : new ChangeReplayer(tx).apply(left).map(_ -> new Replayed(left.getLast().seq()));
+              long lastSeq = rows.iterator().next().getLong(0);
+              var unapplied = request.changes().stream().filter(c -> c.seq() > lastSeq).toList();
+              requireNoGap(lastSeq, unapplied, request.acceptGap());
+              return unapplied.isEmpty()
+                  ? Future.succeededFuture(new ReplayResult(lastSeq))
+                  : new ChangeReplayer(tx)
+                      .apply(unapplied)
+                      .map(_ -> new ReplayResult(unapplied.getLast().seq()));
             }));
   }
 
-  private static void requireNoGap(long base, List<Change> changes, boolean accept) {
-    long before = base;
+  private static void requireNoGap(long lastSeq, List<Change> changes, boolean acceptGap) {
+    long previousSeq = lastSeq;
     for (var change : changes) {
-      if (change.seq() <= before || (change.seq() > before + 1 && !accept)) {
+      if (change.seq() <= previousSeq || (change.seq() > previousSeq + 1 && !acceptGap)) {
         throw SqlIds.conflict(
-            "gap", "Cannot replay the journal: change " + before + " is followed by " + change.seq() + ", so changes are missing");
+            "gap",
+            "Cannot replay the journal: change "
+                + previousSeq
+                + " is followed by "
+                + change.seq()
+                + ", so changes are missing");
       }
-      before = change.seq();
+      previousSeq = change.seq();
     }
   }
 
-  public Future<Unknown> unknown(FindUnknown request) {
+  public Future<UnknownWrites> findUnknownWrites(FindUnknownWrites request) {
     var ids = request.writeIds().stream().map(SqlIds::uuid).toArray(UUID[]::new);
-    return db.query(UNKNOWN, (Object) ids)
+    return db.query(FIND_UNKNOWN_WRITES, (Object) ids)
         .map(rows -> {
           var unknown = new ArrayList<String>();
           rows.forEach(row -> unknown.add(SqlIds.hex(row.getUUID(0))));
-          return new Unknown(unknown);
+          return new UnknownWrites(unknown);
         });
   }
 
-  public Future<Gapped> gapped(FindGapped request) {
+  public Future<PacksWithGaps> findPacksWithGaps(FindPacksWithGaps request) {
     var names = request.packs().stream().map(PackFile::pack).toArray(String[]::new);
-    return db.query(FILLED, request.originId(), names)
+    return db.query(REFERENCED_PACK_BYTES, request.originId(), names)
         .map(rows -> {
-          Map<String, Long> filled = new HashMap<>();
-          rows.forEach(row -> filled.put(row.getString(0), row.getLong(1)));
-          return new Gapped(
+          Map<String, Long> referencedBytes = new HashMap<>();
+          rows.forEach(row -> referencedBytes.put(row.getString(0), row.getLong(1)));
+          return new PacksWithGaps(
               request.packs().stream()
-                  .filter(pack -> filled.getOrDefault(pack.pack(), 0L) != pack.sizeBytes())
+                  .filter(pack -> referencedBytes.getOrDefault(pack.pack(), 0L) != pack.sizeBytes())
                   .map(PackFile::pack)
                   .toList());
         });
   }
 
-  public Future<Adopted> adopt(AdoptVersion request) {
-    guard.requireHeld();
-    return db.tx(tx -> new UnjournaledVersionImporter(tx, request).run());
+  public Future<ImportResult> importVersion(ImportVersion request) {
+    fence.requireFenced();
+    return db.inTransaction(tx -> new UnjournaledVersionImporter(tx, request).run());
   }
 
-  public Future<Contents> finish(FinishRebuild request) {
-    guard.requireHeld();
-    return db.tx(tx ->
+  public Future<CatalogContents> finish(FinishRebuild request) {
+    fence.requireFenced();
+    return db.inTransaction(tx ->
             Future.all(
                 Database.run(tx, CLOSE_SESSIONS),
-                Database.run(tx, MISSED),
-                Database.run(tx, SET_BUCKET_IDS),
-                Database.run(tx, FORGET_BEFORE_GAP),
+                Database.run(tx, ENQUEUE_MISSED_SHARDS),
+                Database.run(tx, RESET_BUCKET_SEQUENCE),
+                Database.run(tx, TRUNCATE_BEFORE_GAP),
                 Database.run(tx, "DELETE FROM rebuild")))
         .compose(_ -> db.query("ANALYZE version, object, segment, location"))
-        .compose(_ -> contents());
+        .compose(_ -> countContents());
   }
 
-  private Future<Contents> contents() {
+  private Future<CatalogContents> countContents() {
     Map<String, Long> counts = new HashMap<>();
-    Future<?> counting = Future.succeededFuture();
-    for (var table : COUNTED) {
-      counting =
-          counting
+    Future<?> chain = Future.succeededFuture();
+    for (var table : COUNTED_TABLES) {
+      chain =
+          chain
               .compose(_ -> db.query("SELECT count(*) FROM " + table))
               .onSuccess(rows -> counts.put(plural(table), rows.iterator().next().getLong(0)));
     }
-    return counting
+    return chain
         .compose(_ -> db.query("SELECT count(*) FROM upload WHERE state = 'open'"))
         .onSuccess(rows -> counts.put("open_uploads", rows.iterator().next().getLong(0)))
-        .compose(_ -> changes.state(new GetJournalState()))
-        .map(state -> new Contents(state.seq(), counts));
+        .compose(_ -> changeLog.getState(new GetJournalState()))
+        .map(state -> new CatalogContents(state.seq(), counts));
   }
 
   private static String plural(String table) {

@@ -18,7 +18,7 @@ import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
-import io.kintsugi.catalog.recovery.VersionReplayer.Newcomer;
+import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
@@ -28,12 +28,12 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
-import io.kintsugi.contract.catalog.CatalogOutageContract.DeclareLost;
+import io.kintsugi.contract.catalog.CatalogOutageContract.MarkLost;
 import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
@@ -56,7 +56,7 @@ import org.jspecify.annotations.Nullable;
 public final class ChangeReplayer {
   /// Marks dead the segments of the versions or parts in the preceding CTE. The lookup is split as
   /// in [MultipartCompleter#REASSIGN_SEGMENTS].
-  public static final String BURY =
+  public static final String MARK_SEGMENTS_DEAD =
       " UPDATE segment s SET live = false, died = f.at FROM ("
           + "SELECT o.write_id, died.at FROM died"
           + " JOIN segment o ON o.write_id = died.id AND o.owner_id = died.id"
@@ -66,7 +66,7 @@ public final class ChangeReplayer {
 
   /// Clears the verification history of a replaced disk. Safe mode entered after the change belongs
   /// to the new disk and is retained.
-  private static final String RELEASE =
+  private static final String RESET_SAFE_MODE_IF_REPLACED =
       "WITH replaced AS (SELECT FROM origin WHERE origin_id = $1 AND incarnation <> $2),"
           + " v AS (DELETE FROM origin_verdict WHERE origin_id = $1"
           + " AND EXISTS (SELECT FROM replaced))"
@@ -81,128 +81,138 @@ public final class ChangeReplayer {
 
   /// Applies changes, which must be ascending and newer than the catalog's last change.
   Future<Void> apply(List<Change> changes) {
-    Future<Void> done = Future.succeededFuture();
-    boolean written = false;
-    for (var run : runs(changes)) {
-      var kind = run.getFirst().kind();
-      written |= kind.equals("object-committed") || kind.equals("part-committed");
-      done =
-          done.compose(_ ->
+    Future<Void> chain = Future.succeededFuture();
+    boolean dataWritten = false;
+    for (var batch : toBatches(changes)) {
+      var kind = batch.getFirst().kind();
+      dataWritten |= kind.equals("object-committed") || kind.equals("part-committed");
+      chain =
+          chain.compose(_ ->
               kind.equals("object-committed")
-                  ? new ObjectCommitReplayer(tx, run).apply()
-                  : applyOne(run.getFirst()).mapEmpty());
+                  ? new ObjectCommitReplayer(tx, batch).apply()
+                  : applyOne(batch.getFirst()).mapEmpty());
     }
-    boolean bytes = written;
-    return done.compose(_ -> note(changes, bytes)).mapEmpty();
+    boolean anyDataWritten = dataWritten;
+    return chain.compose(_ -> appendToLog(changes, anyDataWritten)).mapEmpty();
   }
 
   /// Groups consecutive commits of distinct keys. Every other change forms its own batch.
-  private static List<List<Change>> runs(List<Change> changes) {
-    var runs = new ArrayList<List<Change>>();
+  private static List<List<Change>> toBatches(List<Change> changes) {
+    var batches = new ArrayList<List<Change>>();
     Set<String> keys = new HashSet<>();
     for (var change : changes) {
-      boolean object = change.kind().equals("object-committed");
-      var key = object ? key(change) : "";
-      boolean joins =
-          object
-              && !runs.isEmpty()
-              && runs.getLast().getFirst().kind().equals("object-committed")
+      boolean isCommit = change.kind().equals("object-committed");
+      var key = isCommit ? objectKey(change) : "";
+      boolean fitsBatch =
+          isCommit
+              && !batches.isEmpty()
+              && batches.getLast().getFirst().kind().equals("object-committed")
               && !keys.contains(key);
-      if (!joins) {
-        runs.add(new ArrayList<>());
+      if (!fitsBatch) {
+        batches.add(new ArrayList<>());
         keys.clear();
       }
       keys.add(key);
-      runs.getLast().add(change);
+      batches.getLast().add(change);
     }
-    return runs;
+    return batches;
   }
 
-  private static String key(Change change) {
-    var entry = JsonCodec.decode(change.bodyJson(), CommitTransaction.Entered.class);
+  private static String objectKey(Change change) {
+    var entry = JsonCodec.decode(change.bodyJson(), CommitTransaction.ObjectCommitted.class);
     return entry.bucket() + "/" + entry.key();
   }
 
-  private Future<?> note(List<Change> changes, boolean written) {
-    var grid =
+  private Future<?> appendToLog(List<Change> changes, boolean dataWritten) {
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.LONG,
             UnnestParameters.Type.TEXT,
             UnnestParameters.Type.TEXT,
             UnnestParameters.Type.TIME);
-    changes.forEach(change -> grid.add(change.seq(), change.kind(), change.bodyJson(), at(change)));
+    changes.forEach(
+        change -> params.add(change.seq(), change.kind(), change.bodyJson(), timeOf(change)));
     return Database.run(
             tx,
             "INSERT INTO change (seq, kind, body, at) SELECT s, k, b::json, t FROM unnest("
                 + "$1::bigint[], $2::text[], $3::text[], $4::timestamptz[]) AS u(s, k, b, t)",
-            grid.values())
+            params.values())
         .compose(_ ->
             Database.run(
                 tx,
                 "UPDATE clock SET seq = $1, written = written OR $2",
                 changes.getLast().seq(),
-                written));
+                dataWritten));
   }
 
-  static OffsetDateTime at(Change change) {
-    return time(change.at());
+  static OffsetDateTime timeOf(Change change) {
+    return toUtc(change.at());
   }
 
-  public static OffsetDateTime time(Instant instant) {
+  public static OffsetDateTime toUtc(Instant instant) {
     return instant.atOffset(ZoneOffset.UTC);
   }
 
   private Future<?> applyOne(Change change) {
     return switch (change.kind()) {
-      case "bucket-created" -> bucketCreated(read(change, BucketRepository.Noted.class));
-      case "bucket-changed" -> bucketChanged(read(change, BucketRepository.Noted.class));
+      case "bucket-created" -> createBucket(decode(change, BucketRepository.BucketChange.class));
+      case "bucket-changed" -> updateBucket(decode(change, BucketRepository.BucketChange.class));
       case "bucket-deleted" ->
-          run("DELETE FROM bucket WHERE name = $1", read(change, DeleteBucket.class).name());
-      case "marker-set" -> markerSet(change, read(change, DeletePlan.MarkerSet.class));
-      case "object-deleted" -> objectDeleted(change, read(change, FindObject.class));
-      case "upload-created" -> uploadCreated(read(change, Upload.class));
+          run("DELETE FROM bucket WHERE name = $1", decode(change, DeleteBucket.class).name());
+      case "marker-set" ->
+          addDeleteMarker(change, decode(change, DeletePlan.DeleteMarkerAdded.class));
+      case "object-deleted" -> deleteVersion(change, decode(change, FindObject.class));
+      case "upload-created" -> createUpload(decode(change, Upload.class));
       case "part-committed" ->
-          new UploadReplayer(tx, change).partCommitted(read(change, CommitPart.class));
+          new UploadReplayer(tx, change).commitPart(decode(change, CommitPart.class));
       case "upload-completed" ->
           new UploadReplayer(tx, change)
-              .completed(read(change, MultipartCompleter.Completed.class));
+              .complete(decode(change, MultipartCompleter.UploadCompleted.class));
       case "upload-aborted" ->
-          new UploadReplayer(tx, change).aborted(read(change, AbortUpload.class));
+          new UploadReplayer(tx, change).abort(decode(change, AbortUpload.class));
       case "writes-refused" ->
-          CommitTransaction.refuse(
-              tx, read(change, CommitTransaction.RefusedWrites.class).versionIds());
-      case "writes-settled" -> settled(change, read(change, WriteSessionRepository.Settled.class));
-      case "shards-moved" -> ShardLocationUpdater.replay(tx, read(change, MoveShards.class));
-      case "shards-trimmed" -> ExcessReplicaRepository.replay(tx, read(change, TrimShards.class));
+          CommitTransaction.recordRejected(
+              tx, decode(change, CommitTransaction.WritesRejected.class).versionIds());
+      case "writes-settled" ->
+          advanceSession(change, decode(change, WriteSessionRepository.SessionAdvanced.class));
+      case "shards-moved" -> ShardLocationUpdater.replay(tx, decode(change, MoveShards.class));
+      case "shards-trimmed" -> ExcessReplicaRepository.replay(tx, decode(change, TrimShards.class));
       case "segment-relaid" ->
           RestripeRepository.replay(
-              tx, read(change, RestripeRepository.SegmentRelaid.class), at(change));
-      case "origin-declared" -> OriginOutageRepository.declare(tx, read(change, DeclareLost.class));
+              tx, decode(change, RestripeRepository.SegmentRestriped.class), timeOf(change));
+      case "origin-declared" -> OriginOutageRepository.markLost(tx, decode(change, MarkLost.class));
       case "origin-found" ->
-          OriginOutageRepository.found(tx, read(change, OriginOutageRepository.ListedOrigin.class));
-      case "origin-saved" -> originSaved(change, read(change, OriginRow.class));
+          OriginOutageRepository.deleteOutage(
+              tx, decode(change, OriginOutageRepository.OriginChange.class));
+      case "origin-saved" -> saveOrigin(change, decode(change, OriginRow.class));
       case "origin-defined" ->
-          OriginDefinitionRepository.replay(tx, read(change, DefinitionRow.class));
+          OriginDefinitionRepository.replay(tx, decode(change, DefinitionRow.class));
       case "origin-dropped" ->
           OriginDefinitionRepository.drop(
-              tx, read(change, OriginOutageRepository.ListedOrigin.class));
+              tx, decode(change, OriginOutageRepository.OriginChange.class));
       case "drain-saved" ->
-          DrainRepository.replay(tx, read(change, DrainRepository.Saved.class), at(change));
-      case "tree-saved" -> TreeRepository.replay(tx, read(change, Tree.class));
-      case "tree-dropped" -> TreeRepository.drop(tx, read(change, DropTree.class));
-      case "deed-kept" -> WriteIntentRepository.replay(tx, read(change, Deed.class));
+          DrainRepository.apply(
+              tx, decode(change, DrainRepository.DrainSaved.class), timeOf(change));
+      case "tree-saved" -> TreeRepository.replay(tx, decode(change, Tree.class));
+      case "tree-dropped" -> TreeRepository.drop(tx, decode(change, DropTree.class));
+      case "deed-kept" -> WriteIntentRepository.replay(tx, decode(change, WriteIntent.class));
       case "deed-ended" ->
-          WriteIntentRepository.end(tx, read(change, WriteIntentRepository.Ended.class));
-      case "policy-saved" -> policySaved(read(change, PolicyRow.class));
+          WriteIntentRepository.replayCompletion(
+              tx, decode(change, WriteIntentRepository.IntentCompleted.class));
+      case "policy-saved" -> savePolicy(decode(change, PolicyRow.class));
       default ->
           Future.failedFuture(
               SqlIds.conflict(
                   "change",
-                  "Cannot replay change " + change.seq() + ": unknown kind " + change.kind() + ". Use a newer version of Kintsugi."));
+                  "Cannot replay change "
+                      + change.seq()
+                      + ": unknown kind "
+                      + change.kind()
+                      + ". Use a newer version of Kintsugi."));
     };
   }
 
-  private static <T> T read(Change change, Class<T> type) {
+  private static <T> T decode(Change change, Class<T> type) {
     return JsonCodec.decode(change.bodyJson(), type);
   }
 
@@ -210,7 +220,7 @@ public final class ChangeReplayer {
     return Database.run(tx, sql, values);
   }
 
-  private Future<?> bucketCreated(BucketRepository.Noted bucket) {
+  private Future<?> createBucket(BucketRepository.BucketChange bucket) {
     return run(
         "INSERT INTO bucket (name, k, m, class, strategy, on_shortage, region, created, version,"
             + " versioning)"
@@ -227,7 +237,7 @@ public final class ChangeReplayer {
         bucket.versioning());
   }
 
-  private Future<?> bucketChanged(BucketRepository.Noted bucket) {
+  private Future<?> updateBucket(BucketRepository.BucketChange bucket) {
     return run(
         "UPDATE bucket SET k = $2, m = $3, class = $4, strategy = $5, on_shortage = $6,"
             + " version = $7, versioning = $8 WHERE name = $1",
@@ -241,12 +251,12 @@ public final class ChangeReplayer {
         bucket.versioning());
   }
 
-  private Future<?> markerSet(Change change, DeletePlan.MarkerSet marker) {
+  private Future<?> addDeleteMarker(Change change, DeletePlan.DeleteMarkerAdded marker) {
     var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), marker.created());
     return new VersionReplayer()
         .add(
             change,
-            new Newcomer(
+            new ReplayedVersion(
                 marker.bucket(),
                 marker.key(),
                 marker.versionId(),
@@ -255,12 +265,12 @@ public final class ChangeReplayer {
                 List.of(),
                 true,
                 marker.nullVersion(),
-                marker.died()))
+                marker.deletedVersionIds()))
         .apply(tx);
   }
 
   /// If the version was current, promotes the newest remaining version of its key.
-  private Future<?> objectDeleted(Change change, FindObject object) {
+  private Future<?> deleteVersion(Change change, FindObject object) {
     var versionId = SqlIds.uuid(String.valueOf(object.versionId()));
     return run(
             "UPDATE version SET died_at = $2, past = false WHERE version_id = $1",
@@ -268,9 +278,9 @@ public final class ChangeReplayer {
             change.seq())
         .compose(_ ->
             run(
-                "WITH died AS (SELECT $1::uuid AS id, $2::timestamptz AS at)" + BURY,
+                "WITH died AS (SELECT $1::uuid AS id, $2::timestamptz AS at)" + MARK_SEGMENTS_DEAD,
                 versionId,
-                at(change)))
+                timeOf(change)))
         .compose(_ ->
             run(
                 "SELECT bucket_id FROM object WHERE version_id = $1 AND key = $2"
@@ -288,7 +298,7 @@ public final class ChangeReplayer {
                     new UUID[] {versionId}));
   }
 
-  private Future<?> uploadCreated(Upload upload) {
+  private Future<?> createUpload(Upload upload) {
     return run(
         "INSERT INTO upload (upload_id, bucket_id, key, content_type, headers, metadata, created)"
             + " SELECT $1, bucket_id, $3, $4, $5::text::jsonb, $6::text::jsonb, $7"
@@ -297,12 +307,12 @@ public final class ChangeReplayer {
         upload.bucket(),
         upload.key(),
         upload.info().contentType(),
-        ChangeSequencer.canonical(upload.info().headers()),
-        ChangeSequencer.canonical(upload.info().metadata()),
+        ChangeSequencer.toSortedJson(upload.info().headers()),
+        ChangeSequencer.toSortedJson(upload.info().metadata()),
         upload.created().atOffset(ZoneOffset.UTC));
   }
 
-  private Future<?> settled(Change change, WriteSessionRepository.Settled session) {
+  private Future<?> advanceSession(Change change, WriteSessionRepository.SessionAdvanced session) {
     return run(
             "INSERT INTO write_session (session_id, holder, low_water, lease_until, closed)"
                 + " VALUES ($1, 'before the rebuild', $2, $3::timestamptz,"
@@ -311,15 +321,18 @@ public final class ChangeReplayer {
                 + " low_water = greatest(write_session.low_water, excluded.low_water),"
                 + " closed = coalesce(write_session.closed, excluded.closed)",
             session.sessionId(),
-            session.lowWater(),
-            at(change),
+            session.lowWatermark(),
+            timeOf(change),
             session.closed())
         .compose(_ ->
-            run(WriteSessionRepository.FORGET_REFUSED, session.sessionId(), session.lowWater()));
+            run(
+                WriteSessionRepository.PURGE_REJECTED_WRITES,
+                session.sessionId(),
+                session.lowWatermark()));
   }
 
-  private Future<?> originSaved(Change change, OriginRow origin) {
-    return run(RELEASE, origin.originId(), origin.incarnation(), at(change))
+  private Future<?> saveOrigin(Change change, OriginRow origin) {
+    return run(RESET_SAFE_MODE_IF_REPLACED, origin.originId(), origin.incarnation(), timeOf(change))
         .compose(_ ->
             run(
                 "INSERT INTO origin (origin_id, kind, path, state, incarnation, created)"
@@ -333,7 +346,7 @@ public final class ChangeReplayer {
                 origin.created().atOffset(ZoneOffset.UTC)));
   }
 
-  private Future<?> policySaved(PolicyRow policy) {
+  private Future<?> savePolicy(PolicyRow policy) {
     return run(
         "INSERT INTO policy (name, json, version) VALUES ($1, $2, $3)"
             + " ON CONFLICT (name) DO UPDATE SET json = $2, version = $3",

@@ -4,7 +4,7 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.CommitTransaction;
 import io.kintsugi.catalog.object.SegmentCommitTimes;
 import io.kintsugi.catalog.object.SegmentRowMapper;
-import io.kintsugi.catalog.recovery.VersionReplayer.Newcomer;
+import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
@@ -24,10 +24,10 @@ final class ObjectCommitReplayer {
   }
 
   private void add(Change change) {
-    var entry = JsonCodec.decode(change.bodyJson(), CommitTransaction.Entered.class);
+    var entry = JsonCodec.decode(change.bodyJson(), CommitTransaction.ObjectCommitted.class);
     versions.add(
         change,
-        new Newcomer(
+        new ReplayedVersion(
             entry.bucket(),
             entry.key(),
             entry.versionId(),
@@ -36,16 +36,16 @@ final class ObjectCommitReplayer {
             List.of(),
             false,
             entry.nullVersion(),
-            entry.died()));
+            entry.deletedVersionIds()));
     segments.add(SqlIds.uuid(entry.versionId()), entry.segments());
-    times.add(entry.segments(), ChangeReplayer.at(change));
+    times.add(entry.segments(), ChangeReplayer.timeOf(change));
   }
 
   Future<Void> apply() {
     return versions
         .apply(tx)
         .compose(_ -> segments.insert(tx))
-        .compose(_ -> times.set(tx))
+        .compose(_ -> times.apply(tx))
         .mapEmpty();
   }
 }

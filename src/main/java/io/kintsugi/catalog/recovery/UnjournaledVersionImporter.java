@@ -3,14 +3,14 @@ package io.kintsugi.catalog.recovery;
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.catalog.object.CommitDecision.Head;
-import io.kintsugi.catalog.object.CommitTransaction.Entered;
+import io.kintsugi.catalog.object.CommitDecision.VersionRef;
+import io.kintsugi.catalog.object.CommitTransaction.ObjectCommitted;
 import io.kintsugi.catalog.object.ObjectRowMapper;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
-import io.kintsugi.contract.catalog.CatalogJournalContract.AdoptVersion;
-import io.kintsugi.contract.catalog.CatalogJournalContract.Adopted;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ImportResult;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 final class UnjournaledVersionImporter {
   /// Checks whether bucket `$1` was created or key `$2` was changed after `$3`. Restriping a
   /// segment does not count as a change.
-  private static final String LATER =
+  private static final String FIND_LATER_CHANGE =
       """
       SELECT 1 FROM bucket WHERE bucket_id = $1 AND created > $3
       UNION ALL
@@ -43,72 +43,80 @@ final class UnjournaledVersionImporter {
       """;
 
   private final SqlConnection tx;
-  private final AdoptVersion version;
+  private final ImportVersion version;
   private final BucketKey key;
 
-  UnjournaledVersionImporter(SqlConnection tx, AdoptVersion version) {
+  UnjournaledVersionImporter(SqlConnection tx, ImportVersion version) {
     this.tx = tx;
     this.version = version;
     key = new BucketKey(version.bucket(), version.key());
   }
 
-  Future<Adopted> run() {
-    var clock = Database.run(tx, "SELECT seq FROM clock FOR UPDATE");
+  Future<ImportResult> run() {
+    var sequence = Database.run(tx, "SELECT seq FROM clock FOR UPDATE");
     var buckets = ObjectRowMapper.lockBuckets(tx, Stream.of(version.bucket()));
-    var known =
+    var existing =
         Database.run(
             tx, "SELECT 1 FROM version WHERE version_id = $1", SqlIds.uuid(version.versionId()));
-    return Future.all(clock, buckets, known)
+    return Future.all(sequence, buckets, existing)
         .compose(_ -> {
           var bucket = buckets.result().get(version.bucket());
           if (bucket == null) {
-            return Future.succeededFuture(new Adopted("its bucket does not exist"));
+            return Future.succeededFuture(new ImportResult("its bucket does not exist"));
           }
-          return known.result().size() > 0
-              ? Future.succeededFuture(new Adopted(null))
-              : unlessLater(bucket, clock.result().iterator().next());
+          return existing.result().size() > 0
+              ? Future.succeededFuture(new ImportResult(null))
+              : importUnlessSuperseded(bucket, sequence.result().iterator().next());
         });
   }
 
-  private Future<Adopted> unlessLater(LockedBucket bucket, Row clock) {
-    return Database.run(tx, LATER, bucket.id(), version.key(), ChangeReplayer.time(version.began()))
+  private Future<ImportResult> importUnlessSuperseded(LockedBucket bucket, Row sequence) {
+    return Database.run(
+            tx,
+            FIND_LATER_CHANGE,
+            bucket.id(),
+            version.key(),
+            ChangeReplayer.toUtc(version.startedAt()))
         .compose(later ->
             later.size() > 0
-                ? Future.succeededFuture(new Adopted("its key was modified later"))
-                : enter(bucket, clock));
+                ? Future.succeededFuture(new ImportResult("its key was modified later"))
+                : commit(bucket, sequence));
   }
 
-  private Future<Adopted> enter(LockedBucket bucket, Row clock) {
+  private Future<ImportResult> commit(LockedBucket bucket, Row sequence) {
     var heads =
-        Database.run(tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.headsToLock(Stream.of(key)));
-    var pastNulls = ObjectRowMapper.pastNulls(tx, Stream.of(key));
-    return Future.all(heads, pastNulls)
+        Database.run(
+            tx, ObjectRowMapper.LOCK_HEADS, ObjectRowMapper.sortedKeyParameters(Stream.of(key)));
+    var noncurrentNulls = ObjectRowMapper.findNoncurrentNulls(tx, Stream.of(key));
+    return Future.all(heads, noncurrentNulls)
         .compose(_ -> {
-          var succession =
-              bucket.versioning().succeed(head(heads.result()), pastNulls.result().get(key));
+          var transition =
+              bucket
+                  .versioning()
+                  .transition(toHead(heads.result()), noncurrentNulls.result().get(key));
           var change =
               new Change(
-                  clock.getLong(0) + 1,
+                  sequence.getLong(0) + 1,
                   "object-committed",
-                  version.began(),
-                  JsonCodec.text(entered(succession)));
+                  version.startedAt(),
+                  JsonCodec.encodeToString(toChangeBody(transition)));
           return new ChangeReplayer(tx).apply(List.of(change));
         })
-        .map(_ -> new Adopted(null));
+        .map(_ -> new ImportResult(null));
   }
 
-  private static @Nullable Head head(RowSet<Row> rows) {
-    return rows.size() == 0 ? null : ObjectRowMapper.head(rows.iterator().next());
+  private static @Nullable VersionRef toHead(RowSet<Row> rows) {
+    return rows.size() == 0 ? null : ObjectRowMapper.toVersionRef(rows.iterator().next());
   }
 
-  private Entered entered(VersioningMode.Succession succession) {
-    return new Entered(
+  private ObjectCommitted toChangeBody(VersioningMode.VersionTransition transition) {
+    return new ObjectCommitted(
         version.bucket(),
         version.key(),
         version.versionId(),
-        ObjectRowMapper.kept(version.info()),
+        ObjectRowMapper.truncateToMicros(version.info()),
         version.segments(),
-        succession.nullVersion(),
-        succession.dead().stream().map(SqlIds::hex).toList());
+        transition.nullVersion(),
+        transition.deleted().stream().map(SqlIds::hex).toList());
   }
 }

@@ -4,11 +4,11 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.MultipartCompleter;
-import io.kintsugi.catalog.object.MultipartCompleter.Completed;
+import io.kintsugi.catalog.object.MultipartCompleter.UploadCompleted;
 import io.kintsugi.catalog.object.MultipartPartValidator;
 import io.kintsugi.catalog.object.SegmentCommitTimes;
 import io.kintsugi.catalog.object.SegmentRowMapper;
-import io.kintsugi.catalog.recovery.VersionReplayer.Newcomer;
+import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
@@ -28,19 +28,19 @@ final class UploadReplayer {
   private static final String PARTS =
       "SELECT number, part_id, size_bytes, etag, segments FROM part WHERE upload_id = $1";
 
-  private static final String REPLACED =
+  private static final String DELETE_REPLACED_PART =
       "WITH gone AS (DELETE FROM part WHERE upload_id = $1 AND number = $2 RETURNING part_id),"
           + " died AS (SELECT part_id AS id, $3::timestamptz AS at FROM gone)"
-          + ChangeReplayer.BURY;
+          + ChangeReplayer.MARK_SEGMENTS_DEAD;
 
   /// Deletes all part rows, and marks dead the segments of parts that are not in `$2`.
-  private static final String LEFT_OVER =
+  private static final String DELETE_PARTS =
       "WITH gone AS (DELETE FROM part WHERE upload_id = $1 RETURNING part_id),"
           + " died AS (SELECT part_id AS id, $3::timestamptz AS at FROM gone"
           + " WHERE part_id <> ALL($2::uuid[]))"
-          + ChangeReplayer.BURY;
+          + ChangeReplayer.MARK_SEGMENTS_DEAD;
 
-  private record Kept(UUID partId, long sizeBytes, String etag, int segments) {}
+  private record StoredPart(UUID partId, long sizeBytes, String etag, int segments) {}
 
   private final SqlConnection tx;
   private final Change change;
@@ -54,15 +54,15 @@ final class UploadReplayer {
     return Database.run(tx, sql, values);
   }
 
-  Future<?> partCommitted(CommitPart part) {
+  Future<?> commitPart(CommitPart part) {
     var uploadId = SqlIds.uuid(part.uploadId());
     var partId = SqlIds.uuid(part.segments().getFirst().writeId());
-    var at = ChangeReplayer.at(change);
+    var at = ChangeReplayer.timeOf(change);
     var segments = new SegmentRowMapper();
     segments.add(partId, part.segments());
     var times = new SegmentCommitTimes();
     times.add(part.segments(), at);
-    return run(REPLACED, uploadId, part.number(), at)
+    return run(DELETE_REPLACED_PART, uploadId, part.number(), at)
         .compose(_ ->
             run(
                 "INSERT INTO part (upload_id, number, part_id, size_bytes, etag, segments,"
@@ -75,81 +75,86 @@ final class UploadReplayer {
                 part.segments().size(),
                 at))
         .compose(_ -> segments.insert(tx))
-        .compose(_ -> times.set(tx));
+        .compose(_ -> times.apply(tx));
   }
 
-  Future<?> aborted(AbortUpload request) {
+  Future<?> abort(AbortUpload request) {
     var uploadId = SqlIds.uuid(request.uploadId());
     return run("UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
-        .compose(_ -> run(LEFT_OVER, uploadId, new UUID[0], ChangeReplayer.at(change)));
+        .compose(_ -> run(DELETE_PARTS, uploadId, new UUID[0], ChangeReplayer.timeOf(change)));
   }
 
-  Future<?> completed(Completed body) {
+  Future<?> complete(UploadCompleted body) {
     var uploadId = SqlIds.uuid(body.uploadId());
-    return run(PARTS, uploadId).compose(rows -> completed(body, uploadId, named(body, rows)));
+    return run(PARTS, uploadId).compose(rows -> complete(body, uploadId, selectParts(body, rows)));
   }
 
-  private List<Kept> named(Completed body, RowSet<Row> rows) {
-    var kept = new HashMap<UUID, Kept>();
+  private List<StoredPart> selectParts(UploadCompleted body, RowSet<Row> rows) {
+    var stored = new HashMap<UUID, StoredPart>();
     rows.forEach(row ->
-        kept.put(
+        stored.put(
             row.getUUID("part_id"),
-            new Kept(
+            new StoredPart(
                 row.getUUID("part_id"),
                 row.getLong("size_bytes"),
                 row.getString("etag"),
                 row.getInteger("segments"))));
-    var parts = new ArrayList<Kept>();
+    var parts = new ArrayList<StoredPart>();
     for (var part : body.parts()) {
-      var found = kept.get(SqlIds.uuid(part.partId()));
-      if (found == null) {
+      var storedPart = stored.get(SqlIds.uuid(part.partId()));
+      if (storedPart == null) {
         throw SqlIds.conflict(
-            "change", "Cannot replay change " + change.seq() + ": a part of the completed upload is missing");
+            "change",
+            "Cannot replay change " + change.seq() + ": a part of the completed upload is missing");
       }
-      parts.add(found);
+      parts.add(storedPart);
     }
     return parts;
   }
 
-  private Future<?> completed(Completed body, UUID uploadId, List<Kept> parts) {
+  private Future<?> complete(UploadCompleted body, UUID uploadId, List<StoredPart> parts) {
     var versionId = SqlIds.uuid(body.versionId());
-    var at = ChangeReplayer.at(change);
-    var adoption =
+    var at = ChangeReplayer.timeOf(change);
+    var partPositions =
         new UnnestParameters(
             UnnestParameters.Type.ID, UnnestParameters.Type.INT, UnnestParameters.Type.LONG);
-    var names = new ArrayList<PartRef>();
+    var partRefs = new ArrayList<PartRef>();
     int ordinal = 0;
     long offset = 0;
     for (int i = 0; i < parts.size(); i++) {
       var part = parts.get(i);
-      adoption.add(part.partId(), ordinal, offset);
-      names.add(new PartRef(body.parts().get(i).number(), part.etag()));
+      partPositions.add(part.partId(), ordinal, offset);
+      partRefs.add(new PartRef(body.parts().get(i).number(), part.etag()));
       ordinal += part.segments();
       offset += part.sizeBytes();
     }
-    var born =
-        new Newcomer(
+    var version =
+        new ReplayedVersion(
             body.bucket(),
             body.key(),
             body.versionId(),
             body.info(),
             ordinal,
-            parts.stream().map(Kept::sizeBytes).toList(),
+            parts.stream().map(StoredPart::sizeBytes).toList(),
             false,
             body.nullVersion(),
-            body.died());
+            body.deletedVersionIds());
     return new VersionReplayer()
-        .add(change, born)
+        .add(change, version)
         .apply(tx)
-        .compose(_ -> run(MultipartCompleter.ADOPT, adoption.values(versionId)))
+        .compose(_ -> run(MultipartCompleter.REASSIGN_SEGMENTS, partPositions.values(versionId)))
         .compose(_ ->
-            run(LEFT_OVER, uploadId, parts.stream().map(Kept::partId).toArray(UUID[]::new), at))
+            run(
+                DELETE_PARTS,
+                uploadId,
+                parts.stream().map(StoredPart::partId).toArray(UUID[]::new),
+                at))
         .compose(_ ->
             run(
                 "UPDATE upload SET state = 'completed', version_id = $2, named = $3"
                     + " WHERE upload_id = $1",
                 uploadId,
                 versionId,
-                MultipartPartValidator.named(names)));
+                MultipartPartValidator.formatPartList(partRefs)));
   }
 }

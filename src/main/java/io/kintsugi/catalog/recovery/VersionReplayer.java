@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 final class VersionReplayer {
   /// Deletes the overwritten versions and marks the other previously current versions as
   /// noncurrent.
-  private static final String SUCCEEDED =
+  private static final String SUPERSEDE_PREVIOUS =
       """
       WITH head AS (
         SELECT o.version_id, u.seq, u.at, u.replaces
@@ -37,9 +37,9 @@ final class VersionReplayer {
         RETURNING v.version_id AS id, g.at
       )
       """
-          + ChangeReplayer.BURY;
+          + ChangeReplayer.MARK_SEGMENTS_DEAD;
 
-  private static final String BORN =
+  private static final String INSERT_VERSIONS =
       """
       WITH born AS (
         INSERT INTO version (bucket_id, key, seq, version_id, size_bytes, etag, content_type,
@@ -66,7 +66,7 @@ final class VersionReplayer {
 
   /// A version to insert. The nullable fields are absent in changes that predate versioning; such a
   /// version is a null version that overwrites the current one.
-  record Newcomer(
+  record ReplayedVersion(
       String bucket,
       String key,
       String versionId,
@@ -75,7 +75,7 @@ final class VersionReplayer {
       List<Long> partSizes,
       boolean marker,
       @Nullable Boolean nullVersion,
-      @Nullable List<String> died) {}
+      @Nullable List<String> deletedVersionIds) {}
 
   private final UnnestParameters keys =
       new UnnestParameters(
@@ -84,10 +84,10 @@ final class VersionReplayer {
           UnnestParameters.Type.LONG,
           UnnestParameters.Type.TIME,
           UnnestParameters.Type.BOOL);
-  private final UnnestParameters deaths =
+  private final UnnestParameters deletedVersions =
       new UnnestParameters(
           UnnestParameters.Type.ID, UnnestParameters.Type.LONG, UnnestParameters.Type.TIME);
-  private final UnnestParameters births =
+  private final UnnestParameters newVersions =
       new UnnestParameters(
           UnnestParameters.Type.TEXT,
           UnnestParameters.Type.TEXT,
@@ -104,15 +104,15 @@ final class VersionReplayer {
           UnnestParameters.Type.BOOL,
           UnnestParameters.Type.BOOL);
 
-  VersionReplayer add(Change change, Newcomer version) {
-    var at = ChangeReplayer.at(change);
-    var died = version.died();
-    keys.add(version.bucket(), version.key(), change.seq(), at, died == null);
-    if (died != null) {
-      died.forEach(id -> deaths.add(SqlIds.uuid(id), change.seq(), at));
+  VersionReplayer add(Change change, ReplayedVersion version) {
+    var at = ChangeReplayer.timeOf(change);
+    var deletedVersionIds = version.deletedVersionIds();
+    keys.add(version.bucket(), version.key(), change.seq(), at, deletedVersionIds == null);
+    if (deletedVersionIds != null) {
+      deletedVersionIds.forEach(id -> deletedVersions.add(SqlIds.uuid(id), change.seq(), at));
     }
     var info = version.info();
-    births.add(
+    newVersions.add(
         version.bucket(),
         version.key(),
         change.seq(),
@@ -120,9 +120,9 @@ final class VersionReplayer {
         info.sizeBytes(),
         info.etag(),
         info.contentType(),
-        ChangeSequencer.canonical(info.headers()),
-        ChangeSequencer.canonical(info.metadata()),
-        ChangeReplayer.time(info.created()),
+        ChangeSequencer.toSortedJson(info.headers()),
+        ChangeSequencer.toSortedJson(info.metadata()),
+        ChangeReplayer.toUtc(info.created()),
         version.segments(),
         version.partSizes().stream()
             .map(String::valueOf)
@@ -133,7 +133,7 @@ final class VersionReplayer {
   }
 
   Future<?> apply(SqlConnection tx) {
-    return Database.run(tx, SUCCEEDED, deaths.values(keys.values()))
-        .compose(_ -> Database.run(tx, BORN, births.values()));
+    return Database.run(tx, SUPERSEDE_PREVIOUS, deletedVersions.values(keys.values()))
+        .compose(_ -> Database.run(tx, INSERT_VERSIONS, newVersions.values()));
   }
 }

@@ -3,17 +3,17 @@ package io.kintsugi.catalog.scan;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.heal.DamageReportRepository;
+import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListRecords;
-import io.kintsugi.contract.catalog.CatalogPackContract.NotePacksVerified;
-import io.kintsugi.contract.catalog.CatalogPackContract.PackNames;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackPage;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
-import io.kintsugi.contract.catalog.CatalogPackContract.PackSum;
-import io.kintsugi.contract.catalog.CatalogPackContract.PackSums;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackSummaries;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackSummary;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordRows;
-import io.kintsugi.contract.catalog.CatalogPackContract.Scope;
-import io.kintsugi.contract.catalog.CatalogPackContract.SumPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.SummarizePacks;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -27,13 +27,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Lists packs and their expected contents for the scanner, and records when they were verified.
 public final class PackScanRepository {
-  private static final int PAGE_MAX = 10_000;
-  private static final int SUMS_MAX = 64;
+  private static final int MAX_PAGE_SIZE = 10_000;
+  private static final int MAX_SUMMARIES = 64;
   private static final HexFormat HEX = HexFormat.of();
 
   /// Skip-scans the index from pack to pack instead of reading every shard. A null `$3` selects all
   /// origins.
-  private static final String NAMES =
+  private static final String LIST_PACKS =
       """
       WITH RECURSIVE walk AS (
         (SELECT origin_id, container FROM location
@@ -51,7 +51,7 @@ public final class PackScanRepository {
       SELECT origin_id, container FROM walk LIMIT $4
       """;
 
-  private static final String OF_PACKS =
+  private static final String IN_PACKS =
       " l.origin_id = $1 AND l.container = ANY($2::text[]) AND l.state = 'landed'";
 
   private static final String EXPECTED =
@@ -62,11 +62,11 @@ public final class PackScanRepository {
   /// Joins only first shards to their segments; the expected length may include dead shards because
   /// packs never shrink. Parts of incomplete uploads do not count as objects. MATERIALIZED ensures
   /// a single evaluation even without table statistics.
-  private static final String SUMS =
+  private static final String SUMMARIES =
       "WITH expected AS MATERIALIZED ("
           + EXPECTED
           + " FROM location l WHERE"
-          + OF_PACKS
+          + IN_PACKS
           + """
            GROUP BY l.container
           ), pending AS MATERIALIZED (
@@ -78,7 +78,7 @@ public final class PackScanRepository {
               LEFT JOIN pending p ON p.part_id = s.owner_id
              WHERE l.shard_index = 0 AND s.live AND
           """
-          + OF_PACKS
+          + IN_PACKS
           + """
              GROUP BY l.container
           )
@@ -87,41 +87,41 @@ public final class PackScanRepository {
             FROM expected e LEFT JOIN first USING (container)
           """;
 
-  private static final String FIRST =
+  private static final String IS_FIRST_OF_OBJECT =
       "l.shard_index = 0 AND s.ordinal = 0 AND v.version_id IS NOT NULL";
 
-  private static final String SUMS_IN_SCOPE =
+  private static final String SUMMARIES_IN_SCOPE =
       EXPECTED
           + ", count(*) FILTER (WHERE "
-          + FIRST
+          + IS_FIRST_OF_OBJECT
           + "), coalesce(sum(s.size_bytes) FILTER (WHERE l.shard_index = 0), 0)::bigint"
           + " FROM location l JOIN segment s USING (write_id)"
-          + DamageReportRepository.OWNERS
+          + DamageReportRepository.JOIN_OWNERS
           + " WHERE s.live AND"
-          + OF_PACKS
-          + inScope(3)
+          + IN_PACKS
+          + scopeCondition(3)
           + " GROUP BY l.container";
 
   private static final String RECORDS =
       "SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_incarnation, l.at_offset,"
           + " l.length, s.footer_sha256, ("
-          + FIRST
+          + IS_FIRST_OF_OBJECT
           + ") AS first, CASE WHEN l.shard_index = 0 THEN s.size_bytes ELSE 0 END AS bytes"
           + " FROM location l JOIN segment s USING (write_id)";
 
-  private static final String SYSTEM =
-      "(starts_with(b.name, '.') AND b.name <> '" + Scope.BLOCKS + "')";
+  private static final String IS_SYSTEM_BUCKET =
+      "(starts_with(b.name, '.') AND b.name <> '" + BucketScope.BLOCKS_BUCKET + "')";
 
   /// Excluding system buckets has no effect if they are all empty.
   private static final String ALL_IN_SCOPE =
       "SELECT NOT EXISTS (SELECT FROM bucket b WHERE "
-          + SYSTEM
+          + IS_SYSTEM_BUCKET
           + " AND (EXISTS (SELECT FROM object o WHERE o.bucket_id = b.bucket_id) OR EXISTS"
           + " (SELECT FROM upload u WHERE u.bucket_id = b.bucket_id AND u.state = 'open')))";
 
-  private static final String VERSION = " LEFT JOIN version v ON v.version_id = s.owner_id";
+  private static final String JOIN_VERSION = " LEFT JOIN version v ON v.version_id = s.owner_id";
 
-  private static final String OF_PACK =
+  private static final String WHERE_LIVE_IN_PACK =
       " WHERE l.origin_id = $1 AND l.container = $2 AND l.at_offset > $3 AND l.state = 'landed'"
           + " AND s.live";
 
@@ -131,13 +131,13 @@ public final class PackScanRepository {
     this.db = db;
   }
 
-  public Future<PackNames> list(ListPacks request) {
+  public Future<PackPage> list(ListPacks request) {
     requireMax(request.max());
     var after = request.after();
-    return db.tx(tx ->
+    return db.inTransaction(tx ->
             Database.run(
                 tx,
-                NAMES,
+                LIST_PACKS,
                 after == null ? "" : after.originId(),
                 after == null ? "" : after.pack(),
                 request.originId(),
@@ -146,35 +146,35 @@ public final class PackScanRepository {
           var packs = new ArrayList<PackRef>();
           for (var row : rows) {
             if (packs.size() == request.max()) {
-              return new PackNames(packs, packs.getLast());
+              return new PackPage(packs, packs.getLast());
             }
             packs.add(new PackRef(row.getString(0), row.getString(1)));
           }
-          return new PackNames(packs, null);
+          return new PackPage(packs, null);
         });
   }
 
-  public Future<PackSums> sum(SumPacks request) {
-    if (request.packs().size() > SUMS_MAX) {
-      throw SqlIds.invalid("at most " + SUMS_MAX + " packs at once");
+  public Future<PackSummaries> summarize(SummarizePacks request) {
+    if (request.packs().size() > MAX_SUMMARIES) {
+      throw SqlIds.invalid("at most " + MAX_SUMMARIES + " packs at once");
     }
     var packs = request.packs().toArray(String[]::new);
-    return isAll(request.scope())
-        .compose(whole -> {
+    return coversAllData(request.scope())
+        .compose(allInScope -> {
           return db.query(
-                  whole ? SUMS : SUMS_IN_SCOPE,
-                  with(whole, request.scope(), request.originId(), packs))
+                  allInScope ? SUMMARIES : SUMMARIES_IN_SCOPE,
+                  withScopeParameters(allInScope, request.scope(), request.originId(), packs))
               .map(rows -> {
-                var sums = new ArrayList<PackSum>();
-                rows.forEach(row -> sums.add(sum(row)));
-                return new PackSums(sums, whole);
+                var summaries = new ArrayList<PackSummary>();
+                rows.forEach(row -> summaries.add(summarize(row)));
+                return new PackSummaries(summaries, allInScope);
               });
         });
   }
 
-  private static PackSum sum(Row row) {
+  private static PackSummary summarize(Row row) {
     var incarnation = row.getString(1);
-    return new PackSum(
+    return new PackSummary(
         row.getString(0),
         incarnation.equals(row.getString(2)) ? incarnation : null,
         row.getLong(3),
@@ -183,33 +183,34 @@ public final class PackScanRepository {
         row.getLong(6));
   }
 
-  public Future<RecordRows> records(ListRecords request) {
+  public Future<RecordRows> listRecords(ListRecords request) {
     requireMax(request.max());
-    return isAll(request.scope())
-        .compose(whole -> {
+    return coversAllData(request.scope())
+        .compose(allInScope -> {
           var sql =
               RECORDS
-                  + (whole ? VERSION : DamageReportRepository.OWNERS)
-                  + OF_PACK
-                  + (whole ? "" : inScope(5))
+                  + (allInScope ? JOIN_VERSION : DamageReportRepository.JOIN_OWNERS)
+                  + WHERE_LIVE_IN_PACK
+                  + (allInScope ? "" : scopeCondition(5))
                   + " ORDER BY l.at_offset, l.write_id, l.shard_index LIMIT $4";
           var values =
-              with(
-                  whole,
+              withScopeParameters(
+                  allInScope,
                   request.scope(),
                   request.originId(),
                   request.pack(),
                   request.after(),
                   request.max() + 1L);
-          return db.tx(tx -> Database.run(tx, sql, values)).map(rows -> page(rows, request, whole));
+          return db.inTransaction(tx -> Database.run(tx, sql, values))
+              .map(rows -> toPage(rows, request, allInScope));
         });
   }
 
-  private static RecordRows page(RowSet<Row> rows, ListRecords request, boolean whole) {
+  private static RecordRows toPage(RowSet<Row> rows, ListRecords request, boolean allInScope) {
     var records = new ArrayList<RecordRow>();
     for (var row : rows) {
       if (records.size() == request.max()) {
-        return new RecordRows(records, records.getLast().offset(), whole);
+        return new RecordRows(records, records.getLast().offset(), allInScope);
       }
       records.add(
           new RecordRow(
@@ -223,40 +224,42 @@ public final class PackScanRepository {
               row.getBoolean("first"),
               row.getLong("bytes")));
     }
-    return new RecordRows(records, null, whole);
+    return new RecordRows(records, null, allInScope);
   }
 
   /// If the scope excludes nothing, queries can omit the join to buckets.
-  private Future<Boolean> isAll(Scope scope) {
+  private Future<Boolean> coversAllData(BucketScope scope) {
     if (!scope.buckets().isEmpty()) {
       return Future.succeededFuture(false);
     }
-    return scope.system()
+    return scope.includeSystem()
         ? Future.succeededFuture(true)
         : db.query(ALL_IN_SCOPE).map(rows -> rows.iterator().next().getBoolean(0));
   }
 
   /// @param firstParameter the number of the first of the condition's two SQL parameters
-  private static String inScope(int first) {
-    return " AND (cardinality($%1$d::text[]) = 0 OR b.name = ANY($%1$d))".formatted(first)
-        + " AND ($%d OR NOT ".formatted(first + 1)
-        + SYSTEM
+  private static String scopeCondition(int firstParameter) {
+    return " AND (cardinality($%1$d::text[]) = 0 OR b.name = ANY($%1$d))".formatted(firstParameter)
+        + " AND ($%d OR NOT ".formatted(firstParameter + 1)
+        + IS_SYSTEM_BUCKET
         + ")";
   }
 
-  private static @Nullable Object[] with(boolean all, Scope scope, Object... values) {
-    @Nullable Object[] more = Arrays.copyOf(values, all ? values.length : values.length + 2);
-    if (!all) {
-      more[values.length] = scope.buckets().toArray(String[]::new);
-      more[values.length + 1] = scope.system();
+  private static @Nullable Object[] withScopeParameters(
+      boolean allInScope, BucketScope scope, Object... values) {
+    @Nullable Object[] parameters =
+        Arrays.copyOf(values, allInScope ? values.length : values.length + 2);
+    if (!allInScope) {
+      parameters[values.length] = scope.buckets().toArray(String[]::new);
+      parameters[values.length + 1] = scope.includeSystem();
     }
-    return more;
+    return parameters;
   }
 
-  public Future<EmptyResponse> noteVerified(NotePacksVerified request) {
+  public Future<EmptyResponse> recordVerified(RecordPacksVerified request) {
     PartitionScanRepository.requireDepth(request.depth());
-    if (request.packs().size() > PAGE_MAX) {
-      throw SqlIds.invalid("at most " + PAGE_MAX + " packs at once");
+    if (request.packs().size() > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("at most " + MAX_PAGE_SIZE + " packs at once");
     }
     List<String> packs = request.packs().stream().distinct().sorted().toList();
     return db.query(
@@ -272,8 +275,8 @@ public final class PackScanRepository {
   }
 
   private static void requireMax(int max) {
-    if (max < 1 || max > PAGE_MAX) {
-      throw SqlIds.invalid("max must be 1 to " + PAGE_MAX);
+    if (max < 1 || max > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
   }
 }

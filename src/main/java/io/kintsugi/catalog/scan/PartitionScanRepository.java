@@ -10,9 +10,9 @@ import io.kintsugi.contract.catalog.CatalogPackContract.FindShards;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.GetHorizon;
 import io.kintsugi.contract.catalog.CatalogScanContract.Horizon;
-import io.kintsugi.contract.catalog.CatalogScanContract.ListExtents;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
-import io.kintsugi.contract.catalog.CatalogScanContract.NoteVerified;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -29,12 +29,12 @@ import java.util.UUID;
 /// Lists partitions and the shard files expected in them for the scanner, and records when they
 /// were verified.
 public final class PartitionScanRepository {
-  private static final int PAGE_MAX = 10_000;
+  private static final int MAX_PAGE_SIZE = 10_000;
   private static final Set<String> DEPTHS = Set.of("quick", "normal", "deep");
-  private static final UUID BEFORE_ALL = new UUID(0, 0);
+  private static final UUID MIN_UUID = new UUID(0, 0);
 
   /// Skip-scans the index from partition to partition instead of reading every segment.
-  private static final String LEAVES =
+  private static final String LIST_PARTITIONS =
       """
       WITH RECURSIVE walk AS (
         (SELECT leaf FROM segment WHERE live AND NOT packed ORDER BY leaf LIMIT 1)
@@ -48,7 +48,7 @@ public final class PartitionScanRepository {
 
   /// Larger totals are estimated from planner statistics, so that a scan starts without a full
   /// count.
-  private static final long COUNTED_MAX = 200_000;
+  private static final long MAX_EXACT_COUNT = 200_000;
 
   /// Returns a capped count and an estimate each for objects, noncurrent versions and segments,
   /// then the bytes of the counted segments.
@@ -72,25 +72,25 @@ public final class PartitionScanRepository {
       "SELECT least(now(), min(xact_start)) - interval '1 us' FROM pg_stat_activity"
           + " WHERE datname = current_database() AND backend_type = 'client backend'";
 
-  private static final String OWNED =
+  private static final String SELECT_SEGMENTS =
       "SELECT b.name AS bucket, b.class, coalesce(v.key, u.key) AS key, v.version_id,"
           + " coalesce(v.segments, p.segments) AS segments, s.created, "
           + SegmentRowMapper.COLUMNS;
 
-  private static final String AND_PLACES =
-      DamageReportRepository.OWNERS
+  private static final String JOIN_LOCATIONS =
+      DamageReportRepository.JOIN_OWNERS
           + " JOIN location l ON l.write_id = s.write_id ORDER BY s.write_id, l.shard_index";
 
   private static final String SHARDS =
-      OWNED
+      SELECT_SEGMENTS
           + " FROM (SELECT * FROM segment WHERE live AND NOT packed AND leaf = $1 AND write_id > $2"
           + " ORDER BY leaf, write_id LIMIT $3) s"
-          + AND_PLACES;
+          + JOIN_LOCATIONS;
 
   private static final String SHARDS_BY_ID =
-      OWNED
+      SELECT_SEGMENTS
           + " FROM (SELECT * FROM segment WHERE live AND write_id = ANY($1::uuid[])) s"
-          + AND_PLACES;
+          + JOIN_LOCATIONS;
 
   private final Database db;
 
@@ -98,53 +98,53 @@ public final class PartitionScanRepository {
     this.db = db;
   }
 
-  public Future<CatalogScanContract.Extents> list(ListExtents request) {
-    var leaves = db.query(LEAVES);
-    var totals = db.query(TOTALS, COUNTED_MAX);
-    return Future.all(leaves, totals)
+  public Future<CatalogScanContract.PartitionList> list(ListPartitions request) {
+    var partitions = db.query(LIST_PARTITIONS);
+    var totals = db.query(TOTALS, MAX_EXACT_COUNT);
+    return Future.all(partitions, totals)
         .map(_ -> {
           var names = new ArrayList<String>();
-          leaves.result().forEach(row -> names.add(StoragePaths.leaf(row.getInteger(0))));
+          partitions.result().forEach(row -> names.add(StoragePaths.partition(row.getInteger(0))));
           var row = totals.result().iterator().next();
           long segments = Math.max(1, row.getLong(4));
-          return new CatalogScanContract.Extents(
+          return new CatalogScanContract.PartitionList(
               names,
-              total(row, 0) + total(row, 2),
-              Math.round((double) row.getLong(6) * total(row, 4) / segments));
+              countOrEstimate(row, 0) + countOrEstimate(row, 2),
+              Math.round((double) row.getLong(6) * countOrEstimate(row, 4) / segments));
         });
   }
 
-  private static long total(Row row, int column) {
+  private static long countOrEstimate(Row row, int column) {
     long counted = row.getLong(column);
-    return counted < COUNTED_MAX ? counted : Math.round(row.getDouble(column + 1));
+    return counted < MAX_EXACT_COUNT ? counted : Math.round(row.getDouble(column + 1));
   }
 
-  public Future<Horizon> horizon(GetHorizon request) {
+  public Future<Horizon> getHorizon(GetHorizon request) {
     return db.query(HORIZON)
         .map(rows -> new Horizon(rows.iterator().next().getOffsetDateTime(0).toInstant()));
   }
 
-  public Future<ShardRows> shards(ListShards request) {
-    if (request.max() < 1 || request.max() > PAGE_MAX) {
-      throw SqlIds.invalid("max must be 1 to " + PAGE_MAX);
+  public Future<ShardRows> listShards(ListShards request) {
+    if (request.max() < 1 || request.max() > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
-    var after = request.afterWriteId() == null ? BEFORE_ALL : SqlIds.uuid(request.afterWriteId());
-    int leaf = leaf(request.leaf());
-    return db.tx(tx -> Database.run(tx, SHARDS, leaf, after, request.max() + 1L))
-        .map(rows -> page(rows, request.max()));
+    var after = request.afterWriteId() == null ? MIN_UUID : SqlIds.uuid(request.afterWriteId());
+    int partition = parsePartition(request.partition());
+    return db.inTransaction(tx -> Database.run(tx, SHARDS, partition, after, request.max() + 1L))
+        .map(rows -> toPage(rows, request.max()));
   }
 
-  public Future<ShardRows> find(FindShards request) {
-    if (request.writeIds().size() > PAGE_MAX) {
-      throw SqlIds.invalid("at most " + PAGE_MAX + " segments at once");
+  public Future<ShardRows> findShards(FindShards request) {
+    if (request.writeIds().size() > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("at most " + MAX_PAGE_SIZE + " segments at once");
     }
     var ids = request.writeIds().stream().map(SqlIds::uuid).toArray(UUID[]::new);
-    return db.tx(tx -> Database.run(tx, SHARDS_BY_ID, (Object) ids))
-        .map(rows -> page(rows, PAGE_MAX));
+    return db.inTransaction(tx -> Database.run(tx, SHARDS_BY_ID, (Object) ids))
+        .map(rows -> toPage(rows, MAX_PAGE_SIZE));
   }
 
-  private static ShardRows page(RowSet<Row> rows, int max) {
-    var segments = SegmentRowMapper.read(rows);
+  private static ShardRows toPage(RowSet<Row> rows, int max) {
+    var segments = SegmentRowMapper.toSegments(rows);
     var owners = new LinkedHashMap<UUID, Row>();
     rows.forEach(row -> owners.putIfAbsent(row.getUUID("write_id"), row));
     var page = new ArrayList<SegmentRow>();
@@ -167,13 +167,13 @@ public final class PartitionScanRepository {
     return new ShardRows(page, null);
   }
 
-  public Future<EmptyResponse> noteVerified(NoteVerified request) {
+  public Future<EmptyResponse> recordVerified(RecordVerified request) {
     requireDepth(request.depth());
     return db.query(
-            "INSERT INTO coverage (leaf, origin_id, depth, at) SELECT $1, o, $3, $4"
-                + " FROM unnest($2::text[]) o ORDER BY o ON CONFLICT (leaf, origin_id, depth) DO UPDATE"
+            "INSERT INTO coverage (leaf, origin_id, depth, at) SELECT $1, o, $3, $4 FROM"
+                + " unnest($2::text[]) o ORDER BY o ON CONFLICT (leaf, origin_id, depth) DO UPDATE"
                 + " SET at = greatest(coverage.at, excluded.at)",
-            leaf(request.leaf()),
+            parsePartition(request.partition()),
             request.originIds().stream().distinct().toArray(String[]::new),
             request.depth(),
             request.at().atOffset(ZoneOffset.UTC))
@@ -186,8 +186,8 @@ public final class PartitionScanRepository {
     }
   }
 
-  public static int leaf(String name) {
-    if (!StoragePaths.isLeaf(name)) {
+  public static int parsePartition(String name) {
+    if (!StoragePaths.isPartition(name)) {
       throw SqlIds.invalid("Invalid partition '" + name + "': expected three hex digits");
     }
     return Integer.parseInt(name, 16);

@@ -7,7 +7,7 @@ import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
-import io.kintsugi.contract.catalog.CatalogScanContract.Issues;
+import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListIssues;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListScans;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 public final class ScanRepository {
   private static final Set<String> ENDED = Set.of("Completed", "Cancelled", "Failed");
   private static final Set<String> OPEN = Set.of("Started", "Scanning", "Paused");
-  private static final int PAGE_MAX = 1000;
+  private static final int MAX_PAGE_SIZE = 1000;
 
   private static final String COLUMNS =
       "scan_id, definition, priority, status, state, created, ended, version";
@@ -61,13 +61,13 @@ public final class ScanRepository {
   /// Not retried if the outcome is unknown, since that could create a duplicate.
   public Future<ScanRow> create(CreateScan request) {
     SqlIds.requireText("definition", request.definitionJson());
-    return db.once(tx ->
+    return db.inTransactionAtMostOnce(tx ->
         Database.run(
                 tx,
                 "INSERT INTO scan (definition, priority) VALUES ($1, $2) RETURNING " + COLUMNS,
                 request.definitionJson(),
-                PriorityCodec.number(request.priority()))
-            .map(rows -> scan(rows.iterator().next())));
+                PriorityCodec.encode(request.priority()))
+            .map(rows -> toScan(rows.iterator().next())));
   }
 
   /// Saves a checkpoint. A retry with the same content returns the same result.
@@ -76,8 +76,8 @@ public final class ScanRepository {
       throw SqlIds.invalid("Unknown scan status " + request.status());
     }
     SqlIds.requireText("state", request.stateJson());
-    long id = number(request.scanId());
-    return db.tx(tx ->
+    long id = parseId(request.scanId());
+    return db.inTransaction(tx ->
         Database.run(
                 tx,
                 "UPDATE scan SET status = $3, state = $4, version = version + 1,"
@@ -91,23 +91,29 @@ public final class ScanRepository {
                 ENDED.contains(request.status()))
             .compose(rows ->
                 rows.size() > 0
-                    ? addIssues(tx, id, request.newIssues()).map(_ -> scan(rows.iterator().next()))
-                    : savedBefore(tx, id, request)));
+                    ? addIssues(tx, id, request.newIssues())
+                        .map(_ -> toScan(rows.iterator().next()))
+                    : findAlreadySaved(tx, id, request)));
   }
 
-  private static Future<ScanRow> savedBefore(SqlConnection tx, long id, SaveScan request) {
+  private static Future<ScanRow> findAlreadySaved(SqlConnection tx, long id, SaveScan request) {
     return Database.run(tx, "SELECT " + COLUMNS + " FROM scan WHERE scan_id = $1", id)
         .map(rows -> {
-          var now = only(rows, request.scanId());
-          boolean same =
-              now.version() == request.version() + 1
-                  && now.status().equals(request.status())
-                  && request.stateJson().equals(now.stateJson());
-          if (!same) {
+          var current = requireScan(rows, request.scanId());
+          boolean isRetry =
+              current.version() == request.version() + 1
+                  && current.status().equals(request.status())
+                  && request.stateJson().equals(current.stateJson());
+          if (!isRetry) {
             throw SqlIds.conflict(
-                "scan", "Cannot save " + request.scanId() + ": expected version " + request.version() + ", but it was modified concurrently");
+                "scan",
+                "Cannot save "
+                    + request.scanId()
+                    + ": expected version "
+                    + request.version()
+                    + ", but it was modified concurrently");
           }
-          return now;
+          return current;
         });
   }
 
@@ -115,7 +121,7 @@ public final class ScanRepository {
     if (issues.isEmpty()) {
       return Future.succeededFuture();
     }
-    var grid =
+    var params =
         new UnnestParameters(
             UnnestParameters.Type.TEXT,
             UnnestParameters.Type.INT,
@@ -127,9 +133,9 @@ public final class ScanRepository {
             UnnestParameters.Type.TIME);
     for (var issue : issues) {
       SqlIds.requireText("description", issue.description());
-      grid.add(
+      params.add(
           issue.type().name(),
-          PriorityCodec.number(issue.severity()),
+          PriorityCodec.encode(issue.severity()),
           issue.bucket(),
           issue.object(),
           issue.versionId() == null ? "" : issue.versionId(),
@@ -137,35 +143,36 @@ public final class ScanRepository {
           issue.description(),
           issue.detected().atOffset(ZoneOffset.UTC));
     }
-    return Database.run(tx, INSERT_ISSUES, grid.values(id)).mapEmpty();
+    return Database.run(tx, INSERT_ISSUES, params.values(id)).mapEmpty();
   }
 
   public Future<ScanRow> find(FindScan request) {
-    return db.query("SELECT " + COLUMNS + " FROM scan WHERE scan_id = $1", number(request.scanId()))
-        .map(rows -> only(rows, request.scanId()));
+    return db.query(
+            "SELECT " + COLUMNS + " FROM scan WHERE scan_id = $1", parseId(request.scanId()))
+        .map(rows -> requireScan(rows, request.scanId()));
   }
 
   public Future<ScanRows> list(ListScans request) {
     requireMax(request.max());
-    var after = request.after() == null ? null : (Long) number(request.after());
+    var after = request.after() == null ? null : (Long) parseId(request.after());
     var sql =
-        request.open()
+        request.activeOnly()
             ? " WHERE ended IS NULL AND ($1::bigint IS NULL OR scan_id > $1) ORDER BY scan_id"
             : " WHERE ($1::bigint IS NULL OR scan_id < $1) ORDER BY scan_id DESC";
     return db.query(
             "SELECT " + COLUMNS + " FROM scan" + sql + " LIMIT $2", after, request.max() + 1L)
         .map(rows -> {
           var scans = new ArrayList<ScanRow>();
-          rows.forEach(row -> scans.add(scan(row)));
+          rows.forEach(row -> scans.add(toScan(row)));
           int size = Math.min(request.max(), scans.size());
           boolean more = scans.size() > size && size > 0;
           return new ScanRows(scans.subList(0, size), more ? scans.get(size - 1).scanId() : null);
         });
   }
 
-  public Future<Issues> issues(ListIssues request) {
+  public Future<IssuePage> listIssues(ListIssues request) {
     requireMax(request.max());
-    long id = number(request.scanId());
+    long id = parseId(request.scanId());
     var scan = db.query("SELECT issues FROM scan WHERE scan_id = $1", id);
     var page =
         db.query(
@@ -176,48 +183,48 @@ public final class ScanRepository {
     return Future.all(scan, page)
         .map(_ -> {
           if (scan.result().size() == 0) {
-            throw none(request.scanId());
+            throw scanNotFound(request.scanId());
           }
           var counts = scan.result().iterator().next().getArrayOfLongs("issues");
-          return issues(page.result(), List.of(counts), request.max());
+          return toIssuePage(page.result(), List.of(counts), request.max());
         });
   }
 
-  private static Issues issues(RowSet<Row> page, List<Long> bySeverity, int max) {
+  private static IssuePage toIssuePage(RowSet<Row> page, List<Long> bySeverity, int max) {
     var issues = new ArrayList<Issue>();
     Long last = null;
     for (var row : page) {
       if (issues.size() == max) {
-        return new Issues(issues, last, bySeverity);
+        return new IssuePage(issues, last, bySeverity);
       }
-      issues.add(issue(row));
+      issues.add(toIssue(row));
       last = row.getLong("number");
     }
-    return new Issues(issues, null, bySeverity);
+    return new IssuePage(issues, null, bySeverity);
   }
 
-  private static Issue issue(Row row) {
+  private static Issue toIssue(Row row) {
     return new Issue(
         IssueType.valueOf(row.getString("type")),
-        PriorityCodec.severity(row.getInteger("severity")),
+        PriorityCodec.decodeSeverity(row.getInteger("severity")),
         row.getString("bucket"),
         row.getString("object"),
-        orNull(row.getString("version_id")),
-        orNull(row.getString("write_id")),
+        emptyToNull(row.getString("version_id")),
+        emptyToNull(row.getString("write_id")),
         row.getString("description"),
         row.getOffsetDateTime("detected").toInstant());
   }
 
-  private static @Nullable String orNull(String text) {
+  private static @Nullable String emptyToNull(String text) {
     return text.isEmpty() ? null : text;
   }
 
-  private static ScanRow scan(Row row) {
+  private static ScanRow toScan(Row row) {
     var ended = row.getOffsetDateTime("ended");
     return new ScanRow(
         "scan-" + row.getLong("scan_id"),
         row.getString("definition"),
-        PriorityCodec.of(row.getInteger("priority")),
+        PriorityCodec.decodePriority(row.getInteger("priority")),
         row.getString("status"),
         row.getString("state"),
         row.getOffsetDateTime("created").toInstant(),
@@ -225,28 +232,28 @@ public final class ScanRepository {
         row.getLong("version"));
   }
 
-  private static ScanRow only(RowSet<Row> rows, String scanId) {
+  private static ScanRow requireScan(RowSet<Row> rows, String scanId) {
     if (rows.size() == 0) {
-      throw none(scanId);
+      throw scanNotFound(scanId);
     }
-    return scan(rows.iterator().next());
+    return toScan(rows.iterator().next());
   }
 
   private static void requireMax(int max) {
-    if (max < 0 || max > PAGE_MAX) {
-      throw SqlIds.invalid("max must be 0 to " + PAGE_MAX);
+    if (max < 0 || max > MAX_PAGE_SIZE) {
+      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
     }
   }
 
-  private static long number(String scanId) {
-    var number = SqlIds.number("scan", scanId);
+  private static long parseId(String scanId) {
+    var number = SqlIds.parseNumberedId("scan", scanId);
     if (number == null) {
-      throw none(scanId);
+      throw scanNotFound(scanId);
     }
     return number;
   }
 
-  private static KintsugiException none(String scanId) {
+  private static KintsugiException scanNotFound(String scanId) {
     return SqlIds.notFound("scan", "Scan " + scanId + " does not exist");
   }
 }

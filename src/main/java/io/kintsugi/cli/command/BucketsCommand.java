@@ -26,7 +26,10 @@ public final class BucketsCommand implements Callable<Integer> {
   @Parameters(arity = "0..1", paramLabel = "BUCKET", description = "The bucket to show or change.")
   private @Nullable String name;
 
-  @Option(names = "--layout", paramLabel = "K+M", description = "Data and parity shards for new objects.")
+  @Option(
+      names = "--layout",
+      paramLabel = "K+M",
+      description = "Data and parity shards for new objects.")
   private @Nullable String layout;
 
   @Option(names = "--class", description = "critical, important or standard.")
@@ -49,7 +52,7 @@ public final class BucketsCommand implements Callable<Integer> {
     }
     var path = "/api/v1/buckets" + (name == null ? "" : "/" + AdminApiClient.escape(name));
     var data = changes.isEmpty() ? root.api().get(path) : root.api().put(path, changes, null);
-    return root.answer(
+    return root.print(
         data,
         () -> {
           var table =
@@ -57,7 +60,7 @@ public final class BucketsCommand implements Callable<Integer> {
           for (var bucket : name == null ? data.path("buckets") : List.of(data)) {
             table.row(
                 bucket.path("name").asText(),
-                layout(bucket.path("layout")),
+                formatLayout(bucket.path("layout")),
                 bucket.path("class").asText("-"),
                 bucket.path("strategy").asText("-"),
                 bucket.hasNonNull("versioning") ? bucket.path("versioning").asText() : "-",
@@ -72,7 +75,8 @@ public final class BucketsCommand implements Callable<Integer> {
     if (layout != null) {
       var parts = layout.split("\\+", -1);
       if (parts.length != 2 || !parts[0].matches("\\d{1,2}") || !parts[1].matches("\\d{1,2}")) {
-        throw new CliException("USAGE", "invalid layout '" + layout + "'; expected K+M, such as 6+2");
+        throw new CliException(
+            "USAGE", "invalid layout '" + layout + "'; expected K+M, such as 6+2");
       }
       body.putObject("layout")
           .put("k", Integer.parseInt(parts[0]))
@@ -91,7 +95,7 @@ public final class BucketsCommand implements Callable<Integer> {
   }
 
   /// Formats a layout as `k+m`.
-  public static String layout(JsonNode layout) {
+  public static String formatLayout(JsonNode layout) {
     return layout.isObject()
         ? layout.path("k").asText() + "+" + layout.path("m").asText()
         : layout.asText("-");

@@ -24,24 +24,24 @@ public final class DurabilityCommand implements Callable<Integer> {
   public Integer call() {
     var root = KintsugiCli.of(Objects.requireNonNull(spec));
     var data = root.api().get("/api/v1/standing");
-    return root.answer(data, () -> print(root.out(), data, ""));
+    return root.print(data, () -> print(root.out(), data, ""));
   }
 
-  public static void print(PrintStream out, JsonNode standing, String indent) {
+  public static void print(PrintStream out, JsonNode durability, String indent) {
     var table =
         new TextTable("BUCKET", "LAYOUT", "OBJECTS", "SIZE", "SURVIVES", "OLDEST VERIFICATION");
-    for (var bucket : standing.path("buckets")) {
+    for (var bucket : durability.path("buckets")) {
       int survives = bucket.path("survives_losses").asInt();
       table.row(
           bucket.path("bucket").asText(),
-          BucketsCommand.layout(bucket.path("layout")),
+          BucketsCommand.formatLayout(bucket.path("layout")),
           bucket.path("objects").asText(),
           UnitFormat.bytes(bucket.path("bytes").asLong()),
           survives < 0 ? "DATA LOST" : survives + " further losses",
           bucket.hasNonNull("oldest_verified") ? bucket.path("oldest_verified").asText() : "never");
     }
     table.print(out, indent);
-    for (var bucket : standing.path("buckets")) {
+    for (var bucket : durability.path("buckets")) {
       if (bucket.hasNonNull("warning")) {
         out.printf(
             "%sUNKNOWN in %s: %s%n",

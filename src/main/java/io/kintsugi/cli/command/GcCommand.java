@@ -44,18 +44,19 @@ public final class GcCommand implements Callable<Integer> {
               names = "--believe",
               paramLabel = "ORIGIN",
               description =
-                  "Lifts the safety limit on the number of orphans for this origin. All other checks still apply.")
-          @Nullable String believe) {
+                  "Lifts the safety limit on the number of orphans for this origin. All other"
+                      + " checks still apply.")
+          @Nullable String confirmedOrigin) {
     var root = root();
     var body = AdminApiClient.object();
-    if (believe != null) {
-      body.put("believe", believe);
+    if (confirmedOrigin != null) {
+      body.put("believe", confirmedOrigin);
     }
     return show(root, root.api().post("/api/v1/collection/run", body));
   }
 
   private static int show(KintsugiCli root, JsonNode data) {
-    return root.answer(
+    return root.print(
         data,
         () -> {
           root.out()
@@ -98,8 +99,8 @@ public final class GcCommand implements Callable<Integer> {
         : origin.path("state").asText();
   }
 
-  private static String amount(JsonNode origin, String names, String bytes) {
-    long count = origin.path(names).asLong();
-    return count == 0 ? "-" : count + ", " + UnitFormat.bytes(origin.path(bytes).asLong());
+  private static String amount(JsonNode origin, String countField, String bytesField) {
+    long count = origin.path(countField).asLong();
+    return count == 0 ? "-" : count + ", " + UnitFormat.bytes(origin.path(bytesField).asLong());
   }
 }

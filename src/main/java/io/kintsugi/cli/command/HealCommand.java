@@ -26,15 +26,15 @@ public final class HealCommand {
     return KintsugiCli.of(Objects.requireNonNull(spec));
   }
 
-  private TaskCommandSupport heal() {
-    return new TaskCommandSupport(root(), "heal", HealCommand::print, HealCommand::verdict);
+  private TaskCommandSupport tasks() {
+    return new TaskCommandSupport(root(), "heal", HealCommand::print, HealCommand::exitCode);
   }
 
-  private static int verdict(JsonNode heal) {
+  private static int exitCode(JsonNode heal) {
     return switch (heal.path("status").asText()) {
-      case "Completed" -> KintsugiCli.DONE;
-      case "Unrecoverable" -> KintsugiCli.LOST;
-      default -> KintsugiCli.FAILED;
+      case "Completed" -> KintsugiCli.EXIT_OK;
+      case "Unrecoverable" -> KintsugiCli.EXIT_DATA_LOSS;
+      default -> KintsugiCli.EXIT_FAILED;
     };
   }
 
@@ -66,8 +66,8 @@ public final class HealCommand {
     var root = root();
     var data = root.api().post("/admin/heal/request", body);
     var id = data.path("heal_request_id").asText();
-    return heal()
-        .begun(
+    return tasks()
+        .onStarted(
             id,
             data,
             watch,
@@ -85,17 +85,18 @@ public final class HealCommand {
   int status(
       @Parameters(paramLabel = "HEAL") String id,
       @Option(names = "--watch", description = "Waits until the heal ends.") boolean watch) {
-    return heal().status(id, watch);
+    return tasks().status(id, watch);
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Lists requests, newest first.")
-  int list(@Option(names = "--status", description = "Filters by status.") @Nullable String status) {
+  int list(
+      @Option(names = "--status", description = "Filters by status.") @Nullable String status) {
     var root = root();
     var data =
         root.api()
             .get(
                 "/admin/heal" + (status == null ? "" : "?status=" + AdminApiClient.escape(status)));
-    return root.answer(
+    return root.print(
         data,
         () -> {
           var table = new TextTable("HEAL", "STATUS", "PRIORITY", "OBJECT");
@@ -112,7 +113,7 @@ public final class HealCommand {
 
   @Command(mixinStandardHelpOptions = true, description = "Cancels a request.")
   int cancel(@Parameters(paramLabel = "HEAL") String id) {
-    return heal().steer(id, "cancel");
+    return tasks().control(id, "cancel");
   }
 
   private static void print(PrintStream out, JsonNode heal) {

@@ -36,7 +36,7 @@ public final class LoggingCommand implements Callable<Integer> {
       changes.forEach(levels::put);
     }
     var data = changes == null ? api.get("/admin/logging") : api.put("/admin/logging", body, null);
-    return root.answer(
+    return root.print(
         data,
         () -> {
           var table = new TextTable("FEATURE", "LEVEL");

@@ -43,17 +43,17 @@ public final class OriginsCommand implements Callable<Integer> {
   int list() {
     var root = root();
     var data = root.api().get("/api/v1/origins");
-    return root.answer(data, () -> table(data.path("origins")).print(root.out(), ""));
+    return root.print(data, () -> table(data.path("origins")).print(root.out(), ""));
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Probes an origin now.")
   int check(@Parameters(paramLabel = "ORIGIN") String id) {
-    return ask(id, "check");
+    return postAction(id, "check");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Shows an origin's health details.")
   int health(@Parameters(paramLabel = "ORIGIN") String id) {
-    return fields(root().api().get(PATH + "/" + AdminApiClient.escape(id) + "/health"));
+    return printFields(root().api().get(PATH + "/" + AdminApiClient.escape(id) + "/health"));
   }
 
   @Command(
@@ -66,24 +66,24 @@ public final class OriginsCommand implements Callable<Integer> {
               paramLabel = "STATE",
               description = "healthy, unhealthy, or measured to clear the override")
           String state,
-      @Option(names = "--for", description = "Duration, such as 30m.") @Nullable String time) {
+      @Option(names = "--for", description = "Duration, such as 30m.") @Nullable String duration) {
     var body = AdminApiClient.object().put("state", state);
-    if (time != null) {
-      body.put("for", time);
+    if (duration != null) {
+      body.put("for", duration);
     }
-    return fields(root().api().post(PATH + "/" + AdminApiClient.escape(id) + "/health", body));
+    return printFields(root().api().post(PATH + "/" + AdminApiClient.escape(id) + "/health", body));
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Initializes a blank replacement disk and rebuilds its shards.")
   int replace(@Parameters(paramLabel = "ORIGIN") String id) {
-    return ask(id, "replace");
+    return postAction(id, "replace");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Takes an origin out of safe mode.")
   int release(@Parameters(paramLabel = "ORIGIN") String id) {
-    return ask(id, "release");
+    return postAction(id, "release");
   }
 
   @Command(
@@ -91,7 +91,7 @@ public final class OriginsCommand implements Callable<Integer> {
       description = "Lists origins that are down and anything blocking their rebuild.")
   int away() {
     var root = root();
-    return absences(root, root.api().get("/api/v1/absences"));
+    return printOutages(root, root.api().get("/api/v1/absences"));
   }
 
   @Command(
@@ -99,12 +99,12 @@ public final class OriginsCommand implements Callable<Integer> {
       description =
           "Marks an unreachable origin as lost and rebuilds its shards elsewhere immediately.")
   int lost(@Parameters(paramLabel = "ORIGIN") String id) {
-    return declare(id, "lost");
+    return postOutageAction(id, "lost");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Reverts 'mark-lost'.")
   int found(@Parameters(paramLabel = "ORIGIN") String id) {
-    return declare(id, "found");
+    return postOutageAction(id, "found");
   }
 
   @Command(
@@ -118,22 +118,24 @@ public final class OriginsCommand implements Callable<Integer> {
       @Option(
               names = "--credential-file",
               paramLabel = "NAME=FILE",
-              description = "Reads a credential, such as password, from a file. It is stored encrypted.")
+              description =
+                  "Reads a credential, such as password, from a file. It is stored encrypted.")
           @Nullable Map<String, Path> credentials) {
     var body = body(fields, credentials);
     body.put("id", id).put("origin_type", kind);
-    return shown(root().api().post(PATH, body));
+    return printOrigin(root().api().post(PATH, body));
   }
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Updates an origin: 'set ID priority=10 write_enabled=false capacity=1000000000'.")
+      description =
+          "Updates an origin: 'set ID priority=10 write_enabled=false capacity=1000000000'.")
   int set(
       @Parameters(index = "0", paramLabel = "ORIGIN") String id,
       @Parameters(index = "1..*", paramLabel = "FIELD=VALUE") @Nullable Map<String, String> fields,
       @Option(names = "--credential-file", paramLabel = "NAME=FILE")
           @Nullable Map<String, Path> credentials) {
-    return shown(
+    return printOrigin(
         root().api().patch(PATH + "/" + AdminApiClient.escape(id), body(fields, credentials)));
   }
 
@@ -154,11 +156,13 @@ public final class OriginsCommand implements Callable<Integer> {
                 .post(
                     path, AdminApiClient.object().put("action", action == null ? "start" : action));
     if (!watch) {
-      return fields(data);
+      return printFields(data);
     }
-    var end = DrainProgressPoller.drained(root, path);
-    fields(end);
-    return end.path("state").asText().equals("drained") ? KintsugiCli.DONE : KintsugiCli.FAILED;
+    var end = DrainProgressPoller.await(root, path);
+    printFields(end);
+    return end.path("state").asText().equals("drained")
+        ? KintsugiCli.EXIT_OK
+        : KintsugiCli.EXIT_FAILED;
   }
 
   @Command(
@@ -172,7 +176,7 @@ public final class OriginsCommand implements Callable<Integer> {
             ? "/api/v1/pool/rebalance"
             : PATH + "/" + AdminApiClient.escape(id) + "/rebalance";
     var body = AdminApiClient.object().put("action", cancel ? "cancel" : "start");
-    return fields(root().api().post(path, body));
+    return printFields(root().api().post(path, body));
   }
 
   @Command(
@@ -180,15 +184,19 @@ public final class OriginsCommand implements Callable<Integer> {
       description = "Removes a drained origin. Its id cannot be reused.")
   int remove(
       @Parameters(paramLabel = "ORIGIN") String id,
-      @Option(names = "--force", description = "Removes it even if it stores shards, which are then lost.")
+      @Option(
+              names = "--force",
+              description = "Removes it even if it stores shards, which are then lost.")
           boolean force) {
     var path = PATH + "/" + AdminApiClient.escape(id) + (force ? "?force=true" : "");
-    return fields(root().api().delete(path));
+    return printFields(root().api().delete(path));
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Shows statistics for an origin or the whole pool.")
+  @Command(
+      mixinStandardHelpOptions = true,
+      description = "Shows statistics for an origin or the whole pool.")
   int stats(@Parameters(paramLabel = "ORIGIN", arity = "0..1") @Nullable String id) {
-    return fields(
+    return printFields(
         root()
             .api()
             .get(
@@ -199,27 +207,29 @@ public final class OriginsCommand implements Callable<Integer> {
 
   private static ObjectNode body(
       @Nullable Map<String, String> fields, @Nullable Map<String, Path> credentials) {
-    var given = fields == null ? Map.<String, String>of() : fields;
-    if (given.keySet().stream().anyMatch(name -> name.startsWith("credentials"))) {
+    var values = fields == null ? Map.<String, String>of() : fields;
+    if (values.keySet().stream().anyMatch(name -> name.startsWith("credentials"))) {
       throw new CliException(
-          "USAGE", "command-line arguments are visible to other users; pass credentials with --credential-file");
+          "USAGE",
+          "command-line arguments are visible to other users; pass credentials with"
+              + " --credential-file");
     }
-    var body = PolicyCommand.body(given);
+    var body = PolicyCommand.parseFields(values);
     if (credentials != null) {
       var secrets = body.putObject("credentials");
-      credentials.forEach((name, file) -> secrets.put(name, DrainProgressPoller.secret(file)));
+      credentials.forEach((name, file) -> secrets.put(name, DrainProgressPoller.readSecret(file)));
     }
     return body;
   }
 
-  private int shown(JsonNode data) {
+  private int printOrigin(JsonNode data) {
     var root = root();
-    return root.answer(data, () -> table(List.of(data)).print(root.out(), ""));
+    return root.print(data, () -> table(List.of(data)).print(root.out(), ""));
   }
 
-  private int fields(JsonNode data) {
+  private int printFields(JsonNode data) {
     var root = root();
-    return root.answer(
+    return root.print(
         data,
         () -> {
           var table = new TextTable("FIELD", "VALUE");
@@ -231,14 +241,14 @@ public final class OriginsCommand implements Callable<Integer> {
         });
   }
 
-  private int declare(String id, String verb) {
+  private int postOutageAction(String id, String action) {
     var root = root();
-    return absences(
-        root, root.api().post("/api/v1/origins/" + AdminApiClient.escape(id) + "/" + verb, null));
+    return printOutages(
+        root, root.api().post("/api/v1/origins/" + AdminApiClient.escape(id) + "/" + action, null));
   }
 
-  private static int absences(KintsugiCli root, JsonNode data) {
-    return root.answer(
+  private static int printOutages(KintsugiCli root, JsonNode data) {
+    return root.print(
         data,
         () -> {
           var table = new TextTable("ORIGIN", "STATE", "SINCE");
@@ -255,10 +265,10 @@ public final class OriginsCommand implements Callable<Integer> {
         });
   }
 
-  private int ask(String id, String verb) {
+  private int postAction(String id, String action) {
     var root = root();
-    var data = root.api().post("/api/v1/origins/" + AdminApiClient.escape(id) + "/" + verb, null);
-    return root.answer(data, () -> table(List.of(data)).print(root.out(), ""));
+    var data = root.api().post("/api/v1/origins/" + AdminApiClient.escape(id) + "/" + action, null);
+    return root.print(data, () -> table(List.of(data)).print(root.out(), ""));
   }
 
   private static TextTable table(Iterable<JsonNode> origins) {

@@ -30,7 +30,7 @@ public final class PolicyCommand {
               paramLabel = "FIELD=VALUE",
               description = "Changes a field, such as bandwidth_limit_mbps=100.")
           @Nullable Map<String, String> changes) {
-    return policy("scan", changes);
+    return showOrUpdate("scan", changes);
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Shows or changes the heal policy.")
@@ -42,14 +42,15 @@ public final class PolicyCommand {
                   "Changes a field, such as auto_heal_enabled=false or"
                       + " priority_mapping.critical_buckets=Emergency.")
           @Nullable Map<String, String> changes) {
-    return policy("heal", changes);
+    return showOrUpdate("heal", changes);
   }
 
-  private int policy(String which, @Nullable Map<String, String> changes) {
+  private int showOrUpdate(String name, @Nullable Map<String, String> changes) {
     var root = KintsugiCli.of(Objects.requireNonNull(spec));
-    var path = "/admin/policy/" + which;
-    var data = changes == null ? root.api().get(path) : root.api().put(path, body(changes), null);
-    return root.answer(
+    var path = "/admin/policy/" + name;
+    var data =
+        changes == null ? root.api().get(path) : root.api().put(path, parseFields(changes), null);
+    return root.print(
         data,
         () -> {
           var table = new TextTable("FIELD", "VALUE");
@@ -63,12 +64,12 @@ public final class PolicyCommand {
 
   /// Builds a request body from `FIELD=VALUE` pairs. Values that look like JSON are parsed, and a
   /// dotted name sets a nested field.
-  public static ObjectNode body(Map<String, String> changes) {
+  public static ObjectNode parseFields(Map<String, String> changes) {
     var body = AdminApiClient.object();
     for (var change : changes.entrySet()) {
       var field = change.getKey();
       int dot = field.indexOf('.');
-      var value = value(change.getValue());
+      var value = parseValue(change.getValue());
       if (dot < 0) {
         body.set(field, value);
       } else {
@@ -78,7 +79,7 @@ public final class PolicyCommand {
     return body;
   }
 
-  private static JsonNode value(String text) {
+  private static JsonNode parseValue(String text) {
     if (text.matches("-?[0-9]+(\\.[0-9]+)?|true|false|null|\\[.*]|\\{.*}|\".*\"")) {
       return AdminApiClient.readTree(text);
     }

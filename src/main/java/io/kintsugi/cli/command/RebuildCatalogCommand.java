@@ -32,7 +32,8 @@ public final class RebuildCatalogCommand implements Callable<Integer> {
 
   @Option(
       names = "--from-empty",
-      description = "Discards the current catalog first, including changes that were never journaled.")
+      description =
+          "Discards the current catalog first, including changes that were never journaled.")
   private boolean fromEmpty;
 
   @Spec private @Nullable CommandSpec spec;
@@ -51,20 +52,22 @@ public final class RebuildCatalogCommand implements Callable<Integer> {
       Thread.sleep(POLL_MILLIS);
       view = api.get("/admin/catalog");
     }
-    var end = view;
-    root.answer(end, () -> print(root.out(), end));
-    return end.at("/rebuild/phase").asText().equals("done") ? KintsugiCli.DONE : KintsugiCli.FAILED;
+    var result = view;
+    root.print(result, () -> print(root.out(), result));
+    return result.at("/rebuild/phase").asText().equals("done")
+        ? KintsugiCli.EXIT_OK
+        : KintsugiCli.EXIT_FAILED;
   }
 
   private static void print(PrintStream out, JsonNode view) {
     var rebuild = view.path("rebuild");
     var phase = rebuild.path("phase").asText();
     boolean done = phase.equals("done");
-    boolean rehearsed = rebuild.path("dry_run").asBoolean();
+    boolean wasDryRun = rebuild.path("dry_run").asBoolean();
     out.println(
         !done
             ? "FAILED: " + rebuild.path("error").asText()
-            : rehearsed ? "Nothing was changed. A rebuild would restore:" : "Catalog restored:");
+            : wasDryRun ? "Nothing was changed. A rebuild would restore:" : "Catalog restored:");
     rebuild
         .path("counts")
         .properties()
@@ -76,26 +79,26 @@ public final class RebuildCatalogCommand implements Callable<Integer> {
         rebuild.path("snapshot_seq").asLong() == 0
             ? ""
             : " (snapshot of " + rebuild.path("snapshot_seq").asText() + ")",
-        words(rebuild.path("sources")));
-    list(out, "MISSING changes, not found on any reachable origin", rebuild.path("gaps"));
-    list(out, "rejected", rebuild.path("refused"));
-    list(
+        joinOrigins(rebuild.path("sources")));
+    printList(out, "MISSING changes, not found on any reachable origin", rebuild.path("gaps"));
+    printList(out, "rejected", rebuild.path("refused"));
+    printList(
         out,
         "uncertain: complete on the origins but not journaled; restored",
         rebuild.path("uncertain"));
-    list(out, "not journaled and not restored", rebuild.path("not_adopted"));
-    if (done && !rehearsed) {
+    printList(out, "not journaled and not restored", rebuild.path("not_adopted"));
+    if (done && !wasDryRun) {
       out.printf("catalog: %s%n", view.path("state").asText());
     }
   }
 
-  private static String words(JsonNode list) {
+  private static String joinOrigins(JsonNode list) {
     var text = new StringBuilder();
-    list.forEach(word -> text.append(text.isEmpty() ? "" : ", ").append(word.asText()));
+    list.forEach(origin -> text.append(text.isEmpty() ? "" : ", ").append(origin.asText()));
     return text.isEmpty() ? "no origin" : text.toString();
   }
 
-  private static void list(PrintStream out, String title, JsonNode entries) {
+  private static void printList(PrintStream out, String title, JsonNode entries) {
     if (!entries.isEmpty()) {
       out.println(title + ":");
       entries.forEach(entry -> out.println("  " + entry.asText()));

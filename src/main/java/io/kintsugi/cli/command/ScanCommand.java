@@ -29,13 +29,13 @@ public final class ScanCommand {
     return KintsugiCli.of(Objects.requireNonNull(spec));
   }
 
-  private TaskCommandSupport scan() {
-    return new TaskCommandSupport(root(), "scan", ScanCommand::print, ScanCommand::verdict);
+  private TaskCommandSupport tasks() {
+    return new TaskCommandSupport(root(), "scan", ScanCommand::print, ScanCommand::exitCode);
   }
 
   /// A scan that could not check every shard counts as failed.
-  static int verdict(JsonNode scan) {
-    return scan.path("complete").asBoolean() ? KintsugiCli.DONE : KintsugiCli.FAILED;
+  static int exitCode(JsonNode scan) {
+    return scan.path("complete").asBoolean() ? KintsugiCli.EXIT_OK : KintsugiCli.EXIT_FAILED;
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Starts a scan.")
@@ -45,9 +45,14 @@ public final class ScanCommand {
               defaultValue = "Full",
               description = "Scan strategy; default: Full.")
           String strategy,
-      @Option(names = "--mode", description = "Quick, Normal or Deep; default: from the scan policy.")
+      @Option(
+              names = "--mode",
+              description = "Quick, Normal or Deep; default: from the scan policy.")
           @Nullable String mode,
-      @Option(names = "--bucket", paramLabel = "BUCKET", description = "Bucket to scan; repeatable.")
+      @Option(
+              names = "--bucket",
+              paramLabel = "BUCKET",
+              description = "Bucket to scan; repeatable.")
           @Nullable List<String> buckets,
       @Option(names = "--max-objects", description = "Stops after this many objects.")
           @Nullable Long maxObjects,
@@ -55,12 +60,12 @@ public final class ScanCommand {
           @Nullable String priority,
       @Option(names = "--watch", description = "Waits until the scan ends.") boolean watch) {
     var body = AdminApiClient.object();
-    var asked = body.putObject("strategy").put("type", strategy);
+    var strategyJson = body.putObject("strategy").put("type", strategy);
     if (mode != null) {
-      asked.put("mode", mode);
+      strategyJson.put("mode", mode);
     }
     if (buckets != null || maxObjects != null) {
-      var scope = asked.putObject("scope");
+      var scope = strategyJson.putObject("scope");
       if (buckets != null) {
         buckets.forEach(scope.putArray("buckets")::add);
       }
@@ -74,8 +79,8 @@ public final class ScanCommand {
     var root = root();
     var data = root.api().post("/admin/scan/start", body);
     var id = data.path("scan_id").asText();
-    return scan()
-        .begun(
+    return tasks()
+        .onStarted(
             id,
             data,
             watch,
@@ -93,14 +98,14 @@ public final class ScanCommand {
   int status(
       @Parameters(paramLabel = "SCAN") String id,
       @Option(names = "--watch", description = "Waits until the scan ends.") boolean watch) {
-    return scan().status(id, watch);
+    return tasks().status(id, watch);
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Lists scans, newest first.")
   int list() {
     var root = root();
     var data = root.api().get("/admin/scan");
-    return root.answer(
+    return root.print(
         data,
         () -> {
           var table = new TextTable("SCAN", "STATUS", "MODE", "DONE", "OBJECTS", "ISSUES");
@@ -120,17 +125,17 @@ public final class ScanCommand {
 
   @Command(mixinStandardHelpOptions = true, description = "Pauses a scan.")
   int pause(@Parameters(paramLabel = "SCAN") String id) {
-    return scan().steer(id, "pause");
+    return tasks().control(id, "pause");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Resumes a paused scan.")
   int resume(@Parameters(paramLabel = "SCAN") String id) {
-    return scan().steer(id, "resume");
+    return tasks().control(id, "resume");
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Cancels a scan.")
   int cancel(@Parameters(paramLabel = "SCAN") String id) {
-    return scan().steer(id, "cancel");
+    return tasks().control(id, "cancel");
   }
 
   private static String percent(JsonNode progress) {

@@ -20,7 +20,7 @@ public final class StatusCommand implements Callable<Integer> {
   public Integer call() {
     var root = KintsugiCli.of(java.util.Objects.requireNonNull(spec));
     var data = root.api().get("/status/health");
-    return root.answer(
+    return root.print(
         data,
         () -> {
           var out = root.out();
@@ -30,10 +30,10 @@ public final class StatusCommand implements Callable<Integer> {
               data.path("version").asText("-"),
               data.path("uptime_seconds").asText("-"));
           var table = new TextTable("SUBSYSTEM", "STATUS", "LAST CHECK", "ERROR");
-          for (var part : data.path("subsystems").properties()) {
-            var state = part.getValue();
+          for (var subsystem : data.path("subsystems").properties()) {
+            var state = subsystem.getValue();
             table.row(
-                part.getKey(),
+                subsystem.getKey(),
                 state.path("status").asText(),
                 state.path("last_check").asText("-"),
                 state.path("error_message").asText("-").replace("null", "-"));

@@ -15,10 +15,10 @@ import java.util.function.ToIntFunction;
 record TaskCommandSupport(
     KintsugiCli root,
     String kind,
-    BiConsumer<PrintStream, JsonNode> people,
-    ToIntFunction<JsonNode> verdict) {
-  int begun(String id, JsonNode response, boolean watch, Runnable said) {
-    return watch ? follow(id) : root.answer(response, said);
+    BiConsumer<PrintStream, JsonNode> printer,
+    ToIntFunction<JsonNode> exitCode) {
+  int onStarted(String id, JsonNode response, boolean watch, Runnable printSummary) {
+    return watch ? follow(id) : root.print(response, printSummary);
   }
 
   int status(String id, boolean watch) {
@@ -26,19 +26,19 @@ record TaskCommandSupport(
       return follow(id);
     }
     var data = root.api().get("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/status");
-    return root.answer(data, () -> people.accept(root.out(), data));
+    return root.print(data, () -> printer.accept(root.out(), data));
   }
 
-  int steer(String id, String verb) {
+  int control(String id, String action) {
     var data =
-        root.api().post("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/" + verb, null);
-    return root.answer(data, () -> root.out().printf("%s %s%n", id, data.path("status").asText()));
+        root.api().post("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/" + action, null);
+    return root.print(data, () -> root.out().printf("%s %s%n", id, data.path("status").asText()));
   }
 
   private int follow(String id) {
     var progressTo = root.json() ? root.err() : root.out();
-    var data = TaskPoller.task(root.api(), progressTo, kind, id, id);
-    root.answer(data, () -> people.accept(root.out(), data));
-    return verdict.applyAsInt(data);
+    var data = TaskPoller.await(root.api(), progressTo, kind, id, id);
+    root.print(data, () -> printer.accept(root.out(), data));
+    return exitCode.applyAsInt(data);
   }
 }

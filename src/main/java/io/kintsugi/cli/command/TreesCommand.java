@@ -41,7 +41,7 @@ public final class TreesCommand implements Callable<Integer> {
   int list() {
     var root = root();
     var data = root.api().get(PATH);
-    return root.answer(
+    return root.print(
         data,
         () -> {
           var table = new TextTable("BUCKET", "CONFLICTS", "WRITES", "SOURCES");
@@ -88,7 +88,8 @@ public final class TreesCommand implements Callable<Integer> {
       @Option(
               names = "--mirror",
               description =
-                  "off: report corruption; heal: also repair it (default with --writes); equal: also keep all replicas in sync.")
+                  "off: report corruption; heal: also repair it (default with --writes); equal:"
+                      + " also keep all replicas in sync.")
           @Nullable String mirror,
       @Option(
               names = "--verify",
@@ -150,7 +151,7 @@ public final class TreesCommand implements Callable<Integer> {
     }
     var root = root();
     var data = root.api().get(path + query);
-    return root.answer(
+    return root.print(
         data,
         () -> {
           var table = new TextTable("KEY", "SIZE", "COPIES");
@@ -162,11 +163,13 @@ public final class TreesCommand implements Callable<Integer> {
             table.row(file.path("key").asText(), file.path("size").asText(), copies.toString());
           }
           table.print(root.out(), "");
-          for (var silent : data.path("silent_origins")) {
+          for (var unreachable : data.path("silent_origins")) {
             root.out()
                 .println(
                     "incomplete: %s: %s"
-                        .formatted(silent.path("origin").asText(), silent.path("reason").asText()));
+                        .formatted(
+                            unreachable.path("origin").asText(),
+                            unreachable.path("reason").asText()));
           }
           if (data.hasNonNull("as_of")) {
             root.out().println("cached listing as of " + data.path("as_of").asText());
@@ -179,8 +182,7 @@ public final class TreesCommand implements Callable<Integer> {
 
   @Command(
       mixinStandardHelpOptions = true,
-      description =
-          "Verifies all files now, healing and mirroring as configured.")
+      description = "Verifies all files now, healing and mirroring as configured.")
   int verify(
       @Parameters(paramLabel = "BUCKET") String name,
       @Option(names = "--status", description = "Only shows progress.") boolean status,
@@ -191,15 +193,17 @@ public final class TreesCommand implements Callable<Integer> {
     if (watch) {
       var bar = new ProgressBar(root.out(), name);
       while (data.path("verification").path("status").asText().equals("running")) {
-        bar.show(0, TreeVerificationPrinter.line(data.path("verification")));
+        bar.show(0, TreeVerificationPrinter.summary(data.path("verification")));
         TaskPoller.pause();
         data = root.api().get(path);
       }
       bar.end();
     }
-    var told = data;
-    int answered = root.answer(told, () -> TreeVerificationPrinter.print(root.out(), told));
-    return watch && !TreeVerificationPrinter.isWhole(told) ? KintsugiCli.FAILED : answered;
+    var result = data;
+    int exitCode = root.print(result, () -> TreeVerificationPrinter.print(root.out(), result));
+    return watch && !TreeVerificationPrinter.isComplete(result)
+        ? KintsugiCli.EXIT_FAILED
+        : exitCode;
   }
 
   @Command(
@@ -208,17 +212,17 @@ public final class TreesCommand implements Callable<Integer> {
   int pending(@Parameters(paramLabel = "BUCKET") String name) {
     var root = root();
     var data = root.api().get(PATH + "/" + AdminApiClient.escape(name) + "/pending");
-    return root.answer(
+    return root.print(
         data,
         () -> {
           var table = new TextTable("KEY", "CHANGE", "MADE", "ORIGINS");
-          for (var one : data.path("pending")) {
+          for (var change : data.path("pending")) {
             var origins = new StringJoiner(" ");
-            one.path("origins").forEach(origin -> origins.add(origin.asText()));
+            change.path("origins").forEach(origin -> origins.add(origin.asText()));
             table.row(
-                one.path("key").asText(),
-                one.path("change").asText(),
-                one.path("made").asText(),
+                change.path("key").asText(),
+                change.path("change").asText(),
+                change.path("made").asText(),
                 origins.toString());
           }
           table.print(root.out(), "");

@@ -20,15 +20,15 @@ final class DamageInjector {
   private static final int BITS = 8;
 
   private final Path origins;
-  private final Path aside;
+  private final Path swapTempFile;
 
   DamageInjector(Path data) {
     origins = data.resolve("origins");
-    aside = data.resolve("swapped-shard");
+    swapTempFile = data.resolve("swapped-shard");
   }
 
   /// Returns all shards on disk, grouped by write.
-  List<DamagePlan.Stored> look() {
+  List<DamagePlan.ObjectShards> listStoredObjects() {
     var byWrite = new TreeMap<String, List<DemoShardFile>>();
     try (var paths = Files.walk(origins)) {
       for (var path : (Iterable<Path>) paths.filter(Files::isRegularFile)::iterator) {
@@ -40,13 +40,13 @@ final class DamageInjector {
     } catch (IOException | java.io.UncheckedIOException e) {
       throw new CliException("AMISS", "cannot list " + origins + ": " + e.getMessage(), e);
     }
-    return byWrite.values().stream().map(DamageInjector::stored).toList();
+    return byWrite.values().stream().map(DamageInjector::toStoredObject).toList();
   }
 
-  private static DamagePlan.Stored stored(List<DemoShardFile> shards) {
+  private static DamagePlan.ObjectShards toStoredObject(List<DemoShardFile> shards) {
     var first = shards.getFirst();
     shards.sort(Comparator.comparingInt(DemoShardFile::index).thenComparing(DemoShardFile::path));
-    return new DamagePlan.Stored(first.object(), first.k(), first.m(), List.copyOf(shards));
+    return new DamagePlan.ObjectShards(first.object(), first.k(), first.m(), List.copyOf(shards));
   }
 
   /// Returns the total size of all files. The node deletes nothing during the demo, so growth
@@ -71,41 +71,42 @@ final class DamageInjector {
     }
   }
 
-  void strike(DamagePlan damage, long seed) {
+  void inject(DamagePlan plan, long seed) {
     var random = new Random(seed);
-    for (var blow : damage.blows()) {
+    for (var fault : plan.faults()) {
       try {
-        strike(blow, random);
+        inject(fault, random);
       } catch (IOException e) {
-        throw new CliException("AMISS", "cannot damage " + blow.shard().path() + ": " + e, e);
+        throw new CliException("AMISS", "cannot damage " + fault.shard().path() + ": " + e, e);
       }
     }
   }
 
-  private void strike(DamagePlan.Blow blow, Random random) throws IOException {
-    var shard = blow.shard();
-    switch (blow.kind()) {
+  private void inject(DamagePlan.ShardFault fault, Random random) throws IOException {
+    var shard = fault.shard();
+    switch (fault.kind()) {
       case DELETE_DATA, DELETE_PARITY -> Files.delete(shard.path());
-      case FLIP_DATA, FLIP_PARITY -> flip(shard, shard.blocksAt(), shard.blocksEnd(), random);
-      case FLIP_HEADER -> flip(shard, shard.at(), shard.at() + DemoShardFile.HEADER_BYTES, random);
-      case FLIP_FOOTER -> flip(shard, shard.blocksEnd(), shard.end(), random);
+      case FLIP_DATA, FLIP_PARITY -> flipBit(shard, shard.blocksStart(), shard.blocksEnd(), random);
+      case FLIP_HEADER ->
+          flipBit(shard, shard.offset(), shard.offset() + DemoShardFile.HEADER_BYTES, random);
+      case FLIP_FOOTER -> flipBit(shard, shard.blocksEnd(), shard.end(), random);
       case TRUNCATE -> truncate(shard, random.nextLong(shard.bytes()));
       case DELETE_PACK -> Files.deleteIfExists(shard.path());
-      case TRUNCATE_PACK -> truncate(shard, shard.at() + random.nextLong(shard.bytes()));
-      case SWAP -> swap(shard.path(), Objects.requireNonNull(blow.other()).path());
+      case TRUNCATE_PACK -> truncate(shard, shard.offset() + random.nextLong(shard.bytes()));
+      case SWAP -> swap(shard.path(), Objects.requireNonNull(fault.other()).path());
       case DESTROY -> destroy(shard, random);
     }
   }
 
-  private static void flip(DemoShardFile shard, long from, long to, Random random)
+  private static void flipBit(DemoShardFile shard, long from, long to, Random random)
       throws IOException {
     try (var file =
         FileChannel.open(shard.path(), StandardOpenOption.READ, StandardOpenOption.WRITE)) {
-      long at = random.nextLong(from, to);
-      var one = ByteBuffer.allocate(1);
-      file.read(one, at);
-      one.put(0, (byte) (one.get(0) ^ (1 << random.nextInt(BITS))));
-      file.write(one.rewind(), at);
+      long offset = random.nextLong(from, to);
+      var buffer = ByteBuffer.allocate(1);
+      file.read(buffer, offset);
+      buffer.put(0, (byte) (buffer.get(0) ^ (1 << random.nextInt(BITS))));
+      file.write(buffer.rewind(), offset);
     }
   }
 
@@ -115,10 +116,10 @@ final class DamageInjector {
     }
   }
 
-  private void swap(Path one, Path other) throws IOException {
-    Files.move(one, aside, StandardCopyOption.ATOMIC_MOVE);
-    Files.move(other, one, StandardCopyOption.ATOMIC_MOVE);
-    Files.move(aside, other, StandardCopyOption.ATOMIC_MOVE);
+  private void swap(Path first, Path other) throws IOException {
+    Files.move(first, swapTempFile, StandardCopyOption.ATOMIC_MOVE);
+    Files.move(other, first, StandardCopyOption.ATOMIC_MOVE);
+    Files.move(swapTempFile, other, StandardCopyOption.ATOMIC_MOVE);
   }
 
   /// Destroys every block of the shard.
@@ -130,10 +131,10 @@ final class DamageInjector {
       default -> {
         var noise = new byte[(int) Math.min(shard.bytes(), 1 << 20)];
         try (var file = FileChannel.open(shard.path(), StandardOpenOption.WRITE)) {
-          for (long at = 0; at < shard.bytes(); at += noise.length) {
+          for (long offset = 0; offset < shard.bytes(); offset += noise.length) {
             random.nextBytes(noise);
-            int count = (int) Math.min(noise.length, shard.bytes() - at);
-            file.write(ByteBuffer.wrap(noise, 0, count), shard.at() + at);
+            int count = (int) Math.min(noise.length, shard.bytes() - offset);
+            file.write(ByteBuffer.wrap(noise, 0, count), shard.offset() + offset);
           }
         }
       }
@@ -141,7 +142,7 @@ final class DamageInjector {
   }
 
   /// Deletes all files of an origin, including its marker, and returns their number.
-  int empty(String origin) {
+  int wipeOrigin(String origin) {
     int files = 0;
     var root = origins.resolve(origin);
     try (var paths = Files.walk(root)) {

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param wipedOrigin the origin whose files are all deleted
 /// @param lost the objects that are deliberately damaged beyond their parity
-record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
+record DamagePlan(String wipedOrigin, List<ShardFault> faults, List<String> lost) {
   enum Kind {
     DELETE_DATA("data shards deleted"),
     FLIP_DATA("bits flipped in data"),
@@ -38,7 +38,7 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
       this.label = label;
     }
 
-    boolean fits(DemoShardFile shard) {
+    boolean appliesTo(DemoShardFile shard) {
       return switch (this) {
         case DELETE_DATA -> shard.isData() && !shard.packed();
         case DELETE_PARITY -> !shard.isData() && !shard.packed();
@@ -51,7 +51,7 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
     }
   }
 
-  private static final List<Kind> WITHIN =
+  private static final List<Kind> RECOVERABLE_KINDS =
       List.of(
           Kind.DELETE_DATA,
           Kind.FLIP_DATA,
@@ -63,68 +63,72 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
           Kind.DELETE_PARITY);
 
   /// A recoverable object loses its shard on the wiped origin and at most one more.
-  static final int LOSSES = 2;
+  static final int MAX_LOSSES = 2;
 
   /// @param other the second shard of a swap, otherwise null
-  record Blow(Kind kind, DemoShardFile shard, @Nullable DemoShardFile other) {}
+  record ShardFault(Kind kind, DemoShardFile shard, @Nullable DemoShardFile other) {}
 
   /// All shards of one write.
-  record Stored(String object, int k, int m, List<DemoShardFile> shards) {
+  record ObjectShards(String object, int k, int m, List<DemoShardFile> shards) {
     boolean hasBytes() {
       return shards.getFirst().hasBlocks();
     }
 
-    boolean isWhole() {
+    boolean hasAllShards() {
       return shards.stream().map(DemoShardFile::index).distinct().count() == k + m;
     }
 
     /// A timed-out shard write may have completed next to its replacement. The files alone do not
     /// show which of the two the catalog references.
-    boolean isPlain() {
+    boolean hasNoDuplicates() {
       return shards.size() == k + m;
     }
   }
 
-  static DamagePlan plan(List<Stored> stored, String emptied, int beyond, long seed) {
+  static DamagePlan plan(
+      List<ObjectShards> stored, String wipedOrigin, int unrecoverableCount, long seed) {
     var random = new Random(seed);
     var shuffled = new ArrayList<>(stored);
     Collections.shuffle(shuffled, random);
-    var blows = new ArrayList<Blow>();
+    var faults = new ArrayList<ShardFault>();
     var lost = new ArrayList<String>();
     // An empty object is readable without any shard, so it cannot be lost.
     var breakable =
-        shuffled.stream().filter(object -> object.hasBytes() && object.isPlain()).toList();
-    var doomed = breakable.subList(0, Math.min(beyond, breakable.size()));
-    for (var object : doomed) {
+        shuffled.stream().filter(object -> object.hasBytes() && object.hasNoDuplicates()).toList();
+    var unrecoverable = breakable.subList(0, Math.min(unrecoverableCount, breakable.size()));
+    for (var object : unrecoverable) {
       lost.add(object.object());
-      destroy(object, emptied, random, blows);
+      destroy(object, wipedOrigin, random, faults);
     }
-    var packs = PackDamagePlan.plan(stored, emptied, Set.copyOf(lost), random);
-    var spared = packs.stream().map(blow -> blow.shard().writeId()).collect(toSet());
-    doomed.forEach(object -> spared.add(object.shards().getFirst().writeId()));
-    var rest =
+    var packs = PackDamagePlan.plan(stored, wipedOrigin, Set.copyOf(lost), random);
+    var alreadyDamaged = packs.stream().map(fault -> fault.shard().writeId()).collect(toSet());
+    unrecoverable.forEach(object -> alreadyDamaged.add(object.shards().getFirst().writeId()));
+    var remaining =
         shuffled.stream()
-            .filter(object -> object.m() >= LOSSES && object.isPlain())
-            .filter(object -> !spared.contains(object.shards().getFirst().writeId()))
+            .filter(object -> object.m() >= MAX_LOSSES && object.hasNoDuplicates())
+            .filter(object -> !alreadyDamaged.contains(object.shards().getFirst().writeId()))
             .toList();
-    breakOne(rest, emptied, random, blows);
+    damageOneShardEach(remaining, wipedOrigin, random, faults);
     // Pack faults come last, because other faults need the pack to exist.
-    blows.addAll(packs);
-    return new DamagePlan(emptied, List.copyOf(blows), List.copyOf(lost));
+    faults.addAll(packs);
+    return new DamagePlan(wipedOrigin, List.copyOf(faults), List.copyOf(lost));
   }
 
   /// Damages one shard per object, using the least recently used applicable kind.
-  private static void breakOne(
-      List<Stored> objects, String emptied, Random random, List<Blow> blows) {
-    var kinds = new ArrayList<>(WITHIN);
-    var left = new ArrayDeque<>(objects);
-    while (!left.isEmpty()) {
-      var object = left.remove();
+  private static void damageOneShardEach(
+      List<ObjectShards> objects, String wipedOrigin, Random random, List<ShardFault> faults) {
+    var kinds = new ArrayList<>(RECOVERABLE_KINDS);
+    var remaining = new ArrayDeque<>(objects);
+    while (!remaining.isEmpty()) {
+      var object = remaining.remove();
       for (var kind : kinds) {
-        var shard = pick(object, kind, emptied, random);
-        var other = kind == Kind.SWAP && shard != null ? pickOther(left, emptied, random) : null;
+        var shard = pick(object, kind, wipedOrigin, random);
+        var other =
+            kind == Kind.SWAP && shard != null
+                ? pickSwapPartner(remaining, wipedOrigin, random)
+                : null;
         if (shard != null && (kind != Kind.SWAP || other != null)) {
-          blows.add(new Blow(kind, shard, other));
+          faults.add(new ShardFault(kind, shard, other));
           kinds.remove(kind);
           kinds.add(kind);
           break;
@@ -135,67 +139,71 @@ record DamagePlan(String emptied, List<Blow> blows, List<String> lost) {
 
   /// Picks a swappable shard and removes its object from the queue, because the swap damages it
   /// too.
-  private static @Nullable DemoShardFile pickOther(
-      ArrayDeque<Stored> left, String emptied, Random random) {
-    for (var object : left) {
-      var shard = pick(object, Kind.SWAP, emptied, random);
+  private static @Nullable DemoShardFile pickSwapPartner(
+      ArrayDeque<ObjectShards> remaining, String wipedOrigin, Random random) {
+    for (var object : remaining) {
+      var shard = pick(object, Kind.SWAP, wipedOrigin, random);
       if (shard != null) {
-        left.remove(object);
+        remaining.remove(object);
         return shard;
       }
     }
     return null;
   }
 
-  private static void destroy(Stored object, String emptied, Random random, List<Blow> blows) {
+  private static void destroy(
+      ObjectShards object, String wipedOrigin, Random random, List<ShardFault> faults) {
     var shards = new ArrayList<>(object.shards());
     Collections.shuffle(shards, random);
-    int gone = (int) shards.stream().filter(shard -> shard.origin().equals(emptied)).count();
-    shards.removeIf(shard -> shard.origin().equals(emptied));
-    for (int i = 0; gone <= object.m() && i < shards.size(); i++) {
-      blows.add(new Blow(Kind.DESTROY, shards.get(i), null));
-      gone++;
+    int losses = (int) shards.stream().filter(shard -> shard.origin().equals(wipedOrigin)).count();
+    shards.removeIf(shard -> shard.origin().equals(wipedOrigin));
+    for (int i = 0; losses <= object.m() && i < shards.size(); i++) {
+      faults.add(new ShardFault(Kind.DESTROY, shards.get(i), null));
+      losses++;
     }
   }
 
   private static @Nullable DemoShardFile pick(
-      Stored object, Kind kind, String emptied, Random random) {
-    var fitting =
+      ObjectShards object, Kind kind, String wipedOrigin, Random random) {
+    var candidates =
         object.shards().stream()
-            .filter(shard -> !shard.origin().equals(emptied) && kind.fits(shard))
+            .filter(shard -> !shard.origin().equals(wipedOrigin) && kind.appliesTo(shard))
             .toList();
-    return fitting.isEmpty() ? null : fitting.get(random.nextInt(fitting.size()));
+    return candidates.isEmpty() ? null : candidates.get(random.nextInt(candidates.size()));
   }
 
   /// Returns the number of affected shards per kind.
   Map<Kind, Integer> counts() {
     var counts = new EnumMap<Kind, Integer>(Kind.class);
-    for (var blow : blows) {
-      counts.merge(blow.kind(), blow.other() == null ? 1 : 2, Integer::sum);
+    for (var fault : faults) {
+      counts.merge(fault.kind(), fault.other() == null ? 1 : 2, Integer::sum);
     }
     return counts;
   }
 
   /// Returns the objects that are certain to be damaged by a fault or by the wiped origin.
-  List<String> hit(List<Stored> stored) {
+  List<String> damagedObjects(List<ObjectShards> stored) {
     var names = new TreeSet<String>();
-    for (var blow : blows) {
-      names.add(blow.shard().object());
-      if (blow.other() != null) {
-        names.add(blow.other().object());
+    for (var fault : faults) {
+      names.add(fault.shard().object());
+      if (fault.other() != null) {
+        names.add(fault.other().object());
       }
     }
     for (var object : stored) {
-      if (object.shards().stream().anyMatch(shard -> shard.origin().equals(emptied))) {
+      if (object.shards().stream().anyMatch(shard -> shard.origin().equals(wipedOrigin))) {
         names.add(object.object());
       }
     }
-    doubtful(stored).forEach(names::remove);
+    ambiguousObjects(stored).forEach(names::remove);
     return List.copyOf(names);
   }
 
   /// Returns the objects with duplicate shards, which may or may not be damaged.
-  static Set<String> doubtful(List<Stored> stored) {
-    return stored.stream().filter(object -> !object.isPlain()).map(Stored::object).collect(toSet());
+  static Set<String> ambiguousObjects(List<ObjectShards> stored) {
+    return stored.stream()
+        .filter(object -> !object.hasNoDuplicates())
+        .map(ObjectShards::object)
+        .collect(toSet());
   }
 }

@@ -27,7 +27,7 @@ public final class DemoCommand implements Callable<Integer> {
   private static final double SPACE_FACTOR = 3;
 
   private static final long SPACE_BYTES = 500_000_000;
-  private static final int BEYOND_OBJECTS = 10;
+  private static final int UNRECOVERABLE_OBJECTS = 10;
 
   /// Keeps a chosen seed short enough to type.
   private static final long SEED_MASK = 0xFFFF_FFFFL;
@@ -41,7 +41,7 @@ public final class DemoCommand implements Callable<Integer> {
   private @Nullable Path source;
 
   @Option(names = "--beyond", description = "Damages ten objects beyond repair; exits with 3.")
-  private boolean beyond;
+  private boolean beyondParity;
 
   @Option(
       names = "--data",
@@ -60,32 +60,32 @@ public final class DemoCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    var tree =
+    var sourceDirectory =
         source == null ? Path.of(System.getProperty("java.home"), "lib") : source.toAbsolutePath();
-    var files = DemoSourceFile.below(tree);
-    var directory = directory();
+    var files = DemoSourceFile.listAll(sourceDirectory);
+    var directory = createDataDirectory();
     requireSpace(directory, files.stream().mapToLong(DemoSourceFile::bytes).sum());
     var log = directory.resolveSibling(directory.getFileName() + ".log");
-    try (var node = DemoNode.start(directory, log, () -> clean(directory, log))) {
-      return run(node, directory, tree, files);
+    try (var node = DemoNode.start(directory, log, () -> cleanUp(directory, log))) {
+      return run(node, directory, sourceDirectory, files);
     }
   }
 
-  private int run(DemoNode node, Path directory, Path tree, List<DemoSourceFile> files) {
+  private int run(DemoNode node, Path directory, Path sourceDirectory, List<DemoSourceFile> files) {
     var root = KintsugiCli.of(Objects.requireNonNull(spec));
-    long chosen = seed == null ? System.nanoTime() & SEED_MASK : seed;
+    long effectiveSeed = seed == null ? System.nanoTime() & SEED_MASK : seed;
     try {
       return new DemoScenario(root.out(), node, directory, files)
-          .run(tree, chosen, beyond ? BEYOND_OBJECTS : 0);
+          .run(sourceDirectory, effectiveSeed, beyondParity ? UNRECOVERABLE_OBJECTS : 0);
     } catch (CliException e) {
       failed = true;
       root.err().println("kintsugi: " + e.getMessage());
-      root.err().println("kintsugi: the seed was " + chosen + ", the log is " + node.log());
-      return KintsugiCli.FAILED;
+      root.err().println("kintsugi: the seed was " + effectiveSeed + ", the log is " + node.log());
+      return KintsugiCli.EXIT_FAILED;
     }
   }
 
-  private Path directory() {
+  private Path createDataDirectory() {
     try {
       if (data == null) {
         return Files.createTempDirectory("kintsugi-demo-");
@@ -106,17 +106,17 @@ public final class DemoCommand implements Callable<Integer> {
   }
 
   private static void requireSpace(Path directory, long bytes) {
-    long need = (long) (bytes * SPACE_FACTOR) + SPACE_BYTES;
+    long requiredBytes = (long) (bytes * SPACE_FACTOR) + SPACE_BYTES;
     long free = directory.toFile().getUsableSpace();
-    if (free < need) {
+    if (free < requiredBytes) {
       throw new CliException(
           "AMISS",
           "%s has %s free, but the demo needs about %s; choose another directory with --data"
-              .formatted(directory, UnitFormat.bytes(free), UnitFormat.bytes(need)));
+              .formatted(directory, UnitFormat.bytes(free), UnitFormat.bytes(requiredBytes)));
     }
   }
 
-  private void clean(Path directory, Path log) {
+  private void cleanUp(Path directory, Path log) {
     if (keep || data != null) {
       return;
     }

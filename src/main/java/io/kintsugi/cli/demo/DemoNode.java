@@ -24,7 +24,7 @@ final class DemoNode implements AutoCloseable {
   private static final Pattern READY = Pattern.compile("ready http=(\\S+) s3=(\\S+)");
   private static final long START_SECONDS = 120;
   private static final long STOP_SECONDS = 40;
-  private static final int LAST_LINES = 15;
+  private static final int LOG_TAIL_LINES = 15;
   private static final String NODE_OPTIONS =
       "-Xmx1g --add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED"
           + " --sun-misc-unsafe-memory-access=allow";
@@ -94,8 +94,8 @@ final class DemoNode implements AutoCloseable {
   }
 
   private static String verticles() {
-    var named = System.getenv("KINTSUGI_VERTICLES");
-    return Path.of(named == null ? "verticles.json" : named).toAbsolutePath().toString();
+    var configured = System.getenv("KINTSUGI_VERTICLES");
+    return Path.of(configured == null ? "verticles.json" : configured).toAbsolutePath().toString();
   }
 
   private void copyLog() {
@@ -120,24 +120,24 @@ final class DemoNode implements AutoCloseable {
     try {
       ready.get(START_SECONDS, TimeUnit.SECONDS);
     } catch (TimeoutException e) {
-      throw amiss("not ready after " + START_SECONDS + " s", e);
+      throw startupFailure("not ready after " + START_SECONDS + " s", e);
     } catch (ExecutionException e) {
-      throw amiss("the process exited during startup", e);
+      throw startupFailure("the process exited during startup", e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      throw amiss("interrupted", e);
+      throw startupFailure("interrupted", e);
     }
   }
 
-  private CliException amiss(String why, Exception cause) {
+  private CliException startupFailure(String reason, Exception cause) {
     close();
-    return new CliException("AMISS", "the node did not start: " + why + lastLines(), cause);
+    return new CliException("AMISS", "the node did not start: " + reason + logTail(), cause);
   }
 
-  String lastLines() {
+  String logTail() {
     try {
       var lines = Files.readAllLines(log);
-      var last = lines.subList(Math.max(0, lines.size() - LAST_LINES), lines.size());
+      var last = lines.subList(Math.max(0, lines.size() - LOG_TAIL_LINES), lines.size());
       return "\n  " + String.join("\n  ", last);
     } catch (IOException e) {
       return " (and its log " + log + " cannot be read: " + e.getMessage() + ")";

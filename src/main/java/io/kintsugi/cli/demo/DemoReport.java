@@ -14,21 +14,21 @@ final class DemoReport {
   private record Phase(String name, long bytes, Duration time) {}
 
   private final List<Phase> phases = new ArrayList<>();
-  private final Map<String, String> facts = new LinkedHashMap<>();
+  private final Map<String, String> results = new LinkedHashMap<>();
 
-  void phase(String name, long bytes, Duration time) {
+  void addPhase(String name, long bytes, Duration time) {
     phases.add(new Phase(name, bytes, time));
   }
 
-  void fact(String name, String value) {
-    facts.put(name, value);
+  void addResult(String name, String value) {
+    results.put(name, value);
   }
 
   void print(PrintStream out) {
     out.println();
     out.println("Report");
     var table = new TextTable("  WHAT", "");
-    facts.forEach((name, value) -> table.row("  " + name, value));
+    results.forEach((name, value) -> table.row("  " + name, value));
     table.print(out, "");
     out.println();
     var times = new TextTable("  PHASE", "TIME", "RATE");

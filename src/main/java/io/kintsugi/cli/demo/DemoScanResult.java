@@ -14,7 +14,7 @@ record DemoScanResult(List<Issue> issues) {
   /// @param object the object's name as `bucket/key`
   record Issue(String type, String severity, String object, String description) {}
 
-  static DemoScanResult of(AdminApiClient api, String scanId) {
+  static DemoScanResult fetch(AdminApiClient api, String scanId) {
     var issues = new ArrayList<Issue>();
     var path = "/admin/scan/" + AdminApiClient.escape(scanId) + "/status";
     while (true) {

@@ -27,25 +27,25 @@ record DemoShardFile(
     int index,
     int k,
     int m,
-    long at,
+    long offset,
     long bytes,
     int footerBytes,
     boolean packed,
     String object) {
   static final int HEADER_BYTES = 128;
-  static final int BLOCKS_AT = 4096;
+  static final int BLOCKS_OFFSET = 4096;
 
   private static final Pattern NAME = Pattern.compile("([0-9a-f]{32})\\.([0-9]{2})\\.[0-9a-f]{32}");
   private static final Pattern PACK = Pattern.compile("packs/[0-9a-f]{16}-[0-9]+");
   private static final String MAGIC = "KTSGSHRD";
-  private static final int INDEX_AT = 10;
-  private static final int K_AT = 11;
-  private static final int M_AT = 12;
-  private static final int WRITE_ID_AT = 16;
+  private static final int INDEX_OFFSET = 10;
+  private static final int K_OFFSET = 11;
+  private static final int M_OFFSET = 12;
+  private static final int WRITE_ID_OFFSET = 16;
   private static final int WRITE_ID_BYTES = 16;
-  private static final int BLOCKS_COUNT_AT = 44;
-  private static final int LAST_CELL_AT = 48;
-  private static final int FOOTER_BYTES_AT = 52;
+  private static final int BLOCK_COUNT_OFFSET = 44;
+  private static final int LAST_CELL_OFFSET = 48;
+  private static final int FOOTER_BYTES_OFFSET = 52;
   private static final int BLOCK_BYTES = 256 * 1024;
   private static final int BLOCK_HEAD_BYTES = 64;
   private static final int PACK_ALIGN_BYTES = 64;
@@ -64,7 +64,7 @@ record DemoShardFile(
     }
     try (var file = FileChannel.open(path, StandardOpenOption.READ)) {
       long bytes = file.size();
-      if (bytes < BLOCKS_AT) {
+      if (bytes < BLOCKS_OFFSET) {
         return List.of();
       }
       var shard = read(path, origin, file, 0, bytes, false);
@@ -75,56 +75,56 @@ record DemoShardFile(
   private static List<DemoShardFile> readPack(Path path, String origin) throws IOException {
     var shards = new ArrayList<DemoShardFile>();
     try (var file = FileChannel.open(path, StandardOpenOption.READ)) {
-      long at = 0;
-      while (at + HEADER_BYTES <= file.size()) {
-        var header = bytes(file, at, HEADER_BYTES);
+      long offset = 0;
+      while (offset + HEADER_BYTES <= file.size()) {
+        var header = readFully(file, offset, HEADER_BYTES);
         long bytes = packedBytes(header);
-        if (!MAGIC.equals(text(header, MAGIC.length())) || at + bytes > file.size()) {
+        if (!MAGIC.equals(text(header, MAGIC.length())) || offset + bytes > file.size()) {
           break;
         }
-        var shard = read(path, origin, file, at, bytes, true);
+        var shard = read(path, origin, file, offset, bytes, true);
         if (shard != null) {
           shards.add(shard);
         }
-        at += Math.ceilDiv(bytes, PACK_ALIGN_BYTES) * PACK_ALIGN_BYTES;
+        offset += Math.ceilDiv(bytes, PACK_ALIGN_BYTES) * PACK_ALIGN_BYTES;
       }
     }
     return shards;
   }
 
   private static long packedBytes(ByteBuffer header) {
-    long blocks = header.getInt(BLOCKS_COUNT_AT);
-    long last = header.getInt(LAST_CELL_AT) + (long) BLOCK_HEAD_BYTES;
+    long blocks = header.getInt(BLOCK_COUNT_OFFSET);
+    long last = header.getInt(LAST_CELL_OFFSET) + (long) BLOCK_HEAD_BYTES;
     return HEADER_BYTES
         + (blocks == 0 ? 0 : (blocks - 1) * BLOCK_BYTES + last)
-        + header.getInt(FOOTER_BYTES_AT);
+        + header.getInt(FOOTER_BYTES_OFFSET);
   }
 
   /// Returns null if the shard is incomplete.
   private static @Nullable DemoShardFile read(
-      Path path, String origin, FileChannel file, long at, long bytes, boolean packed)
+      Path path, String origin, FileChannel file, long offset, long bytes, boolean packed)
       throws IOException {
-    var header = bytes(file, at, HEADER_BYTES);
-    int footerBytes = header.getInt(FOOTER_BYTES_AT);
+    var header = readFully(file, offset, HEADER_BYTES);
+    int footerBytes = header.getInt(FOOTER_BYTES_OFFSET);
     if (footerBytes <= FOOTER_TAIL_BYTES || footerBytes > bytes - HEADER_BYTES) {
       return null;
     }
-    var footer = bytes(file, at + bytes - footerBytes, footerBytes);
+    var footer = readFully(file, offset + bytes - footerBytes, footerBytes);
     int jsonBytes = footer.getInt(footerBytes - FOOTER_TAIL_BYTES);
     if (jsonBytes <= 0 || jsonBytes > footerBytes - FOOTER_TAIL_BYTES) {
       return null;
     }
     var manifest = AdminApiClient.readTree(text(footer, jsonBytes));
     var writeId = new byte[WRITE_ID_BYTES];
-    header.get(WRITE_ID_AT, writeId);
+    header.get(WRITE_ID_OFFSET, writeId);
     return new DemoShardFile(
         path,
         origin,
         HexFormat.of().formatHex(writeId),
-        header.get(INDEX_AT),
-        header.get(K_AT),
-        header.get(M_AT),
-        at,
+        header.get(INDEX_OFFSET),
+        header.get(K_OFFSET),
+        header.get(M_OFFSET),
+        offset,
         bytes,
         footerBytes,
         packed,
@@ -137,10 +137,10 @@ record DemoShardFile(
     return new String(text, StandardCharsets.UTF_8);
   }
 
-  private static ByteBuffer bytes(FileChannel file, long at, int count) throws IOException {
+  private static ByteBuffer readFully(FileChannel file, long offset, int count) throws IOException {
     var buffer = ByteBuffer.allocate(count);
     while (buffer.hasRemaining()) {
-      if (file.read(buffer, at + buffer.position()) < 0) {
+      if (file.read(buffer, offset + buffer.position()) < 0) {
         throw new IOException("unexpected end of file");
       }
     }
@@ -152,11 +152,11 @@ record DemoShardFile(
   }
 
   boolean hasBlocks() {
-    return blocksEnd() > blocksAt();
+    return blocksEnd() > blocksStart();
   }
 
-  long blocksAt() {
-    return at + (packed ? HEADER_BYTES : BLOCKS_AT);
+  long blocksStart() {
+    return offset + (packed ? HEADER_BYTES : BLOCKS_OFFSET);
   }
 
   long blocksEnd() {
@@ -164,6 +164,6 @@ record DemoShardFile(
   }
 
   long end() {
-    return at + bytes;
+    return offset + bytes;
   }
 }

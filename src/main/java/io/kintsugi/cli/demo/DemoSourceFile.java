@@ -17,14 +17,14 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
   static final String SMALL_BUCKET = "demo-small";
 
   /// Objects up to this size are replicated; larger ones are erasure-coded.
-  private static final long SMALL_BYTES_MAX = 131_072;
+  private static final long MAX_SMALL_BYTES = 131_072;
 
-  private static final long BYTES_MAX = 5L * 1024 * 1024 * 1024;
+  private static final long MAX_PUT_BYTES = 5L * 1024 * 1024 * 1024;
 
   private static final int BUFFER_BYTES = 256 * 1024;
 
   /// Returns the readable regular files under a directory, sorted by key.
-  static List<DemoSourceFile> below(Path root) {
+  static List<DemoSourceFile> listAll(Path root) {
     if (!Files.isDirectory(root)) {
       throw new CliException("USAGE", root + " is not a directory");
     }
@@ -33,8 +33,8 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
       for (var path : (Iterable<Path>) paths::iterator) {
         if (Files.isRegularFile(path) && Files.isReadable(path)) {
           long bytes = Files.size(path);
-          if (bytes <= BYTES_MAX) {
-            var bucket = bytes <= SMALL_BYTES_MAX ? SMALL_BUCKET : LARGE_BUCKET;
+          if (bytes <= MAX_PUT_BYTES) {
+            var bucket = bytes <= MAX_SMALL_BYTES ? SMALL_BUCKET : LARGE_BUCKET;
             files.add(new DemoSourceFile(path, bucket, root.relativize(path).toString(), bytes));
           }
         }
@@ -50,16 +50,16 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
   }
 
   String sha256() {
-    var sum = CliRequestSigner.newSha256();
+    var digest = CliRequestSigner.newSha256();
     try (var in = Files.newInputStream(path)) {
       var buffer = new byte[BUFFER_BYTES];
       for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {
-        sum.update(buffer, 0, n);
+        digest.update(buffer, 0, n);
       }
     } catch (IOException e) {
       throw new CliException("AMISS", "cannot read " + path + ": " + e.getMessage(), e);
     }
-    return HexFormat.of().formatHex(sum.digest());
+    return HexFormat.of().formatHex(digest.digest());
   }
 
   /// Returns `bucket/key`, the form used in scan results.

@@ -7,13 +7,13 @@ import io.kintsugi.cli.command.BucketsCommand;
 /// Tracks the demo's heal phase by counting fully redundant objects in the durability report.
 final class HealProgressPoller {
   /// The healer may be idle briefly between two heals.
-  private static final int QUIET_LOOKS = 4;
+  private static final int REQUIRED_IDLE_POLLS = 4;
 
   private final AdminApiClient api;
   private final long lost;
   private long total;
-  private long full;
-  private int quietLooks;
+  private long fullyRedundant;
+  private int idlePolls;
 
   /// @param lost how many objects cannot be healed
   HealProgressPoller(AdminApiClient api, long lost) {
@@ -22,34 +22,34 @@ final class HealProgressPoller {
   }
 
   /// Refreshes the counts and returns true once all recoverable objects are healed.
-  boolean look() {
+  boolean poll() {
     total = 0;
-    full = 0;
+    fullyRedundant = 0;
     for (var bucket : api.get("/api/v1/standing").path("buckets")) {
       for (var spare : bucket.path("objects_by_spare").properties()) {
         total += spare.getValue().asLong();
         if (Integer.parseInt(spare.getKey()) >= parity(bucket)) {
-          full += spare.getValue().asLong();
+          fullyRedundant += spare.getValue().asLong();
         }
       }
     }
-    boolean quiet =
-        full + lost >= total
+    boolean idle =
+        fullyRedundant + lost >= total
             && api.get("/status/health").at("/subsystems/heal/status").asText().equals("Idle");
-    quietLooks = quiet ? quietLooks + 1 : 0;
-    return quietLooks >= QUIET_LOOKS;
+    idlePolls = idle ? idlePolls + 1 : 0;
+    return idlePolls >= REQUIRED_IDLE_POLLS;
   }
 
   private static int parity(JsonNode bucket) {
-    var layout = BucketsCommand.layout(bucket.path("layout"));
+    var layout = BucketsCommand.formatLayout(bucket.path("layout"));
     return Integer.parseInt(layout.substring(layout.indexOf('+') + 1));
   }
 
   double fraction() {
-    return total == 0 ? 0 : (double) full / total;
+    return total == 0 ? 0 : (double) fullyRedundant / total;
   }
 
   String detail() {
-    return "%d of %d objects intact".formatted(full, total);
+    return "%d of %d objects intact".formatted(fullyRedundant, total);
   }
 }

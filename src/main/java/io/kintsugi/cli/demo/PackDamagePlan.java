@@ -1,8 +1,8 @@
 package io.kintsugi.cli.demo;
 
-import io.kintsugi.cli.demo.DamagePlan.Blow;
 import io.kintsugi.cli.demo.DamagePlan.Kind;
-import io.kintsugi.cli.demo.DamagePlan.Stored;
+import io.kintsugi.cli.demo.DamagePlan.ObjectShards;
+import io.kintsugi.cli.demo.DamagePlan.ShardFault;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -23,36 +23,38 @@ final class PackDamagePlan {
   /// Returns one fault per affected shard.
   ///
   /// @param lost objects that are already unrecoverable
-  static List<Blow> plan(List<Stored> stored, String emptied, Set<String> lost, Random random) {
+  static List<ShardFault> plan(
+      List<ObjectShards> stored, String wipedOrigin, Set<String> lost, Random random) {
     var parity = new HashMap<String, Integer>();
     var packs = new TreeMap<Path, List<DemoShardFile>>();
     for (var object : stored) {
       for (var shard : object.shards()) {
         parity.put(shard.writeId(), object.m());
-        if (shard.packed() && !shard.origin().equals(emptied)) {
+        if (shard.packed() && !shard.origin().equals(wipedOrigin)) {
           packs.computeIfAbsent(shard.path(), _ -> new ArrayList<>()).add(shard);
         }
       }
     }
-    var order = new ArrayList<>(packs.values());
-    order.forEach(shards -> shards.sort(Comparator.comparingLong(DemoShardFile::at).reversed()));
-    Collections.shuffle(order, random);
-    var blows = new ArrayList<Blow>();
-    var hit = new HashSet<String>();
-    delete(order, lost, parity, blows, hit);
-    truncate(order, lost, parity, blows, hit);
-    return blows;
+    var shuffled = new ArrayList<>(packs.values());
+    shuffled.forEach(
+        shards -> shards.sort(Comparator.comparingLong(DemoShardFile::offset).reversed()));
+    Collections.shuffle(shuffled, random);
+    var faults = new ArrayList<ShardFault>();
+    var damagedWrites = new HashSet<String>();
+    delete(shuffled, lost, parity, faults, damagedWrites);
+    truncate(shuffled, lost, parity, faults, damagedWrites);
+    return faults;
   }
 
   private static void delete(
       List<List<DemoShardFile>> packs,
       Set<String> lost,
       Map<String, Integer> parity,
-      List<Blow> blows,
-      Set<String> hit) {
+      List<ShardFault> faults,
+      Set<String> damagedWrites) {
     for (var pack : packs) {
-      if (pack.stream().allMatch(shard -> canLose(shard, lost, parity, hit))) {
-        pack.forEach(shard -> strike(Kind.DELETE_PACK, shard, blows, hit));
+      if (pack.stream().allMatch(shard -> canLose(shard, lost, parity, damagedWrites))) {
+        pack.forEach(shard -> addFault(Kind.DELETE_PACK, shard, faults, damagedWrites));
         packs.remove(pack);
         return;
       }
@@ -64,31 +66,35 @@ final class PackDamagePlan {
       List<List<DemoShardFile>> packs,
       Set<String> lost,
       Map<String, Integer> parity,
-      List<Blow> blows,
-      Set<String> hit) {
+      List<ShardFault> faults,
+      Set<String> damagedWrites) {
     for (var pack : packs) {
-      int before = blows.size();
+      int before = faults.size();
       for (var shard : pack.subList(0, Math.ceilDiv(pack.size(), 2))) {
-        if (!canLose(shard, lost, parity, hit)) {
+        if (!canLose(shard, lost, parity, damagedWrites)) {
           break;
         }
-        strike(Kind.TRUNCATE_PACK, shard, blows, hit);
+        addFault(Kind.TRUNCATE_PACK, shard, faults, damagedWrites);
       }
-      if (blows.size() > before) {
+      if (faults.size() > before) {
         return;
       }
     }
   }
 
   private static boolean canLose(
-      DemoShardFile shard, Set<String> lost, Map<String, Integer> parity, Set<String> hit) {
+      DemoShardFile shard,
+      Set<String> lost,
+      Map<String, Integer> parity,
+      Set<String> damagedWrites) {
     return lost.contains(shard.object())
-        || (parity.getOrDefault(shard.writeId(), 0) >= DamagePlan.LOSSES
-            && !hit.contains(shard.writeId()));
+        || (parity.getOrDefault(shard.writeId(), 0) >= DamagePlan.MAX_LOSSES
+            && !damagedWrites.contains(shard.writeId()));
   }
 
-  private static void strike(Kind kind, DemoShardFile shard, List<Blow> blows, Set<String> hit) {
-    blows.add(new Blow(kind, shard, null));
-    hit.add(shard.writeId());
+  private static void addFault(
+      Kind kind, DemoShardFile shard, List<ShardFault> faults, Set<String> damagedWrites) {
+    faults.add(new ShardFault(kind, shard, null));
+    damagedWrites.add(shard.writeId());
   }
 }

@@ -10,21 +10,21 @@ import java.util.function.Function;
 
 /// Applies a blocking function to a list on a small thread pool.
 final class ParallelRunner {
-  private static final int AT_ONCE = 8;
+  private static final int THREADS = 8;
 
   private ParallelRunner() {}
 
   /// Returns the results in input order. A failure cancels the remaining work.
   static <T, R> List<R> map(List<T> items, Function<T, R> work) {
-    var threads = Executors.newFixedThreadPool(AT_ONCE, Thread.ofPlatform().daemon().factory());
+    var threads = Executors.newFixedThreadPool(THREADS, Thread.ofPlatform().daemon().factory());
     try {
       var pending = new ArrayList<Future<R>>();
       for (var item : items) {
         pending.add(threads.submit(() -> work.apply(item)));
       }
       var results = new ArrayList<R>();
-      for (var one : pending) {
-        results.add(one.get());
+      for (var future : pending) {
+        results.add(future.get());
       }
       return results;
     } catch (ExecutionException e) {

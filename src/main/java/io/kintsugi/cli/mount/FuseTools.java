@@ -17,9 +17,9 @@ final class FuseTools {
 
   private FuseTools() {}
 
-  static void require() {
+  static void requireInstalled() {
     var missing =
-        List.of("rclone", "fusermount3").stream().filter(program -> !isThere(program)).toList();
+        List.of("rclone", "fusermount3").stream().filter(program -> !isOnPath(program)).toList();
     if (!missing.isEmpty()) {
       throw new CliException(
           "AMISS",
@@ -30,11 +30,14 @@ final class FuseTools {
     if (!Files.isReadable(DEVICE) || !Files.isWritable(DEVICE)) {
       throw new CliException(
           "AMISS",
-          "cannot open " + DEVICE + "; run 'modprobe fuse', or start the container with '--device /dev/fuse --cap-add SYS_ADMIN'");
+          "cannot open "
+              + DEVICE
+              + "; run 'modprobe fuse', or start the container with '--device /dev/fuse --cap-add"
+              + " SYS_ADMIN'");
     }
   }
 
-  private static boolean isThere(String program) {
+  private static boolean isOnPath(String program) {
     var path = Objects.requireNonNullElse(System.getenv("PATH"), "");
     return Arrays.stream(path.split(":", -1))
         .filter(directory -> !directory.isEmpty())
@@ -52,8 +55,8 @@ final class FuseTools {
         process.destroyForcibly();
         return "fusermount3 timed out";
       }
-      var said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-      return process.exitValue() == 0 ? "" : said.strip();
+      var output = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+      return process.exitValue() == 0 ? "" : output.strip();
     } catch (IOException e) {
       return String.valueOf(e.getMessage());
     } catch (InterruptedException e) {

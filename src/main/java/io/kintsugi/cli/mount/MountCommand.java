@@ -32,14 +32,15 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     description = {
       "Mounts a regular or federated bucket until Ctrl-C.",
-      "Credentials come from KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, then kintsugi.toml, then the development defaults."
+      "Credentials come from KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, then kintsugi.toml,"
+          + " then the development defaults."
     })
 public final class MountCommand implements Callable<Integer> {
   private static final int S3_PORT = 9001;
-  private static final long START_MILLIS = 30_000;
-  private static final long LOOK_MILLIS = 50;
-  private static final long STORE_SECONDS = 60;
-  private static final long STOP_SECONDS = 20;
+  private static final long START_TIMEOUT_MILLIS = 30_000;
+  private static final long POLL_MILLIS = 50;
+  private static final long UPLOAD_TIMEOUT_SECONDS = 60;
+  private static final long STOP_TIMEOUT_SECONDS = 20;
 
   @Spec private @Nullable CommandSpec spec;
 
@@ -80,7 +81,7 @@ public final class MountCommand implements Callable<Integer> {
   @Option(
       names = "--allow-other",
       description = "Allows access by other users (needs user_allow_other in /etc/fuse.conf).")
-  private boolean othersMaySee;
+  private boolean allowOther;
 
   @Option(
       names = "--s3-url",
@@ -88,12 +89,12 @@ public final class MountCommand implements Callable<Integer> {
       defaultValue = "${env:KINTSUGI_S3_URL}")
   private @Nullable String s3Url;
 
-  private @Nullable Path ownCache;
+  private @Nullable Path temporaryCache;
 
-  private @Nullable Process started;
-  private boolean ending;
+  private @Nullable Process rcloneProcess;
+  private boolean shuttingDown;
 
-  static Path plain(Path directory) {
+  static Path canonicalize(Path directory) {
     try {
       return directory.toRealPath();
     } catch (IOException e) {
@@ -108,11 +109,12 @@ public final class MountCommand implements Callable<Integer> {
       throw new CliException("USAGE", "--read-only and --writes are mutually exclusive");
     }
     if (!refresh.matches("[1-9]\\d{0,6}(ms|s|m|h)")) {
-      throw new CliException("USAGE", "invalid --refresh '" + refresh + "'; expected a duration such as 10s or 5m");
+      throw new CliException(
+          "USAGE", "invalid --refresh '" + refresh + "'; expected a duration such as 10s or 5m");
     }
-    FuseTools.require();
-    var settings = ClientConfig.read(System.getenv());
-    var place = place(settings);
+    FuseTools.requireInstalled();
+    var settings = ClientConfig.load(System.getenv());
+    var mountPoint = resolveMountPoint(settings);
     var root = KintsugiCli.of(Objects.requireNonNull(spec));
     requireBucket(root.api());
     var endpoint = endpoint(root.api());
@@ -126,38 +128,41 @@ public final class MountCommand implements Callable<Integer> {
             settings.s3AccessKey(),
             settings.s3SecretKey(),
             bucket,
-            place,
+            mountPoint,
             writes,
-            othersMaySee,
+            allowOther,
             refresh,
-            cache(settings),
+            resolveCacheDirectory(settings),
             gigabytes));
   }
 
-  private Path place(ClientConfig settings) {
-    var named = directory == null ? settings.mountPoint() : directory;
-    if (named == null) {
+  private Path resolveMountPoint(ClientConfig settings) {
+    var configured = directory == null ? settings.mountPoint() : directory;
+    if (configured == null) {
       throw new CliException("USAGE", "specify a directory, or set mount_point in kintsugi.toml");
     }
-    var place = plain(named);
-    ActiveMounts.at(place)
+    var mountPoint = canonicalize(configured);
+    ActiveMounts.find(mountPoint)
         .ifPresent(mount -> {
-          var hint = mount.isOurs() ? "; run 'kintsugi unmount " + place + "' first" : "";
-          throw new CliException("USAGE", mount.source() + " is mounted at " + place + hint);
+          var hint = mount.isKintsugi() ? "; run 'kintsugi unmount " + mountPoint + "' first" : "";
+          throw new CliException("USAGE", mount.source() + " is mounted at " + mountPoint + hint);
         });
-    try (var content = Files.list(place)) {
+    try (var content = Files.list(mountPoint)) {
       if (content.findAny().isPresent()) {
         throw new CliException(
-            "USAGE", place + " is not empty and mounting would hide its content; choose another directory");
+            "USAGE",
+            mountPoint
+                + " is not empty and mounting would hide its content; choose another directory");
       }
     } catch (NoSuchFileException e) {
-      throw new CliException("USAGE", "directory " + place + " does not exist; create it first", e);
+      throw new CliException(
+          "USAGE", "directory " + mountPoint + " does not exist; create it first", e);
     } catch (NotDirectoryException e) {
-      throw new CliException("USAGE", place + " is not a directory", e);
+      throw new CliException("USAGE", mountPoint + " is not a directory", e);
     } catch (IOException e) {
-      throw new CliException("USAGE", "cannot list " + place + ": " + e.getMessage(), e);
+      throw new CliException("USAGE", "cannot list " + mountPoint + ": " + e.getMessage(), e);
     }
-    return place;
+    return mountPoint;
   }
 
   private void requireBucket(AdminApiClient api) {
@@ -188,54 +193,56 @@ public final class MountCommand implements Callable<Integer> {
 
   /// Defaults to the REST host and the S3 port that the node reports.
   private URI endpoint(AdminApiClient api) {
-    var given = s3Url;
-    if (given != null && !given.isEmpty()) {
-      return new AdminApiClient(given).base();
+    var configured = s3Url;
+    if (configured != null && !configured.isEmpty()) {
+      return new AdminApiClient(configured).base();
     }
     int port = api.get("/admin/verticles").path("ports").path("s3").asInt(S3_PORT);
     var host = api.base().getHost();
     return URI.create("http://" + host + ":" + port);
   }
 
-  private @Nullable Path cache(ClientConfig settings) {
-    var named = cacheDir == null ? settings.cacheDir() : cacheDir;
-    if (named != null) {
-      return named.toAbsolutePath();
+  private @Nullable Path resolveCacheDirectory(ClientConfig settings) {
+    var configured = cacheDir == null ? settings.cacheDir() : cacheDir;
+    if (configured != null) {
+      return configured.toAbsolutePath();
     }
     if (!writes) {
       return null;
     }
     try {
       // Random-access writes need a local cache; a file is uploaded when it is closed.
-      var made = Files.createTempDirectory("kintsugi-mount-");
-      ownCache = made;
-      return made;
+      var created = Files.createTempDirectory("kintsugi-mount-");
+      temporaryCache = created;
+      return created;
     } catch (IOException e) {
       throw new CliException("AMISS", "cannot create a cache directory: " + e.getMessage(), e);
     }
   }
 
   private int serve(KintsugiCli root, RcloneOptions rclone) {
-    var place = rclone.directory();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> end(root, place), "unmount"));
+    var mountPoint = rclone.directory();
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> shutDown(root, mountPoint), "unmount"));
     var process = start(rclone);
     try {
-      long end = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(START_MILLIS);
-      while (ActiveMounts.at(place).isEmpty()) {
-        if (process.waitFor(LOOK_MILLIS, TimeUnit.MILLISECONDS)) {
+      long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(START_TIMEOUT_MILLIS);
+      while (ActiveMounts.find(mountPoint).isEmpty()) {
+        if (process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
           throw new CliException("AMISS", "rclone exited with code " + process.exitValue());
         }
-        if (System.nanoTime() > end) {
-          throw new CliException("AMISS", "mounting timed out after " + START_MILLIS + " ms");
+        if (System.nanoTime() > deadline) {
+          throw new CliException(
+              "AMISS", "mounting timed out after " + START_TIMEOUT_MILLIS + " ms");
         }
       }
-      var how = writes ? "with writes" : "read-only";
-      root.out().println("mounted %s at %s, %s; Ctrl-C unmounts".formatted(bucket, place, how));
+      var mode = writes ? "with writes" : "read-only";
+      root.out()
+          .println("mounted %s at %s, %s; Ctrl-C unmounts".formatted(bucket, mountPoint, mode));
       int code = process.waitFor();
       if (code != 0) {
         throw new CliException("AMISS", "rclone exited with code " + code);
       }
-      return KintsugiCli.DONE;
+      return KintsugiCli.EXIT_OK;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CliException("INTERRUPTED", "interrupted", e);
@@ -244,7 +251,7 @@ public final class MountCommand implements Callable<Integer> {
 
   /// Synchronized with the shutdown hook, so that rclone cannot start after it has run.
   private synchronized Process start(RcloneOptions rclone) {
-    if (ending) {
+    if (shuttingDown) {
       throw new CliException("INTERRUPTED", "interrupted");
     }
     var builder =
@@ -252,71 +259,71 @@ public final class MountCommand implements Callable<Integer> {
             .redirectOutput(ProcessBuilder.Redirect.INHERIT)
             .redirectError(ProcessBuilder.Redirect.INHERIT);
     Map<String, String> environment = builder.environment();
-    environment.keySet().removeIf(RcloneOptions::isForeign);
+    environment.keySet().removeIf(RcloneOptions::isConflictingVariable);
     environment.putAll(rclone.environment());
     try {
       var process = builder.start();
-      started = process;
+      rcloneProcess = process;
       return process;
     } catch (IOException e) {
       throw new CliException("AMISS", "cannot start rclone: " + e.getMessage(), e);
     }
   }
 
-  private synchronized @Nullable Process begunBeforeTheEnd() {
-    ending = true;
-    return started;
+  private synchronized @Nullable Process beginShutdown() {
+    shuttingDown = true;
+    return rcloneProcess;
   }
 
   /// Shutdown hook. Unmounts first and lets rclone finish uploading closed files. If the mount is
   /// busy, stops rclone and unmounts lazily instead.
-  private void end(KintsugiCli root, Path place) {
-    var process = begunBeforeTheEnd();
+  private void shutDown(KintsugiCli root, Path mountPoint) {
+    var process = beginShutdown();
     if (process != null) {
-      takeAway(root, process, place);
+      unmountAndStop(root, process, mountPoint);
     }
-    var kept = ownCache;
-    if (kept != null) {
-      remove(root, new RcloneCache(kept));
+    var cachePath = temporaryCache;
+    if (cachePath != null) {
+      deleteCacheIfClean(root, new RcloneCache(cachePath));
     }
   }
 
-  private static void takeAway(KintsugiCli root, Process process, Path place) {
-    boolean letGo = isMounted(place) && FuseTools.unmount(place, false).isEmpty();
+  private static void unmountAndStop(KintsugiCli root, Process process, Path mountPoint) {
+    boolean unmounted = isMounted(mountPoint) && FuseTools.unmount(mountPoint, false).isEmpty();
     try {
-      if (!letGo || !process.waitFor(STORE_SECONDS, TimeUnit.SECONDS)) {
+      if (!unmounted || !process.waitFor(UPLOAD_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
         process.getOutputStream().close();
-        process.waitFor(STOP_SECONDS, TimeUnit.SECONDS);
+        process.waitFor(STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS);
       }
     } catch (IOException e) {
       root.err().println("kintsugi: cannot stop rclone: " + e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
-    if (isMounted(place)) {
-      var said = FuseTools.unmount(place, true);
-      if (!said.isEmpty()) {
-        root.err().println("kintsugi: " + place + " is still mounted: " + said);
+    if (isMounted(mountPoint)) {
+      var error = FuseTools.unmount(mountPoint, true);
+      if (!error.isEmpty()) {
+        root.err().println("kintsugi: " + mountPoint + " is still mounted: " + error);
       }
     }
   }
 
-  private static boolean isMounted(Path place) {
-    return ActiveMounts.at(place).filter(ActiveMounts.Mount::isOurs).isPresent();
+  private static boolean isMounted(Path mountPoint) {
+    return ActiveMounts.find(mountPoint).filter(ActiveMounts.Mount::isKintsugi).isPresent();
   }
 
   /// Keeps the cache if it contains files that were not uploaded.
-  private void remove(KintsugiCli root, RcloneCache cache) {
+  private void deleteCacheIfClean(KintsugiCli root, RcloneCache cache) {
     try {
-      var unstored = cache.unstored();
-      if (unstored.isEmpty()) {
+      var dirty = cache.dirtyFiles();
+      if (dirty.isEmpty()) {
         cache.remove();
         return;
       }
       root.err()
           .println(
               "kintsugi: not stored: "
-                  + String.join(", ", unstored)
+                  + String.join(", ", dirty)
                   + "; to store them, mount "
                   + bucket
                   + " with --writes --cache-dir "

@@ -10,24 +10,24 @@ import java.util.List;
 
 /// Inspects and deletes an rclone VFS cache directory.
 record RcloneCache(Path directory) {
-  private static final String NOTES = "vfsMeta";
+  private static final String METADATA_DIRECTORY = "vfsMeta";
   private static final String DIRTY = "Dirty";
 
   /// Cache paths start with the remote name and the bucket.
-  private static final int BEFORE_PATH = 2;
+  private static final int PREFIX_SEGMENTS = 2;
 
   /// Returns the paths of files that were written but not uploaded.
-  List<String> unstored() throws IOException {
-    var notes = directory.resolve(NOTES);
+  List<String> dirtyFiles() throws IOException {
+    var metadata = directory.resolve(METADATA_DIRECTORY);
     var found = new ArrayList<String>();
-    if (Files.notExists(notes)) {
+    if (Files.notExists(metadata)) {
       return found;
     }
-    try (var files = Files.walk(notes)) {
+    try (var files = Files.walk(metadata)) {
       for (var file : files.filter(Files::isRegularFile).sorted().toList()) {
         if (AdminApiClient.readTree(Files.readString(file)).path(DIRTY).asBoolean()) {
-          var path = notes.relativize(file);
-          found.add(path.subpath(BEFORE_PATH, path.getNameCount()).toString());
+          var path = metadata.relativize(file);
+          found.add(path.subpath(PREFIX_SEGMENTS, path.getNameCount()).toString());
         }
       }
     }

@@ -21,7 +21,7 @@ record RcloneOptions(
     String bucket,
     Path directory,
     boolean writes,
-    boolean othersMaySee,
+    boolean allowOther,
     String refresh,
     @Nullable Path cacheDir,
     int cacheGb) {
@@ -29,7 +29,7 @@ record RcloneOptions(
 
   /// Runs rclone until stdin closes, which also happens if the parent is killed. Then sends
   /// SIGTERM, followed by SIGKILL, and lazily unmounts a dead mount that is left behind.
-  private static final String KEEPER =
+  private static final String SUPERVISOR_SCRIPT =
       """
       exec 3<&0
       "$@" 3<&- &
@@ -45,32 +45,32 @@ record RcloneOptions(
   private static final String PREFIX = "RCLONE_CONFIG_KINTSUGI_";
 
   List<String> command() {
-    var words = new ArrayList<String>();
+    var args = new ArrayList<String>();
     // A separate session keeps Ctrl-C from reaching rclone before the orderly unmount.
-    words.addAll(List.of("setsid", "sh", "-c", KEEPER, directory.toString()));
-    words.addAll(List.of("rclone", "mount", REMOTE + ":" + bucket, directory.toString()));
+    args.addAll(List.of("setsid", "sh", "-c", SUPERVISOR_SCRIPT, directory.toString()));
+    args.addAll(List.of("rclone", "mount", REMOTE + ":" + bucket, directory.toString()));
     // Identifies the mount in the mount table. By default rclone appends a configuration hash.
-    words.addAll(List.of("--devname", REMOTE + ":" + bucket));
+    args.addAll(List.of("--devname", REMOTE + ":" + bucket));
     // rclone's own timestamps would cost a request per file and an object copy per update.
-    words.add("--use-server-modtime");
-    words.addAll(List.of("--dir-cache-time", refresh, "--attr-timeout", "1s"));
+    args.add("--use-server-modtime");
+    args.addAll(List.of("--dir-cache-time", refresh, "--attr-timeout", "1s"));
     // The node handles origin failover; these retries cover a node restart.
-    words.addAll(List.of("--low-level-retries", "10", "--contimeout", "5s", "--timeout", "60s"));
-    words.addAll(List.of("--vfs-cache-mode", cacheMode()));
+    args.addAll(List.of("--low-level-retries", "10", "--contimeout", "5s", "--timeout", "60s"));
+    args.addAll(List.of("--vfs-cache-mode", cacheMode()));
     if (cacheDir != null) {
-      words.addAll(List.of("--cache-dir", cacheDir.toString(), "--vfs-fast-fingerprint"));
-      words.addAll(List.of("--vfs-cache-max-size", cacheGb + "G"));
+      args.addAll(List.of("--cache-dir", cacheDir.toString(), "--vfs-fast-fingerprint"));
+      args.addAll(List.of("--vfs-cache-max-size", cacheGb + "G"));
     }
     if (writes) {
       // Upload a file as soon as it is closed.
-      words.addAll(List.of("--vfs-write-back", "0s"));
+      args.addAll(List.of("--vfs-write-back", "0s"));
     } else {
-      words.add("--read-only");
+      args.add("--read-only");
     }
-    if (othersMaySee) {
-      words.add("--allow-other");
+    if (allowOther) {
+      args.add("--allow-other");
     }
-    return List.copyOf(words);
+    return List.copyOf(args);
   }
 
   private String cacheMode() {
@@ -97,7 +97,7 @@ record RcloneOptions(
   }
 
   /// Returns whether an inherited environment variable could override these settings.
-  static boolean isForeign(String variable) {
+  static boolean isConflictingVariable(String variable) {
     return variable.startsWith("RCLONE_") || variable.startsWith("AWS_");
   }
 }

@@ -23,24 +23,22 @@ public final class UnmountCommand implements Callable<Integer> {
   @Parameters(paramLabel = "DIR")
   private Path directory = Path.of("");
 
-  @Option(
-      names = "--lazy",
-      description = "Detaches the mount even if it is in use.")
+  @Option(names = "--lazy", description = "Detaches the mount even if it is in use.")
   private boolean lazy;
 
   @Override
   public Integer call() {
-    var place = MountCommand.plain(directory);
-    var mount = ActiveMounts.at(place);
-    if (mount.isEmpty() || !mount.get().isOurs()) {
-      throw new CliException("USAGE", "no bucket is mounted at " + place);
+    var mountPoint = MountCommand.canonicalize(directory);
+    var mount = ActiveMounts.find(mountPoint);
+    if (mount.isEmpty() || !mount.get().isKintsugi()) {
+      throw new CliException("USAGE", "no bucket is mounted at " + mountPoint);
     }
-    var said = FuseTools.unmount(place, lazy);
-    if (!said.isEmpty()) {
+    var error = FuseTools.unmount(mountPoint, lazy);
+    if (!error.isEmpty()) {
       throw new CliException(
-          "AMISS", said + (lazy ? "" : "; if it is in use, retry later or use --lazy"));
+          "AMISS", error + (lazy ? "" : "; if it is in use, retry later or use --lazy"));
     }
-    KintsugiCli.of(Objects.requireNonNull(spec)).out().println("unmounted " + place);
-    return KintsugiCli.DONE;
+    KintsugiCli.of(Objects.requireNonNull(spec)).out().println("unmounted " + mountPoint);
+    return KintsugiCli.EXIT_OK;
   }
 }

@@ -12,20 +12,20 @@ public final class DrainProgressPoller {
   private DrainProgressPoller() {}
 
   /// Returns the drain's state once it is finished, paused or cancelled.
-  public static JsonNode drained(KintsugiCli root, String path) {
+  public static JsonNode await(KintsugiCli root, String path) {
     var bar = new ProgressBar(root.json() ? root.err() : root.out(), "drain");
     while (true) {
       var state = root.api().get(path);
       long left = state.path("segments_left").asLong();
       long moved = state.path("moved").asLong();
-      var word = state.path("state").asText();
+      var status = state.path("state").asText();
       bar.show(
           left < 0 ? 0 : left + moved == 0 ? 1 : (double) moved / (left + moved),
           left < 0
-              ? "%s, %d segments moved, counting the remainder".formatted(word, moved)
+              ? "%s, %d segments moved, counting the remainder".formatted(status, moved)
               : "%s, %d segments and %s left"
-                  .formatted(word, left, UnitFormat.bytes(state.path("bytes_left").asLong())));
-      if (!word.equals("running")) {
+                  .formatted(status, left, UnitFormat.bytes(state.path("bytes_left").asLong())));
+      if (!status.equals("running")) {
         bar.end();
         return state;
       }
@@ -33,7 +33,7 @@ public final class DrainProgressPoller {
     }
   }
 
-  public static String secret(Path file) {
+  public static String readSecret(Path file) {
     try {
       return Files.readString(file).strip();
     } catch (IOException e) {

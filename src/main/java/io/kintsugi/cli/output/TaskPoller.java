@@ -8,15 +8,15 @@ import java.util.Set;
 
 /// Polls a scan or heal and shows a progress bar.
 public final class TaskPoller {
-  private static final long PAUSE_MILLIS = 500;
-  private static final Set<String> ENDS =
+  private static final long POLL_MILLIS = 500;
+  private static final Set<String> TERMINAL_STATES =
       Set.of("Completed", "Cancelled", "Failed", "Unrecoverable");
 
   private TaskPoller() {}
 
   public static void pause() {
     try {
-      Thread.sleep(PAUSE_MILLIS);
+      Thread.sleep(POLL_MILLIS);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CliException("INTERRUPTED", "interrupted", e);
@@ -24,13 +24,13 @@ public final class TaskPoller {
   }
 
   /// Returns the task's final status.
-  public static JsonNode task(
+  public static JsonNode await(
       AdminApiClient api, PrintStream out, String kind, String id, String label) {
     var bar = new ProgressBar(out, label);
     while (true) {
       var state = api.get("/admin/" + kind + "/" + AdminApiClient.escape(id) + "/status");
       show(bar, state);
-      if (ENDS.contains(state.path("status").asText())) {
+      if (TERMINAL_STATES.contains(state.path("status").asText())) {
         bar.end();
         return state;
       }

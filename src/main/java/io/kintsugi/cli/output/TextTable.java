@@ -9,7 +9,7 @@ import java.util.stream.Stream;
 /// untrusted names.
 public final class TextTable {
   /// A longer cell overflows without widening its column.
-  private static final int WIDEST = 80;
+  private static final int MAX_COLUMN_WIDTH = 80;
 
   private final List<List<String>> rows = new ArrayList<>();
 
@@ -39,7 +39,7 @@ public final class TextTable {
   private int width(int column) {
     int width = 0;
     for (var row : rows) {
-      if (column < row.size() && row.get(column).length() <= WIDEST) {
+      if (column < row.size() && row.get(column).length() <= MAX_COLUMN_WIDTH) {
         width = Math.max(width, row.get(column).length());
       }
     }

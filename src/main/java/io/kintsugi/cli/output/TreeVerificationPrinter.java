@@ -8,13 +8,13 @@ public final class TreeVerificationPrinter {
   private TreeVerificationPrinter() {}
 
   /// Returns whether verification finished and could read every file.
-  public static boolean isWhole(JsonNode care) {
-    var verification = care.path("verification");
+  public static boolean isComplete(JsonNode status) {
+    var verification = status.path("verification");
     return verification.path("status").asText().equals("completed")
         && verification.path("unread").asLong() == 0;
   }
 
-  public static String line(JsonNode verification) {
+  public static String summary(JsonNode verification) {
     return "%s, %d files, %s, %d unreadable, %d corrupt"
         .formatted(
             verification.path("status").asText(),
@@ -24,37 +24,40 @@ public final class TreeVerificationPrinter {
             verification.path("rotten").asLong());
   }
 
-  public static void print(PrintStream out, JsonNode care) {
-    var verification = care.path("verification");
+  public static void print(PrintStream out, JsonNode status) {
+    var verification = status.path("verification");
     out.println(
         verification.isObject()
-            ? line(verification) + ", since " + verification.path("started_at").asText()
+            ? summary(verification) + ", since " + verification.path("started_at").asText()
             : "never verified");
     for (var source : verification.path("sources")) {
       if (source.hasNonNull("error")) {
         out.printf(
-            "  waiting for %s: %s%n", source.path("origin").asText(), source.path("error").asText());
+            "  waiting for %s: %s%n",
+            source.path("origin").asText(), source.path("error").asText());
       }
-      for (var one : source.path("unread_paths")) {
+      for (var file : source.path("unread_paths")) {
         out.printf(
             "  unreadable on %s: %s: %s%n",
-            source.path("origin").asText(), one.path("path").asText(), one.path("reason").asText());
+            source.path("origin").asText(),
+            file.path("path").asText(),
+            file.path("reason").asText());
       }
     }
-    if (care.hasNonNull("next")) {
-      out.println("next: " + care.path("next").asText());
+    if (status.hasNonNull("next")) {
+      out.println("next: " + status.path("next").asText());
     }
-    if (!care.path("rotten").isEmpty()) {
+    if (!status.path("rotten").isEmpty()) {
       var table = new TextTable("ROTTEN", "STATUS", "REASON");
-      for (var one : care.path("rotten")) {
+      for (var file : status.path("rotten")) {
         table.row(
-            one.path("origin").asText() + ":" + one.path("path").asText(),
-            one.path("status").asText(),
-            one.path("reason").asText("-"));
+            file.path("origin").asText() + ":" + file.path("path").asText(),
+            file.path("status").asText(),
+            file.path("reason").asText("-"));
       }
       table.print(out, "");
     }
-    var pass = care.path("mirroring");
+    var pass = status.path("mirroring");
     if (pass.isObject()) {
       out.printf(
           "mirroring %s: %d keys, %d replicas synced, %s sent for %s, %d failed%s%n",

@@ -1,5 +1,6 @@
 package io.kintsugi.contract.catalog;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -22,10 +23,10 @@ public final class CatalogContract {
       new RpcMethod<>("catalog.call.create-bucket.v1", CreateBucket.class, Bucket.class);
   public static final RpcMethod<GetBucket, Bucket> GET_BUCKET =
       new RpcMethod<>("catalog.call.get-bucket.v1", GetBucket.class, Bucket.class);
-  public static final RpcMethod<ListBuckets, Buckets> LIST_BUCKETS =
-      new RpcMethod<>("catalog.call.list-buckets.v1", ListBuckets.class, Buckets.class);
-  public static final RpcMethod<ChangeBucket, Bucket> CHANGE_BUCKET =
-      new RpcMethod<>("catalog.call.change-bucket.v1", ChangeBucket.class, Bucket.class);
+  public static final RpcMethod<ListBuckets, BucketList> LIST_BUCKETS =
+      new RpcMethod<>("catalog.call.list-buckets.v1", ListBuckets.class, BucketList.class);
+  public static final RpcMethod<UpdateBucket, Bucket> UPDATE_BUCKET =
+      new RpcMethod<>("catalog.call.change-bucket.v1", UpdateBucket.class, Bucket.class);
   public static final RpcMethod<DeleteBucket, EmptyResponse> DELETE_BUCKET =
       new RpcMethod<>("catalog.call.delete-bucket.v1", DeleteBucket.class, EmptyResponse.class);
 
@@ -36,10 +37,10 @@ public final class CatalogContract {
   public static final RpcMethod<CloseSession, EmptyResponse> CLOSE_SESSION =
       new RpcMethod<>("catalog.call.close-session.v1", CloseSession.class, EmptyResponse.class);
 
-  public static final RpcMethod<CommitObject, Committed> COMMIT_OBJECT =
-      new RpcMethod<>("catalog.call.commit-object.v1", CommitObject.class, Committed.class);
-  public static final RpcMethod<DeleteObjects, Deleted> DELETE_OBJECTS =
-      new RpcMethod<>("catalog.call.delete-objects.v1", DeleteObjects.class, Deleted.class);
+  public static final RpcMethod<CommitObject, CommitResult> COMMIT_OBJECT =
+      new RpcMethod<>("catalog.call.commit-object.v1", CommitObject.class, CommitResult.class);
+  public static final RpcMethod<DeleteObjects, DeleteResult> DELETE_OBJECTS =
+      new RpcMethod<>("catalog.call.delete-objects.v1", DeleteObjects.class, DeleteResult.class);
   public static final RpcMethod<FindObject, ObjectEntry> FIND_OBJECT =
       new RpcMethod<>("catalog.call.find-object.v1", FindObject.class, ObjectEntry.class);
   public static final RpcMethod<HeadObject, ObjectHead> HEAD_OBJECT =
@@ -53,15 +54,16 @@ public final class CatalogContract {
       new RpcMethod<>("catalog.call.list-versions.v1", ListVersions.class, VersionPage.class);
 
   /// Has a long timeout because it aggregates over all shard locations.
-  public static final RpcMethod<GetStanding, Standing> GET_STANDING =
-      new RpcMethod<>("catalog.call.get-standing.v1", GetStanding.class, Standing.class, 60_000);
+  public static final RpcMethod<GetDurability, DurabilityReport> GET_DURABILITY =
+      new RpcMethod<>(
+          "catalog.call.get-standing.v1", GetDurability.class, DurabilityReport.class, 60_000);
 
   /// A bucket and its storage settings.
   ///
   /// @param bucketClass `critical`, `important` or `standard`; determines the heal priority
   /// @param strategy the placement strategy, such as RoundRobin
   /// @param onShortage what a write does when too few origins are available: `degrade` (use fewer
-  ///     data shards) or `refuse`
+  ///   data shards) or `refuse`
   /// @param warning a message for operators if the layout has no redundancy
   /// @param version incremented by each update; used as the REST ETag
   /// @param versioning `Enabled`, `Suspended`, or null if it was never configured
@@ -91,7 +93,7 @@ public final class CatalogContract {
   /// Creates a bucket. Fails with CONFLICT (`what=bucket`) if the name is taken.
   ///
   /// @param layout null selects the default for the number of origins (1: 1+0, 2: 1+1, 3: 2+1, 4:
-  ///     2+2, 5: 3+2, 6 and 7: 4+2, 8 or more: 6+2)
+  ///   2+2, 5: 3+2, 6 and 7: 4+2, 8 or more: 6+2)
   /// @param region the region sent by the client; stored only for GetBucketLocation
   public record CreateBucket(
       String name,
@@ -103,8 +105,8 @@ public final class CatalogContract {
 
   public record ListBuckets() {}
 
-  public record Buckets(List<Bucket> buckets) {
-    public Buckets {
+  public record BucketList(List<Bucket> buckets) {
+    public BucketList {
       buckets = List.copyOf(buckets);
     }
   }
@@ -114,7 +116,7 @@ public final class CatalogContract {
   ///
   /// @param ifVersion the expected version, or null to update unconditionally
   /// @param versioning `Enabled` or `Suspended`
-  public record ChangeBucket(
+  public record UpdateBucket(
       String name,
       @Nullable ErasureLayout layout,
       @Nullable String bucketClass,
@@ -122,7 +124,7 @@ public final class CatalogContract {
       @Nullable String onShortage,
       @Nullable Long ifVersion,
       @Nullable String versioning) {
-    public ChangeBucket(
+    public UpdateBucket(
         String name,
         @Nullable ErasureLayout layout,
         @Nullable String bucketClass,
@@ -141,9 +143,9 @@ public final class CatalogContract {
   ///
   /// @param holder the node and feature that will write
   /// @param processInstanceId a random id chosen at process start. Sessions of the holder's earlier
-  ///     processes are closed and their heal claims released. If null, those sessions are left to
-  ///     expire.
-  public record OpenSession(String holder, @Nullable String life) {
+  ///   processes are closed and their heal claims released. If null, those sessions are left to
+  ///   expire.
+  public record OpenSession(String holder, @Nullable String processInstanceId) {
     public OpenSession(String holder) {
       this(holder, null);
     }
@@ -160,7 +162,7 @@ public final class CatalogContract {
   /// expired.
   ///
   /// @param lowWatermark the caller will never again commit an id with a lower counter
-  public record RenewSession(String sessionId, long lowWater) {}
+  public record RenewSession(String sessionId, long lowWatermark) {}
 
   public record CloseSession(String sessionId) {}
 
@@ -186,8 +188,9 @@ public final class CatalogContract {
   ///
   /// @param seq the sequence number of the commit in the change log
   /// @param publicId see [ObjectHead]
-  public record Committed(String versionId, long seq, ObjectInfo info, @Nullable String publicId) {
-    public Committed(String versionId, long seq, ObjectInfo info) {
+  public record CommitResult(
+      String versionId, long seq, ObjectInfo info, @Nullable String publicId) {
+    public CommitResult(String versionId, long seq, ObjectInfo info) {
       this(versionId, seq, info, null);
     }
   }
@@ -203,13 +206,13 @@ public final class CatalogContract {
   /// One key to delete.
   ///
   /// @param versionId the version to delete permanently, which may be the string `"null"`. If
-  ///     absent, an unversioned bucket deletes the current version and a versioned bucket adds a
-  ///     delete marker.
+  ///   absent, an unversioned bucket deletes the current version and a versioned bucket adds a
+  ///   delete marker.
   /// @param condition evaluated against the given version, or else the current one
   public record DeleteKey(String key, @Nullable String versionId, WritePrecondition condition) {}
 
-  public record Deleted(List<DeletedKey> keys) {
-    public Deleted {
+  public record DeleteResult(List<DeletedKey> keys) {
+    public DeleteResult {
       keys = List.copyOf(keys);
     }
   }
@@ -236,17 +239,21 @@ public final class CatalogContract {
   /// and `created` contain its id and creation time.
   ///
   /// @param versionId null for the current version; the string `"null"` for the version written
-  ///     while versioning was off
+  ///   while versioning was off
   /// @param range null for the entire object
   public record FindObject(
-      String bucket, String key, @Nullable String versionId, @Nullable Wanted wanted) {
+      String bucket,
+      String key,
+      @Nullable String versionId,
+      @JsonProperty("wanted") @Nullable RequestedRange range) {
     public FindObject(String bucket, String key, @Nullable String versionId) {
       this(bucket, key, versionId, null);
     }
   }
 
   /// The byte range of a read, with inclusive bounds. Segments outside it may be omitted.
-  public record Wanted(@Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {}
+  public record RequestedRange(
+      @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {}
 
   /// The metadata and shard locations needed to read an object.
   ///
@@ -275,7 +282,7 @@ public final class CatalogContract {
   ///
   /// @param partSizes the part sizes in bytes of a multipart object, otherwise empty
   /// @param publicId the version id shown to S3 clients: the string `"null"` if the version was
-  ///     written while versioning was off, and absent if versioning was never configured
+  ///   written while versioning was off, and absent if versioning was never configured
   public record ObjectHead(
       String bucket,
       String key,
@@ -316,7 +323,7 @@ public final class CatalogContract {
   ///
   /// @param afterKey the key or common prefix to continue after; null for the first page
   /// @param afterVersion the version of `afterKey` to continue after, which may have been deleted;
-  ///     null skips the entire key
+  ///   null skips the entire key
   /// @param max the limit on versions plus common prefixes, 0 to 1000
   public record ListVersions(
       String bucket,
@@ -349,16 +356,17 @@ public final class CatalogContract {
       String key,
       String publicId,
       boolean latest,
-      boolean marker,
+      boolean deleteMarker,
       long sizeBytes,
       String etag,
       Instant created) {}
 
   /// Reports the remaining redundancy of each bucket. Every version counts as an object.
-  public record GetStanding() {}
+  public record GetDurability() {}
 
-  public record Standing(List<BucketStanding> buckets, long objects, long bytes, Instant at) {
-    public Standing {
+  public record DurabilityReport(
+      List<BucketDurability> buckets, long objects, long bytes, Instant computedAt) {
+    public DurabilityReport {
       buckets = List.copyOf(buckets);
     }
   }
@@ -366,23 +374,23 @@ public final class CatalogContract {
   /// The remaining redundancy of one bucket.
   ///
   /// @param survivesLosses how many more losses the weakest object tolerates; negative if an object
-  ///     is unreadable
+  ///   is unreadable
   /// @param objectsByRedundancy object counts by the number of losses tolerated; the key `-1` means
-  ///     unreadable
+  ///   unreadable
   /// @param oldestVerified null if some data has never been verified
   /// @param unreachableOrigins unreachable origins with shards of this bucket; those shards do not
-  ///     count as redundancy
-  public record BucketStanding(
+  ///   count as redundancy
+  public record BucketDurability(
       String bucket,
       ErasureLayout layout,
       long objects,
       long bytes,
       int survivesLosses,
-      Map<String, Long> objectsBySpare,
+      Map<String, Long> objectsByRedundancy,
       @Nullable Instant oldestVerified,
       @Nullable List<String> unreachableOrigins) {
-    public BucketStanding {
-      objectsBySpare = Map.copyOf(objectsBySpare);
+    public BucketDurability {
+      objectsByRedundancy = Map.copyOf(objectsByRedundancy);
       unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);
     }
   }

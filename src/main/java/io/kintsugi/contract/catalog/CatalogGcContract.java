@@ -12,49 +12,54 @@ import org.jspecify.annotations.Nullable;
 /// reference to the returned data can be committed. Requests with an `epoch` fail with CONFLICT
 /// (`what=lease`) unless it is the epoch of the current GC lease.
 public final class CatalogGcContract {
-  public static final RpcMethod<HoldCollection, CollectionHeld> HOLD_COLLECTION =
-      new RpcMethod<>(
-          "catalog.call.hold-collection.v1", HoldCollection.class, CollectionHeld.class);
+  public static final RpcMethod<AcquireGcLease, GcLeaseStatus> ACQUIRE_GC_LEASE =
+      new RpcMethod<>("catalog.call.hold-collection.v1", AcquireGcLease.class, GcLeaseStatus.class);
   public static final RpcMethod<RetireSegments, SegmentsRetired> RETIRE_SEGMENTS =
       new RpcMethod<>(
           "catalog.call.retire-segments.v1", RetireSegments.class, SegmentsRetired.class, 60_000);
-  public static final RpcMethod<ListRemnants, Remnants> LIST_REMNANTS =
-      new RpcMethod<>("catalog.call.list-remnants.v1", ListRemnants.class, Remnants.class);
-  public static final RpcMethod<ConfirmGone, EmptyResponse> CONFIRM_GONE =
-      new RpcMethod<>("catalog.call.confirm-gone.v1", ConfirmGone.class, EmptyResponse.class);
-  public static final RpcMethod<NotePacks, EmptyResponse> NOTE_PACKS =
-      new RpcMethod<>("catalog.call.note-packs.v1", NotePacks.class, EmptyResponse.class);
-  public static final RpcMethod<NoteQuarantine, EmptyResponse> NOTE_QUARANTINE =
-      new RpcMethod<>("catalog.call.note-quarantine.v1", NoteQuarantine.class, EmptyResponse.class);
-  public static final RpcMethod<JudgeNames, NamesJudged> JUDGE_NAMES =
-      new RpcMethod<>("catalog.call.judge-names.v1", JudgeNames.class, NamesJudged.class);
-  public static final RpcMethod<SettleNames, EmptyResponse> SETTLE_NAMES =
-      new RpcMethod<>("catalog.call.settle-names.v1", SettleNames.class, EmptyResponse.class);
-  public static final RpcMethod<FindSparse, SparsePacks> FIND_SPARSE =
+  public static final RpcMethod<ListGarbageShards, GarbageShardPage> LIST_GARBAGE_SHARDS =
       new RpcMethod<>(
-          "catalog.call.find-sparse-packs.v1", FindSparse.class, SparsePacks.class, 60_000);
+          "catalog.call.list-remnants.v1", ListGarbageShards.class, GarbageShardPage.class);
+  public static final RpcMethod<ConfirmDeleted, EmptyResponse> CONFIRM_DELETED =
+      new RpcMethod<>("catalog.call.confirm-gone.v1", ConfirmDeleted.class, EmptyResponse.class);
+  public static final RpcMethod<RecordPacks, EmptyResponse> RECORD_PACKS =
+      new RpcMethod<>("catalog.call.note-packs.v1", RecordPacks.class, EmptyResponse.class);
+  public static final RpcMethod<RecordQuarantine, EmptyResponse> RECORD_QUARANTINE =
+      new RpcMethod<>(
+          "catalog.call.note-quarantine.v1", RecordQuarantine.class, EmptyResponse.class);
+  public static final RpcMethod<ClassifyOrphans, OrphanClassification> CLASSIFY_ORPHANS =
+      new RpcMethod<>(
+          "catalog.call.judge-names.v1", ClassifyOrphans.class, OrphanClassification.class);
+  public static final RpcMethod<RecordOrphanResults, EmptyResponse> RECORD_ORPHAN_RESULTS =
+      new RpcMethod<>(
+          "catalog.call.settle-names.v1", RecordOrphanResults.class, EmptyResponse.class);
+  public static final RpcMethod<FindSparsePacks, SparsePacks> FIND_SPARSE_PACKS =
+      new RpcMethod<>(
+          "catalog.call.find-sparse-packs.v1", FindSparsePacks.class, SparsePacks.class, 60_000);
   public static final RpcMethod<MoveRecords, RecordsMoved> MOVE_RECORDS =
       new RpcMethod<>("catalog.call.move-records.v1", MoveRecords.class, RecordsMoved.class);
-  public static final RpcMethod<GetLitter, Litter> GET_LITTER =
-      new RpcMethod<>("catalog.call.get-litter.v1", GetLitter.class, Litter.class, 780_000);
-  public static final RpcMethod<NoteVerdicts, EmptyResponse> NOTE_VERDICTS =
-      new RpcMethod<>("catalog.call.note-verdicts.v1", NoteVerdicts.class, EmptyResponse.class);
-  public static final RpcMethod<ListVerdicts, Verdicts> LIST_VERDICTS =
-      new RpcMethod<>("catalog.call.list-verdicts.v1", ListVerdicts.class, Verdicts.class);
-  public static final RpcMethod<SetBrake, EmptyResponse> SET_BRAKE =
-      new RpcMethod<>("catalog.call.set-brake.v1", SetBrake.class, EmptyResponse.class);
+  public static final RpcMethod<GetGarbageStats, GarbageStats> GET_GARBAGE_STATS =
+      new RpcMethod<>(
+          "catalog.call.get-litter.v1", GetGarbageStats.class, GarbageStats.class, 780_000);
+  public static final RpcMethod<RecordVerifyStats, EmptyResponse> RECORD_VERIFY_STATS =
+      new RpcMethod<>(
+          "catalog.call.note-verdicts.v1", RecordVerifyStats.class, EmptyResponse.class);
+  public static final RpcMethod<GetVerifyStats, VerifyStats> GET_VERIFY_STATS =
+      new RpcMethod<>("catalog.call.list-verdicts.v1", GetVerifyStats.class, VerifyStats.class);
+  public static final RpcMethod<SetSafeMode, EmptyResponse> SET_SAFE_MODE =
+      new RpcMethod<>("catalog.call.set-brake.v1", SetSafeMode.class, EmptyResponse.class);
 
   /// Acquires or renews the exclusive GC lease.
   ///
   /// @param release releases the lease instead
-  public record HoldCollection(String holder, boolean release) {}
+  public record AcquireGcLease(String holder, boolean release) {}
 
   /// The result of [AcquireGcLease].
   ///
   /// @param epoch the fencing token to send with requests made under the lease
   /// @param holder the current holder, or null if there is none
-  public record CollectionHeld(
-      boolean held, long epoch, long leaseMillis, @Nullable String holder) {}
+  public record GcLeaseStatus(
+      boolean acquired, long epoch, long leaseMillis, @Nullable String holder) {}
 
   /// Converts the locations of segments that have been dead for the grace period into garbage
   /// shards. Also purges tombstones, old task history and garbage shards of removed or replaced
@@ -70,40 +75,41 @@ public final class CatalogGcContract {
   ///
   /// @param skip the number of leading shards to skip because their deletion failed
   /// @param max 1 to 1000
-  public record ListRemnants(long epoch, String originId, String incarnation, int skip, int max) {}
+  public record ListGarbageShards(
+      long epoch, String originId, String incarnation, int skip, int max) {}
 
-  public record Remnants(List<Remnant> remnants) {
-    public Remnants {
-      remnants = List.copyOf(remnants);
+  public record GarbageShardPage(List<GarbageShard> shards) {
+    public GarbageShardPage {
+      shards = List.copyOf(shards);
     }
   }
 
   /// A shard that is still stored on an origin but no longer referenced.
   ///
   /// @param packed whether it is in a pack, which can only be deleted as a unit
-  public record Remnant(
+  public record GarbageShard(
       String writeId, int shardIndex, String attemptId, boolean packed, long sizeBytes) {}
 
   /// Confirms that 1 to 1000 garbage shards were deleted from an origin. Idempotent.
-  public record ConfirmGone(
-      String originId, String incarnation, List<Remnant> remnants, long freedBytes) {
-    public ConfirmGone {
-      remnants = List.copyOf(remnants);
+  public record ConfirmDeleted(
+      String originId, String incarnation, List<GarbageShard> shards, long freedBytes) {
+    public ConfirmDeleted {
+      shards = List.copyOf(shards);
     }
   }
 
   /// Reports the sealed packs of an origin. Unreferenced ones become orphan candidates.
-  public record NotePacks(String originId, List<PackSeen> packs) {
-    public NotePacks {
+  public record RecordPacks(String originId, List<SealedPack> packs) {
+    public RecordPacks {
       packs = List.copyOf(packs);
     }
   }
 
-  public record PackSeen(String name, long sizeBytes) {}
+  public record SealedPack(String name, long sizeBytes) {}
 
   /// Reports files found in quarantine. The grace period of previously unknown files starts now.
-  public record NoteQuarantine(String originId, List<String> names) {
-    public NoteQuarantine {
+  public record RecordQuarantine(String originId, List<String> names) {
+    public RecordQuarantine {
       names = List.copyOf(names);
     }
   }
@@ -111,7 +117,7 @@ public final class CatalogGcContract {
   /// Decides what to do with a page of an origin's orphan candidates, in name order.
   ///
   /// @param max 1 to 1000
-  public record JudgeNames(long epoch, String originId, @Nullable String after, int max) {}
+  public record ClassifyOrphans(long epoch, String originId, @Nullable String after, int max) {}
 
   /// The actions for one page of orphan candidates. Unlisted files need no action.
   ///
@@ -119,12 +125,12 @@ public final class CatalogGcContract {
   /// @param restore files that are marked for deletion or quarantined but are referenced
   /// @param remove files that are still unreferenced after the grace period in quarantine
   /// @param nextAfter null on the last page
-  public record NamesJudged(
+  public record OrphanClassification(
       List<String> quarantine,
       List<String> restore,
       List<String> remove,
       @Nullable String nextAfter) {
-    public NamesJudged {
+    public OrphanClassification {
       quarantine = List.copyOf(quarantine);
       restore = List.copyOf(restore);
       remove = List.copyOf(remove);
@@ -136,26 +142,26 @@ public final class CatalogGcContract {
   ///
   /// @param resolved files that were restored or no longer exist
   /// @param deletedFiles how many of the resolved files were deleted
-  public record SettleNames(
+  public record RecordOrphanResults(
       String originId,
-      List<NameMoved> quarantined,
-      List<String> forgotten,
-      long freedNames,
+      List<QuarantinedFile> quarantined,
+      List<String> resolved,
+      long deletedFiles,
       long freedBytes) {
-    public SettleNames {
+    public RecordOrphanResults {
       quarantined = List.copyOf(quarantined);
-      forgotten = List.copyOf(forgotten);
+      resolved = List.copyOf(resolved);
     }
   }
 
-  public record NameMoved(String name, long sizeBytes) {}
+  public record QuarantinedFile(String name, long sizeBytes) {}
 
   /// Finds the packs that are worth compacting among up to 64 sealed packs of an origin.
   ///
   /// @param livePercent a pack is sparse if its live data is below this percentage of its size
-  public record FindSparse(
-      String originId, String incarnation, List<PackSeen> packs, int livePercent) {
-    public FindSparse {
+  public record FindSparsePacks(
+      String originId, String incarnation, List<SealedPack> packs, int livePercent) {
+    public FindSparsePacks {
       packs = List.copyOf(packs);
     }
   }
@@ -194,14 +200,15 @@ public final class CatalogGcContract {
   /// The number of locations that now refer to the copies.
   public record RecordsMoved(int moved) {}
 
-  public record GetLitter() {}
+  public record GetGarbageStats() {}
 
   /// Statistics on pending and collected garbage.
   ///
   /// @param deadSegments deleted segments that are not retired yet
   /// @param graceMillis how long deleted data is retained
-  public record Litter(List<OriginLitter> origins, long deadSegments, long graceMillis) {
-    public Litter {
+  public record GarbageStats(
+      List<OriginGarbageStats> origins, long deadSegments, long graceMillis) {
+    public GarbageStats {
       origins = List.copyOf(origins);
     }
   }
@@ -210,25 +217,25 @@ public final class CatalogGcContract {
   ///
   /// @param orphans files unreferenced for longer than the grace period and not yet quarantined
   /// @param referencedShards counted only if there are over 1000 orphans, including quarantined
-  ///     ones, and capped at five times their number
+  ///   ones, and capped at five times their number
   /// @param safeModeReason null unless the origin is in safe mode
-  public record OriginLitter(
+  public record OriginGarbageStats(
       String originId,
-      long remnants,
-      long remnantBytes,
+      long garbageShards,
+      long garbageBytes,
       long unreferenced,
       long orphans,
       long quarantined,
       long quarantinedBytes,
-      long collectedNames,
+      long collectedFiles,
       long collectedBytes,
-      long names,
-      @Nullable String braked) {}
+      long referencedShards,
+      @Nullable String safeModeReason) {}
 
   /// Records the results of reading and verifying shards during a scan.
-  public record NoteVerdicts(List<Verdict> verdicts) {
-    public NoteVerdicts {
-      verdicts = List.copyOf(verdicts);
+  public record RecordVerifyStats(List<VerifySample> samples) {
+    public RecordVerifyStats {
+      samples = List.copyOf(samples);
     }
   }
 
@@ -236,24 +243,27 @@ public final class CatalogGcContract {
   /// recorded as a sample with no intact shards.
   ///
   /// @param damaged the number of corrupt or stale shards
-  public record Verdict(String originId, int verified, int bad) {}
+  public record VerifySample(String originId, int verified, int damaged) {}
 
-  public record ListVerdicts(String originId) {}
+  public record GetVerifyStats(String originId) {}
 
   /// The recent verification samples of an origin, newest first.
   ///
   /// @param safeModeReason null unless the origin is in safe mode
   /// @param referencedShards capped at 1000; 0 unless the origin is in safe mode
-  public record Verdicts(
-      List<Verdict> verdicts, @Nullable String braked, int sinceBraked, long names) {
-    public Verdicts {
-      verdicts = List.copyOf(verdicts);
+  public record VerifyStats(
+      List<VerifySample> samples,
+      @Nullable String safeModeReason,
+      int samplesSinceSafeMode,
+      long referencedShards) {
+    public VerifyStats {
+      samples = List.copyOf(samples);
     }
   }
 
   /// Puts an origin into safe mode. A null `reason` leaves safe mode and clears the verification
   /// samples. Idempotent.
-  public record SetBrake(String originId, @Nullable String reason) {}
+  public record SetSafeMode(String originId, @Nullable String reason) {}
 
   private CatalogGcContract() {}
 }

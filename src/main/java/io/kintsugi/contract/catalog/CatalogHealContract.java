@@ -17,31 +17,36 @@ import org.jspecify.annotations.Nullable;
 public final class CatalogHealContract {
   public static final RpcMethod<ReportDamage, DamageReported> REPORT_DAMAGE =
       new RpcMethod<>("catalog.call.report-damage.v1", ReportDamage.class, DamageReported.class);
-  public static final RpcMethod<OpenRequest, HealRequest> OPEN_REQUEST =
-      new RpcMethod<>("catalog.call.open-heal-request.v1", OpenRequest.class, HealRequest.class);
-  public static final RpcMethod<FindRequest, HealRequest> FIND_REQUEST =
-      new RpcMethod<>("catalog.call.find-heal-request.v1", FindRequest.class, HealRequest.class);
-  public static final RpcMethod<ListRequests, HealRequests> LIST_REQUESTS =
-      new RpcMethod<>("catalog.call.list-heal-requests.v1", ListRequests.class, HealRequests.class);
-  public static final RpcMethod<CancelRequest, HealRequest> CANCEL_REQUEST =
+  public static final RpcMethod<CreateHealRequest, HealRequest> CREATE_HEAL_REQUEST =
       new RpcMethod<>(
-          "catalog.call.cancel-heal-request.v1", CancelRequest.class, HealRequest.class);
+          "catalog.call.open-heal-request.v1", CreateHealRequest.class, HealRequest.class);
+  public static final RpcMethod<FindHealRequest, HealRequest> FIND_HEAL_REQUEST =
+      new RpcMethod<>(
+          "catalog.call.find-heal-request.v1", FindHealRequest.class, HealRequest.class);
+  public static final RpcMethod<ListHealRequests, HealRequestPage> LIST_HEAL_REQUESTS =
+      new RpcMethod<>(
+          "catalog.call.list-heal-requests.v1", ListHealRequests.class, HealRequestPage.class);
+  public static final RpcMethod<CancelHealRequest, HealRequest> CANCEL_HEAL_REQUEST =
+      new RpcMethod<>(
+          "catalog.call.cancel-heal-request.v1", CancelHealRequest.class, HealRequest.class);
   public static final RpcMethod<ClaimHeals, ClaimedHeals> CLAIM_HEALS =
       new RpcMethod<>("catalog.call.claim-heals.v1", ClaimHeals.class, ClaimedHeals.class);
   public static final RpcMethod<RenewHeal, EmptyResponse> RENEW_HEAL =
       new RpcMethod<>("catalog.call.renew-heal.v1", RenewHeal.class, EmptyResponse.class);
   public static final RpcMethod<MoveShards, ShardsMoved> MOVE_SHARDS =
       new RpcMethod<>("catalog.call.move-shards.v1", MoveShards.class, ShardsMoved.class);
-  public static final RpcMethod<SettleHeal, EmptyResponse> SETTLE_HEAL =
-      new RpcMethod<>("catalog.call.settle-heal.v1", SettleHeal.class, EmptyResponse.class);
-  public static final RpcMethod<MendMany, ManyMended> MEND_MANY =
-      new RpcMethod<>("catalog.call.mend-many.v1", MendMany.class, ManyMended.class);
-  public static final RpcMethod<HastenHeals, HealsHastened> HASTEN_HEALS =
-      new RpcMethod<>("catalog.call.hasten-heals.v1", HastenHeals.class, HealsHastened.class);
-  public static final RpcMethod<ListActive, ActiveHeals> LIST_ACTIVE =
-      new RpcMethod<>("catalog.call.list-active-heals.v1", ListActive.class, ActiveHeals.class);
-  public static final RpcMethod<GetQueue, Queue> GET_QUEUE =
-      new RpcMethod<>("catalog.call.get-heal-queue.v1", GetQueue.class, Queue.class);
+  public static final RpcMethod<CompleteHeal, EmptyResponse> COMPLETE_HEAL =
+      new RpcMethod<>("catalog.call.settle-heal.v1", CompleteHeal.class, EmptyResponse.class);
+  public static final RpcMethod<CompleteHeals, HealsCompleted> COMPLETE_HEALS =
+      new RpcMethod<>("catalog.call.mend-many.v1", CompleteHeals.class, HealsCompleted.class);
+  public static final RpcMethod<ResetHealBackoff, HealBackoffReset> RESET_HEAL_BACKOFF =
+      new RpcMethod<>(
+          "catalog.call.hasten-heals.v1", ResetHealBackoff.class, HealBackoffReset.class);
+  public static final RpcMethod<ListActiveHeals, ActiveHeals> LIST_ACTIVE_HEALS =
+      new RpcMethod<>(
+          "catalog.call.list-active-heals.v1", ListActiveHeals.class, ActiveHeals.class);
+  public static final RpcMethod<GetHealQueue, HealQueueStats> GET_HEAL_QUEUE =
+      new RpcMethod<>("catalog.call.get-heal-queue.v1", GetHealQueue.class, HealQueueStats.class);
   public static final RpcMethod<RemapPriorities, EmptyResponse> REMAP_PRIORITIES =
       new RpcMethod<>(
           "catalog.call.remap-priorities.v1", RemapPriorities.class, EmptyResponse.class);
@@ -49,7 +54,7 @@ public final class CatalogHealContract {
   /// Damage observed on one shard.
   ///
   /// @param attemptId identifies the checked copy; the report is ignored if that copy has been
-  ///     replaced
+  ///   replaced
   /// @param manifestOnly whether only the header or footer is damaged
   public record Damage(
       String writeId,
@@ -82,7 +87,7 @@ public final class CatalogHealContract {
   /// exist.
   ///
   /// @param capacity the maximum number of open requests; exceeding it fails with QUEUE_FULL
-  public record OpenRequest(
+  public record CreateHealRequest(
       String bucket,
       String key,
       @Nullable String versionId,
@@ -115,7 +120,7 @@ public final class CatalogHealContract {
   /// The result of healing a segment or an object.
   ///
   /// @param strategyUsed DataShardRepair, ParityShardRepair, HybridRepair, ReplicaRepair or
-  ///     ManifestRepair; null if there was no damage
+  ///   ManifestRepair; null if there was no damage
   public record HealResult(
       boolean success,
       int shardsRepaired,
@@ -133,46 +138,46 @@ public final class CatalogHealContract {
   /// @param type Checksum, ShardCount or ReadBack
   public record Validation(String type, boolean passed, String details, long durationMillis) {}
 
-  public record FindRequest(String requestId) {}
+  public record FindHealRequest(String requestId) {}
 
   /// Lists heal requests, newest first.
   ///
   /// @param status null for any status
   /// @param after the request id to continue after; null for the first page
-  public record ListRequests(@Nullable String status, @Nullable String after, int max) {}
+  public record ListHealRequests(@Nullable String status, @Nullable String after, int max) {}
 
-  public record HealRequests(List<HealRequest> requests, @Nullable String nextAfter) {
-    public HealRequests {
+  public record HealRequestPage(List<HealRequest> requests, @Nullable String nextAfter) {
+    public HealRequestPage {
       requests = List.copyOf(requests);
     }
   }
 
   /// Cancels a request but leaves its tasks queued. Fails with NOT_FOUND, or with CONFLICT if it
   /// has already ended.
-  public record CancelRequest(String requestId) {}
+  public record CancelHealRequest(String requestId) {}
 
   /// Claims due tasks, ordered by remaining redundancy, priority and age. Fails with CONFLICT
   /// (`what=session`) if the owner's session is closed, which has also released its claims.
   ///
   /// @param owner the session id of the healer
   /// @param onDemandOnly claims only tasks with an open heal request; set while automatic healing
-  ///     is off
+  ///   is off
   /// @param heldTaskIds the tasks the owner is working on. Its other claims stem from lost
-  ///     responses and can be claimed again. Null disables this.
+  ///   responses and can be claimed again. Null disables this.
   /// @param maxPacked the number of additional tasks for small packed segments, which are healed as
-  ///     a batch; null for none
+  ///   a batch; null for none
   /// @param absentAfterMillis a shard that has been unreachable this long on a reachable origin is
-  ///     returned as ABSENT; null disables this
+  ///   returned as ABSENT; null disables this
   public record ClaimHeals(
       String owner,
       int max,
       long leaseMillis,
       boolean onDemandOnly,
-      @Nullable List<Long> holding,
-      @Nullable Integer packedMax,
+      @Nullable List<Long> heldTaskIds,
+      @Nullable Integer maxPacked,
       @Nullable Long absentAfterMillis) {
     public ClaimHeals {
-      holding = holding == null ? null : List.copyOf(holding);
+      heldTaskIds = heldTaskIds == null ? null : List.copyOf(heldTaskIds);
     }
 
     /// Claims tasks without a batch of packed segments.
@@ -181,8 +186,8 @@ public final class CatalogHealContract {
         int max,
         long leaseMillis,
         boolean onDemandOnly,
-        @Nullable List<Long> holding) {
-      this(owner, max, leaseMillis, onDemandOnly, holding, null, null);
+        @Nullable List<Long> heldTaskIds) {
+      this(owner, max, leaseMillis, onDemandOnly, heldTaskIds, null, null);
     }
   }
 
@@ -196,7 +201,7 @@ public final class CatalogHealContract {
   ///
   /// @param attempt incremented by each claim; the fencing token for requests under this claim
   /// @param failures failed attempts since the last successful one, excluding claims lost to a
-  ///     process exit
+  ///   process exit
   /// @param knownDamage the reported damage; if empty, all shards must be verified first
   /// @param cause why the task was queued
   /// @param strategy the bucket's placement strategy; null means the pool's
@@ -208,13 +213,13 @@ public final class CatalogHealContract {
       String key,
       @Nullable String versionId,
       Segment segment,
-      List<Damage> known,
+      List<Damage> knownDamage,
       Priority priority,
       String mode,
       String cause,
       @Nullable String strategy) {
     public HealTask {
-      known = List.copyOf(known);
+      knownDamage = List.copyOf(knownDamage);
     }
   }
 
@@ -225,7 +230,7 @@ public final class CatalogHealContract {
   /// `oldAttemptId`. Copies that are not accepted become orphans. Idempotent. Fails with CONFLICT
   /// (`what` is `session` or `claim`).
   public record MoveShards(
-      String sessionId, long taskId, int attempt, String writeId, List<Move> moves) {
+      String sessionId, long taskId, int attempt, String writeId, List<ShardMove> moves) {
     public MoveShards {
       moves = List.copyOf(moves);
     }
@@ -234,8 +239,8 @@ public final class CatalogHealContract {
   /// The new location of one shard.
   ///
   /// @param oldAttemptId the copy to replace. If null, the location is added next to one on an
-  ///     origin that is out, unless an intact copy of the shard exists.
-  public record Move(@Nullable String oldAttemptId, ShardLocation location) {}
+  ///   origin that is out, unless an intact copy of the shard exists.
+  public record ShardMove(@Nullable String oldAttemptId, ShardLocation location) {}
 
   /// The indexes of the shards that now have the requested location.
   public record ShardsMoved(List<Integer> movedIndexes) {
@@ -248,10 +253,10 @@ public final class CatalogHealContract {
   /// (`what=task`) or CONFLICT (`what=claim`).
   ///
   /// @param outcome healed, healthy (no damage found), retry, unrecoverable, gone (segment deleted)
-  ///     or interrupted (requeued immediately, not counted as a failure)
+  ///   or interrupted (requeued immediately, not counted as a failure)
   /// @param retryMillis the backoff for `retry` and `unrecoverable`
   /// @param verified whether every shard of the segment was verified
-  public record SettleHeal(
+  public record CompleteHeal(
       long taskId,
       int attempt,
       String owner,
@@ -264,35 +269,35 @@ public final class CatalogHealContract {
   /// Updates the locations of up to 1024 segments and completes their tasks as healed, in one
   /// transaction. Moves between a file and a pack are skipped. Idempotent. Fails with CONFLICT
   /// (`what=session`) like [MoveShards].
-  public record MendMany(String sessionId, List<Mended> mended) {
-    public MendMany {
-      mended = List.copyOf(mended);
+  public record CompleteHeals(String sessionId, List<HealedSegment> segments) {
+    public CompleteHeals {
+      segments = List.copyOf(segments);
     }
   }
 
   /// The shards reconstructed under one claim. Each move must have an `oldAttemptId`.
-  public record Mended(
-      long taskId, int attempt, String writeId, List<Move> moves, HealResult result) {
-    public Mended {
+  public record HealedSegment(
+      long taskId, int attempt, String writeId, List<ShardMove> moves, HealResult result) {
+    public HealedSegment {
       moves = List.copyOf(moves);
     }
   }
 
   /// The tasks that were completed. The claims on all others are unchanged.
-  public record ManyMended(List<Long> taskIds) {
-    public ManyMended {
+  public record HealsCompleted(List<Long> taskIds) {
+    public HealsCompleted {
       taskIds = List.copyOf(taskIds);
     }
   }
 
   /// Makes up to `max` backed-off tasks due immediately, lowest redundancy first.
-  public record HastenHeals(int max) {}
+  public record ResetHealBackoff(int max) {}
 
   /// The number of tasks made due. If it equals the requested maximum, more may remain.
-  public record HealsHastened(int rows) {}
+  public record HealBackoffReset(int tasks) {}
 
   /// Lists the running tasks of all nodes, oldest claim first.
-  public record ListActive(int max) {}
+  public record ListActiveHeals(int max) {}
 
   public record ActiveHeals(List<ActiveHeal> heals) {
     public ActiveHeals {
@@ -312,7 +317,7 @@ public final class CatalogHealContract {
       String cause,
       Instant started) {}
 
-  public record GetQueue() {}
+  public record GetHealQueue() {}
 
   /// Task counts of the heal queue.
   ///
@@ -321,7 +326,7 @@ public final class CatalogHealContract {
   /// @param unrecoverable tasks whose segment cannot currently be reconstructed
   /// @param completed successful heals since the catalog was created
   /// @param failed failed attempts since the catalog was created
-  public record Queue(
+  public record HealQueueStats(
       long due, long waiting, long running, long unrecoverable, long completed, long failed) {}
 
   /// Sets the heal priority of each bucket class and applies it to open tasks that have no heal

@@ -14,35 +14,35 @@ import org.jspecify.annotations.Nullable;
 /// and rebuild it from the origins.
 public final class CatalogJournalContract {
   /// A best-effort notification that the change log has new entries.
-  public static final Topic<ChangesMade> CHANGES_MADE =
-      new Topic<>("catalog.event.changes-made.v1", ChangesMade.class);
+  public static final Topic<ChangesAvailable> CHANGES_AVAILABLE =
+      new Topic<>("catalog.event.changes-made.v1", ChangesAvailable.class);
 
   /// Published when the catalog is fenced or unfenced.
-  public static final Topic<GuardState> GUARD_MOVED =
-      new Topic<>("catalog.event.guard-moved.v1", GuardState.class);
+  public static final Topic<FenceState> FENCE_CHANGED =
+      new Topic<>("catalog.event.guard-moved.v1", FenceState.class);
 
   public static final RpcMethod<GetJournalState, JournalState> GET_JOURNAL_STATE =
       new RpcMethod<>(
           "catalog.call.get-journal-state.v1", GetJournalState.class, JournalState.class);
-  public static final RpcMethod<ReadChanges, Changes> READ_CHANGES =
-      new RpcMethod<>("catalog.call.read-changes.v1", ReadChanges.class, Changes.class);
-  public static final RpcMethod<SetGuard, GuardState> SET_GUARD =
-      new RpcMethod<>("catalog.call.set-guard.v1", SetGuard.class, GuardState.class);
+  public static final RpcMethod<ReadChanges, ChangePage> READ_CHANGES =
+      new RpcMethod<>("catalog.call.read-changes.v1", ReadChanges.class, ChangePage.class);
+  public static final RpcMethod<SetFence, FenceState> SET_FENCE =
+      new RpcMethod<>("catalog.call.set-guard.v1", SetFence.class, FenceState.class);
 
   /// Copies all journaled tables in one transaction and returns the sequence number of that state.
   /// The snapshot is retained until the next one or [#TRUNCATE_CHANGES].
-  public static final RpcMethod<MakeSnapshot, SnapshotMade> MAKE_SNAPSHOT =
+  public static final RpcMethod<CreateSnapshot, SnapshotCreated> CREATE_SNAPSHOT =
       new RpcMethod<>(
-          "catalog.call.make-snapshot.v1", MakeSnapshot.class, SnapshotMade.class, 86_400_000);
+          "catalog.call.make-snapshot.v1", CreateSnapshot.class, SnapshotCreated.class, 86_400_000);
 
   public static final RpcMethod<ReadSnapshot, SnapshotPage> READ_SNAPSHOT =
       new RpcMethod<>("catalog.call.read-snapshot.v1", ReadSnapshot.class, SnapshotPage.class);
 
   /// Deletes the staged snapshot and all changes up to a sequence number. The caller must ensure
   /// that enough origins store a complete snapshot covering those changes.
-  public static final RpcMethod<ForgetChanges, EmptyResponse> FORGET_CHANGES =
+  public static final RpcMethod<TruncateChanges, EmptyResponse> TRUNCATE_CHANGES =
       new RpcMethod<>(
-          "catalog.call.forget-changes.v1", ForgetChanges.class, EmptyResponse.class, 86_400_000);
+          "catalog.call.forget-changes.v1", TruncateChanges.class, EmptyResponse.class, 86_400_000);
 
   /// Like all RPCs that write during a rebuild, fails with CONFLICT (`what=catalog`) unless the
   /// catalog is fenced.
@@ -53,23 +53,28 @@ public final class CatalogJournalContract {
   public static final RpcMethod<LoadSnapshot, EmptyResponse> LOAD_SNAPSHOT =
       new RpcMethod<>(
           "catalog.call.load-snapshot.v1", LoadSnapshot.class, EmptyResponse.class, 120_000);
-  public static final RpcMethod<ReplayChanges, Replayed> REPLAY_CHANGES =
+  public static final RpcMethod<ReplayChanges, ReplayResult> REPLAY_CHANGES =
       new RpcMethod<>(
-          "catalog.call.replay-changes.v1", ReplayChanges.class, Replayed.class, 120_000);
-  public static final RpcMethod<FindUnknown, Unknown> FIND_UNKNOWN =
-      new RpcMethod<>("catalog.call.find-unknown-writes.v1", FindUnknown.class, Unknown.class);
+          "catalog.call.replay-changes.v1", ReplayChanges.class, ReplayResult.class, 120_000);
+  public static final RpcMethod<FindUnknownWrites, UnknownWrites> FIND_UNKNOWN_WRITES =
+      new RpcMethod<>(
+          "catalog.call.find-unknown-writes.v1", FindUnknownWrites.class, UnknownWrites.class);
 
   /// Finds the packs that may contain shards unknown to the catalog.
-  public static final RpcMethod<FindGapped, Gapped> FIND_GAPPED =
-      new RpcMethod<>("catalog.call.find-gapped-packs.v1", FindGapped.class, Gapped.class, 120_000);
-
-  public static final RpcMethod<AdoptVersion, Adopted> ADOPT_VERSION =
-      new RpcMethod<>("catalog.call.adopt-version.v1", AdoptVersion.class, Adopted.class);
-  public static final RpcMethod<FinishRebuild, Contents> FINISH_REBUILD =
+  public static final RpcMethod<FindPacksWithGaps, PacksWithGaps> FIND_PACKS_WITH_GAPS =
       new RpcMethod<>(
-          "catalog.call.finish-rebuild.v1", FinishRebuild.class, Contents.class, 86_400_000);
+          "catalog.call.find-gapped-packs.v1",
+          FindPacksWithGaps.class,
+          PacksWithGaps.class,
+          120_000);
 
-  public record ChangesMade() {}
+  public static final RpcMethod<ImportVersion, ImportResult> IMPORT_VERSION =
+      new RpcMethod<>("catalog.call.adopt-version.v1", ImportVersion.class, ImportResult.class);
+  public static final RpcMethod<FinishRebuild, CatalogContents> FINISH_REBUILD =
+      new RpcMethod<>(
+          "catalog.call.finish-rebuild.v1", FinishRebuild.class, CatalogContents.class, 86_400_000);
+
+  public record ChangesAvailable() {}
 
   public record GetJournalState() {}
 
@@ -82,19 +87,19 @@ public final class CatalogJournalContract {
   public record JournalState(
       String clusterId,
       long seq,
-      long firstKept,
-      int parityMax,
+      long firstRetainedSeq,
+      int maxParity,
       boolean rebuilding,
-      GuardState guard) {}
+      FenceState fence) {}
 
   /// Whether the catalog is fenced, and why.
   ///
   /// @param code `free` (not fenced), `unexamined` (not yet compared with the origins), `lost`
-  ///     (empty although the origins are not), `behind` (the origins have later changes), `forked`
-  ///     (the origins have different changes), `other-cluster` or `rebuilding`
+  ///   (empty although the origins are not), `behind` (the origins have later changes), `forked`
+  ///   (the origins have different changes), `other-cluster` or `rebuilding`
   /// @param reason an explanation for operators; null if not fenced
-  public record GuardState(String code, @Nullable String reason) {
-    public boolean isFree() {
+  public record FenceState(String code, @Nullable String reason) {
+    public boolean isUnfenced() {
       return code.equals("free");
     }
   }
@@ -102,15 +107,15 @@ public final class CatalogJournalContract {
   /// Fences or unfences the catalog.
   ///
   /// @param clusterId the id for an empty catalog to adopt, or null. Fails with CONFLICT
-  ///     (`what=cluster`) if a non-empty catalog has a different id.
-  public record SetGuard(String code, @Nullable String reason, @Nullable String clusterId) {}
+  ///   (`what=cluster`) if a non-empty catalog has a different id.
+  public record SetFence(String code, @Nullable String reason, @Nullable String clusterId) {}
 
   /// Reads 1 to 10,000 changes in order. `maxBytes` is a soft limit; the first change may exceed
   /// it.
-  public record ReadChanges(long afterSeq, int max, int bytesMax) {}
+  public record ReadChanges(long afterSeq, int max, int maxBytes) {}
 
-  public record Changes(List<Change> changes, boolean more) {
-    public Changes {
+  public record ChangePage(List<Change> changes, boolean more) {
+    public ChangePage {
       changes = List.copyOf(changes);
     }
   }
@@ -122,11 +127,11 @@ public final class CatalogJournalContract {
   /// @param bodyJson the payload, whose schema depends on `kind`
   public record Change(long seq, String kind, Instant at, String bodyJson) {}
 
-  public record MakeSnapshot() {}
+  public record CreateSnapshot() {}
 
-  public record SnapshotMade(long seq, long rows) {}
+  public record SnapshotCreated(long seq, long rows) {}
 
-  public record ReadSnapshot(long after, int max, int bytesMax) {}
+  public record ReadSnapshot(long after, int max, int maxBytes) {}
 
   /// One page of a snapshot. `nextAfter` is null on the last page.
   public record SnapshotPage(List<SnapshotRow> rows, @Nullable Long nextAfter) {
@@ -137,7 +142,7 @@ public final class CatalogJournalContract {
 
   public record SnapshotRow(String table, String rowJson) {}
 
-  public record ForgetChanges(long upToSeq) {}
+  public record TruncateChanges(long upToSeq) {}
 
   /// Starts or resumes a rebuild.
   ///
@@ -156,32 +161,32 @@ public final class CatalogJournalContract {
   /// Replays changes, skipping those the catalog already has.
   ///
   /// @param acceptGap tolerates missing sequence numbers, which otherwise fail with CONFLICT
-  ///     (`what=gap`)
+  ///   (`what=gap`)
   public record ReplayChanges(List<Change> changes, boolean acceptGap) {
     public ReplayChanges {
       changes = List.copyOf(changes);
     }
   }
 
-  public record Replayed(long seq) {}
+  public record ReplayResult(long seq) {}
 
   /// Finds the writes that are not in the catalog but may have been committed. Excludes rejected
   /// writes and those their session can no longer commit.
-  public record FindUnknown(List<String> writeIds) {
-    public FindUnknown {
+  public record FindUnknownWrites(List<String> writeIds) {
+    public FindUnknownWrites {
       writeIds = List.copyOf(writeIds);
     }
   }
 
-  public record Unknown(List<String> writeIds) {
-    public Unknown {
+  public record UnknownWrites(List<String> writeIds) {
+    public UnknownWrites {
       writeIds = List.copyOf(writeIds);
     }
   }
 
   /// Up to 1,000 packs of one origin with their actual file sizes.
-  public record FindGapped(String originId, List<PackFile> packs) {
-    public FindGapped {
+  public record FindPacksWithGaps(String originId, List<PackFile> packs) {
+    public FindPacksWithGaps {
       packs = List.copyOf(packs);
     }
   }
@@ -189,8 +194,8 @@ public final class CatalogJournalContract {
   public record PackFile(String pack, long sizeBytes) {}
 
   /// Packs whose size differs from the total size of their known shards.
-  public record Gapped(List<String> packs) {
-    public Gapped {
+  public record PacksWithGaps(List<String> packs) {
+    public PacksWithGaps {
       packs = List.copyOf(packs);
     }
   }
@@ -198,26 +203,26 @@ public final class CatalogJournalContract {
   /// Imports a version that is complete on the origins but missing from the journal. Idempotent.
   ///
   /// @param startedAt when the write started
-  public record AdoptVersion(
+  public record ImportVersion(
       String bucket,
       String key,
       String versionId,
       ObjectInfo info,
       List<Segment> segments,
-      Instant began) {
-    public AdoptVersion {
+      Instant startedAt) {
+    public ImportVersion {
       segments = List.copyOf(segments);
     }
   }
 
   /// The result of an import; `reason` explains why the version was skipped, or is null on success.
-  public record Adopted(@Nullable String reason) {}
+  public record ImportResult(@Nullable String reason) {}
 
   public record FinishRebuild() {}
 
   /// The last sequence number and the row counts by entity, such as `buckets`, after a rebuild.
-  public record Contents(long seq, Map<String, Long> counts) {
-    public Contents {
+  public record CatalogContents(long seq, Map<String, Long> counts) {
+    public CatalogContents {
       counts = Map.copyOf(counts);
     }
   }

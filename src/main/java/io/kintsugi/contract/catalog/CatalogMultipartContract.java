@@ -19,20 +19,22 @@ public final class CatalogMultipartContract {
       new RpcMethod<>("catalog.call.find-upload.v1", FindUpload.class, Upload.class);
   public static final RpcMethod<CommitPart, Part> COMMIT_PART =
       new RpcMethod<>("catalog.call.commit-part.v1", CommitPart.class, Part.class);
-  public static final RpcMethod<ListParts, Parts> LIST_PARTS =
-      new RpcMethod<>("catalog.call.list-parts.v1", ListParts.class, Parts.class);
-  public static final RpcMethod<ListUploads, Uploads> LIST_UPLOADS =
-      new RpcMethod<>("catalog.call.list-uploads.v1", ListUploads.class, Uploads.class);
-  public static final RpcMethod<CompleteUpload, CatalogContract.Committed> COMPLETE_UPLOAD =
+  public static final RpcMethod<ListParts, PartPage> LIST_PARTS =
+      new RpcMethod<>("catalog.call.list-parts.v1", ListParts.class, PartPage.class);
+  public static final RpcMethod<ListUploads, UploadPage> LIST_UPLOADS =
+      new RpcMethod<>("catalog.call.list-uploads.v1", ListUploads.class, UploadPage.class);
+  public static final RpcMethod<CompleteUpload, CatalogContract.CommitResult> COMPLETE_UPLOAD =
       new RpcMethod<>(
-          "catalog.call.complete-upload.v1", CompleteUpload.class, CatalogContract.Committed.class);
+          "catalog.call.complete-upload.v1",
+          CompleteUpload.class,
+          CatalogContract.CommitResult.class);
   public static final RpcMethod<AbortUpload, EmptyResponse> ABORT_UPLOAD =
       new RpcMethod<>("catalog.call.abort-upload.v1", AbortUpload.class, EmptyResponse.class);
 
   /// Starts a multipart upload.
   ///
   /// @param info the content type, headers and metadata of the future object, with size 0 and an
-  ///     empty ETag
+  ///   empty ETag
   public record CreateUpload(String bucket, String key, ObjectInfo info) {}
 
   /// An open multipart upload.
@@ -66,8 +68,8 @@ public final class CatalogMultipartContract {
 
   public record ListParts(String bucket, String key, String uploadId, int afterNumber, int max) {}
 
-  public record Parts(Upload upload, List<Part> parts, boolean truncated) {
-    public Parts {
+  public record PartPage(Upload upload, List<Part> parts, boolean truncated) {
+    public PartPage {
       parts = List.copyOf(parts);
     }
   }
@@ -75,8 +77,8 @@ public final class CatalogMultipartContract {
   public record ListUploads(
       String bucket, String prefix, @Nullable String afterKey, @Nullable String afterId, int max) {}
 
-  public record Uploads(List<Upload> uploads, boolean truncated) {
-    public Uploads {
+  public record UploadPage(List<Upload> uploads, boolean truncated) {
+    public UploadPage {
       uploads = List.copyOf(uploads);
     }
   }

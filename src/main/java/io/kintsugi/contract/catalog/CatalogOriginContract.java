@@ -1,5 +1,6 @@
 package io.kintsugi.contract.catalog;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -23,7 +24,8 @@ public final class CatalogOriginContract {
   /// @param clusterId 32 random hex digits, generated when the database is first used
   /// @param empty whether no object data was ever committed; if so, non-empty origins are rejected
   /// @param fenceCode why the catalog is fenced, or null. No origin is admitted while it is fenced.
-  public record Cluster(String clusterId, Instant created, boolean empty, @Nullable String held) {
+  public record Cluster(
+      String clusterId, Instant created, boolean empty, @Nullable String fenceCode) {
     public Cluster(String clusterId, Instant created, boolean empty) {
       this(clusterId, created, empty, null);
     }
@@ -49,7 +51,7 @@ public final class CatalogOriginContract {
       String state,
       String incarnation,
       Instant created,
-      @Nullable String braked) {
+      @JsonProperty("braked") @Nullable String safeModeReason) {
     public OriginRow(
         String originId,
         String kind,
@@ -71,7 +73,7 @@ public final class CatalogOriginContract {
       String path,
       String state,
       String incarnation,
-      @Nullable String replaces) {}
+      @Nullable String expectedIncarnation) {}
 
   private CatalogOriginContract() {}
 }

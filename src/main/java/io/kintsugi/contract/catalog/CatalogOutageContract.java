@@ -9,31 +9,35 @@ import org.jspecify.annotations.Nullable;
 /// marked lost, it is *out*. The shards of an origin that is out are backfilled elsewhere, and the
 /// excess copies are trimmed when it returns.
 public final class CatalogOutageContract {
-  public static final RpcMethod<ListAbsences, Absences> LIST_ABSENCES =
-      new RpcMethod<>("catalog.call.list-absences.v1", ListAbsences.class, Absences.class);
-  public static final RpcMethod<NoteAbsences, Absences> NOTE_ABSENCES =
-      new RpcMethod<>("catalog.call.note-absences.v1", NoteAbsences.class, Absences.class);
-  public static final RpcMethod<DeclareLost, Absences> DECLARE_LOST =
-      new RpcMethod<>("catalog.call.declare-lost.v1", DeclareLost.class, Absences.class);
+  public static final RpcMethod<ListOutages, OutageList> LIST_OUTAGES =
+      new RpcMethod<>("catalog.call.list-absences.v1", ListOutages.class, OutageList.class);
+  public static final RpcMethod<RecordOutages, OutageList> RECORD_OUTAGES =
+      new RpcMethod<>("catalog.call.note-absences.v1", RecordOutages.class, OutageList.class);
+  public static final RpcMethod<MarkLost, OutageList> MARK_LOST =
+      new RpcMethod<>("catalog.call.declare-lost.v1", MarkLost.class, OutageList.class);
 
   /// Has a long timeout because it reads every location of an origin that is no longer needed.
-  public static final RpcMethod<FindNeeded, Needed> FIND_NEEDED =
+  public static final RpcMethod<FindNeededOrigins, NeededOrigins> FIND_NEEDED_ORIGINS =
       new RpcMethod<>(
-          "catalog.call.find-needed-origins.v1", FindNeeded.class, Needed.class, 21_600_000);
+          "catalog.call.find-needed-origins.v1",
+          FindNeededOrigins.class,
+          NeededOrigins.class,
+          21_600_000);
 
-  public static final RpcMethod<OpenRebuilds, RebuildsOpened> OPEN_REBUILDS =
+  public static final RpcMethod<EnqueueBackfills, BackfillsEnqueued> ENQUEUE_BACKFILLS =
       new RpcMethod<>(
-          "catalog.call.open-rebuilds.v1", OpenRebuilds.class, RebuildsOpened.class, 60_000);
-  public static final RpcMethod<OpenTrims, TrimsOpened> OPEN_TRIMS =
-      new RpcMethod<>("catalog.call.open-trims.v1", OpenTrims.class, TrimsOpened.class, 60_000);
+          "catalog.call.open-rebuilds.v1", EnqueueBackfills.class, BackfillsEnqueued.class, 60_000);
+  public static final RpcMethod<EnqueueTrims, TrimsEnqueued> ENQUEUE_TRIMS =
+      new RpcMethod<>(
+          "catalog.call.open-trims.v1", EnqueueTrims.class, TrimsEnqueued.class, 60_000);
   public static final RpcMethod<TrimShards, ShardsTrimmed> TRIM_SHARDS =
       new RpcMethod<>("catalog.call.trim-shards.v1", TrimShards.class, ShardsTrimmed.class);
 
-  public record ListAbsences() {}
+  public record ListOutages() {}
 
-  public record Absences(List<Absence> absences) {
-    public Absences {
-      absences = List.copyOf(absences);
+  public record OutageList(List<Outage> outages) {
+    public OutageList {
+      outages = List.copyOf(outages);
     }
   }
 
@@ -42,31 +46,31 @@ public final class CatalogOutageContract {
   /// @param since when the outage started; brief recoveries do not reset it
   /// @param markedLost whether an operator marked the origin as lost
   /// @param out whether its shards count as ABSENT
-  public record Absence(String originId, Instant since, boolean declared, boolean absent) {}
+  public record Outage(String originId, Instant since, boolean markedLost, boolean out) {}
 
   /// Records the observed availability of origins. Idempotent.
   ///
   /// @param down current outages; a known one retains its start time and lost mark
   /// @param recovered origins that are stable again; their outage and lost mark are deleted
-  public record NoteAbsences(List<Absence> away, List<String> back) {
-    public NoteAbsences {
-      away = List.copyOf(away);
-      back = List.copyOf(back);
+  public record RecordOutages(List<Outage> down, List<String> recovered) {
+    public RecordOutages {
+      down = List.copyOf(down);
+      recovered = List.copyOf(recovered);
     }
   }
 
   /// Marks or unmarks an origin as lost. The change is journaled.
-  public record DeclareLost(String originId, boolean lost, Instant at) {}
+  public record MarkLost(String originId, boolean lost, Instant at) {}
 
   /// Finds which of the given origins store a live shard that has no copy outside this set.
-  public record FindNeeded(List<String> originIds) {
-    public FindNeeded {
+  public record FindNeededOrigins(List<String> originIds) {
+    public FindNeededOrigins {
       originIds = List.copyOf(originIds);
     }
   }
 
-  public record Needed(List<String> originIds) {
-    public Needed {
+  public record NeededOrigins(List<String> originIds) {
+    public NeededOrigins {
       originIds = List.copyOf(originIds);
     }
   }
@@ -74,9 +78,10 @@ public final class CatalogOutageContract {
   /// A reachable origin that may receive shards.
   ///
   /// @param availableBytes the size of the largest shard that fits; null for no limit
-  public record Spot(String originId, String domain, boolean usable, @Nullable Long roomBytes) {
-    public Spot(String originId, String domain, boolean usable) {
-      this(originId, domain, usable, null);
+  public record CandidateOrigin(
+      String originId, String domain, boolean writable, @Nullable Long availableBytes) {
+    public CandidateOrigin(String originId, String domain, boolean writable) {
+      this(originId, domain, writable, null);
     }
   }
 
@@ -84,13 +89,17 @@ public final class CatalogOutageContract {
   /// lacks a shard because an origin is out, provided a failure domain is free.
   ///
   /// @param outCount the number of origins that are out and still needed; segments with less parity
-  ///     are deferred
+  ///   are deferred
   /// @param max the number of segments to scan, 1 to 10,000
-  public record OpenRebuilds(
-      List<String> absent, int count, List<Spot> spots, @Nullable String after, int max) {
-    public OpenRebuilds {
-      absent = List.copyOf(absent);
-      spots = List.copyOf(spots);
+  public record EnqueueBackfills(
+      List<String> outOriginIds,
+      int outCount,
+      List<CandidateOrigin> candidates,
+      @Nullable String after,
+      int max) {
+    public EnqueueBackfills {
+      outOriginIds = List.copyOf(outOriginIds);
+      candidates = List.copyOf(candidates);
     }
   }
 
@@ -99,21 +108,22 @@ public final class CatalogOutageContract {
   /// @param waiting segments with no free failure domain
   /// @param deferred segments skipped because too many origins are out
   /// @param nextAfter null on the last page
-  public record RebuildsOpened(long opened, long waiting, long held, @Nullable String nextAfter) {}
+  public record BackfillsEnqueued(
+      long enqueued, long waiting, long deferred, @Nullable String nextAfter) {}
 
   /// Scans a page of live segments and enqueues a trim task for each one that has duplicate shards
   /// and no open task.
   ///
   /// @param max the number of segments to scan, 1 to 10,000
-  public record OpenTrims(@Nullable String after, int max) {}
+  public record EnqueueTrims(@Nullable String after, int max) {}
 
   /// Segment counts for one page; `skipped` segments have an open task with another cause.
-  public record TrimsOpened(long opened, long skipped, @Nullable String nextAfter) {}
+  public record TrimsEnqueued(long enqueued, long skipped, @Nullable String nextAfter) {}
 
   /// Removes excess copies of a live segment's shards and turns them into garbage shards. Fails
   /// with CONFLICT (`what=claim`) if the claim was lost.
   public record TrimShards(
-      String sessionId, long taskId, int attempt, String writeId, List<Trim> trims) {
+      String sessionId, long taskId, int attempt, String writeId, List<ShardTrim> trims) {
     public TrimShards {
       trims = List.copyOf(trims);
     }
@@ -123,10 +133,10 @@ public final class CatalogOutageContract {
   ///
   /// @param keptAttemptId a verified copy that must still be usable, or nothing is removed
   /// @param copies for a replicated segment, how many usable replicas of any index must remain; if
-  ///     null, the kept copy must have the same index
-  public record Trim(
+  ///   null, the kept copy must have the same index
+  public record ShardTrim(
       int shardIndex, String attemptId, String keptAttemptId, @Nullable Integer copies) {
-    public Trim(int shardIndex, String attemptId, String keptAttemptId) {
+    public ShardTrim(int shardIndex, String attemptId, String keptAttemptId) {
       this(shardIndex, attemptId, keptAttemptId, null);
     }
   }

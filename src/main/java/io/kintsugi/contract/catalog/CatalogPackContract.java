@@ -9,17 +9,18 @@ import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs that give the scanner the expected contents of packs.
 public final class CatalogPackContract {
-  public static final RpcMethod<ListPacks, PackNames> LIST_PACKS =
-      new RpcMethod<>("catalog.call.list-packs.v1", ListPacks.class, PackNames.class);
-  public static final RpcMethod<SumPacks, PackSums> SUM_PACKS =
-      new RpcMethod<>("catalog.call.sum-packs.v1", SumPacks.class, PackSums.class, 120_000);
+  public static final RpcMethod<ListPacks, PackPage> LIST_PACKS =
+      new RpcMethod<>("catalog.call.list-packs.v1", ListPacks.class, PackPage.class);
+  public static final RpcMethod<SummarizePacks, PackSummaries> SUMMARIZE_PACKS =
+      new RpcMethod<>(
+          "catalog.call.sum-packs.v1", SummarizePacks.class, PackSummaries.class, 120_000);
   public static final RpcMethod<ListRecords, RecordRows> LIST_RECORDS =
       new RpcMethod<>("catalog.call.list-records.v1", ListRecords.class, RecordRows.class);
   public static final RpcMethod<FindShards, ShardRows> FIND_SHARDS =
       new RpcMethod<>("catalog.call.find-shards.v1", FindShards.class, ShardRows.class);
-  public static final RpcMethod<NotePacksVerified, EmptyResponse> NOTE_PACKS_VERIFIED =
+  public static final RpcMethod<RecordPacksVerified, EmptyResponse> RECORD_PACKS_VERIFIED =
       new RpcMethod<>(
-          "catalog.call.note-packs-verified.v1", NotePacksVerified.class, EmptyResponse.class);
+          "catalog.call.note-packs-verified.v1", RecordPacksVerified.class, EmptyResponse.class);
 
   public record PackRef(String originId, String pack) {}
 
@@ -30,30 +31,30 @@ public final class CatalogPackContract {
   public record ListPacks(@Nullable String originId, @Nullable PackRef after, int max) {}
 
   /// One page of packs. `nextAfter` is null on the last page.
-  public record PackNames(List<PackRef> packs, @Nullable PackRef nextAfter) {
-    public PackNames {
+  public record PackPage(List<PackRef> packs, @Nullable PackRef nextAfter) {
+    public PackPage {
       packs = List.copyOf(packs);
     }
   }
 
   /// The buckets covered by a scan. An empty list means all buckets.
-  public record Scope(List<String> buckets, boolean system) {
+  public record BucketScope(List<String> buckets, boolean includeSystem) {
     /// Has a system bucket's name but contains user data, so it is scanned as a user bucket.
-    public static final String BLOCKS = ".blocks";
+    public static final String BLOCKS_BUCKET = ".blocks";
 
-    public Scope {
+    public BucketScope {
       buckets = List.copyOf(buckets);
     }
 
-    public boolean has(String bucket) {
+    public boolean includes(String bucket) {
       return (buckets.isEmpty() || buckets.contains(bucket))
-          && (system || !bucket.startsWith(".") || bucket.equals(BLOCKS));
+          && (includeSystem || !bucket.startsWith(".") || bucket.equals(BLOCKS_BUCKET));
     }
   }
 
   /// Summarizes the expected contents of up to 64 packs on one origin.
-  public record SumPacks(String originId, List<String> packs, Scope scope) {
-    public SumPacks {
+  public record SummarizePacks(String originId, List<String> packs, BucketScope scope) {
+    public SummarizePacks {
       packs = List.copyOf(packs);
     }
   }
@@ -61,8 +62,8 @@ public final class CatalogPackContract {
   /// Summaries of the requested packs that should contain shards.
   ///
   /// @param allInScope whether the scope excludes no live data
-  public record PackSums(List<PackSum> packs, boolean whole) {
-    public PackSums {
+  public record PackSummaries(List<PackSummary> packs, boolean allInScope) {
+    public PackSummaries {
       packs = List.copyOf(packs);
     }
   }
@@ -75,7 +76,7 @@ public final class CatalogPackContract {
   /// @param records the number of shards
   /// @param objects the number of live versions whose first shard is in this pack
   /// @param bytes the total size of the live segments whose first shard is in this pack
-  public record PackSum(
+  public record PackSummary(
       String pack,
       @Nullable String incarnation,
       long endBytes,
@@ -87,13 +88,13 @@ public final class CatalogPackContract {
   ///
   /// @param after the offset to continue after; -1 for the first page
   /// @param max 1 to 10,000
-  public record ListRecords(String originId, String pack, long after, int max, Scope scope) {}
+  public record ListRecords(String originId, String pack, long after, int max, BucketScope scope) {}
 
   /// One page of a pack's shards.
   ///
   /// @param nextAfter null on the last page
   /// @param allInScope whether the scope excludes no live data
-  public record RecordRows(List<RecordRow> records, @Nullable Long nextAfter, boolean whole) {
+  public record RecordRows(List<RecordRow> records, @Nullable Long nextAfter, boolean allInScope) {
     public RecordRows {
       records = List.copyOf(records);
     }
@@ -112,7 +113,7 @@ public final class CatalogPackContract {
       long offset,
       long sizeBytes,
       String footerSha256,
-      boolean object,
+      boolean firstOfObject,
       long segmentBytes) {}
 
   /// Looks up at most 10,000 segments by write id. Deleted segments are omitted.
@@ -125,8 +126,8 @@ public final class CatalogPackContract {
   /// Records that a scan checked every live shard in these packs. Idempotent.
   ///
   /// @param depth quick, normal or deep
-  public record NotePacksVerified(String originId, List<String> packs, String depth, Instant at) {
-    public NotePacksVerified {
+  public record RecordPacksVerified(String originId, List<String> packs, String depth, Instant at) {
+    public RecordPacksVerified {
       packs = List.copyOf(packs);
     }
   }

@@ -26,7 +26,7 @@ public final class CatalogPolicyContract {
 
   /// Saves a policy by compare-and-set; version 0 creates it. Idempotent. Fails with CONFLICT
   /// (`what=policy`) on a version mismatch.
-  public record SavePolicyRow(String name, String json, long replaces) {}
+  public record SavePolicyRow(String name, String json, long expectedVersion) {}
 
   private CatalogPolicyContract() {}
 }

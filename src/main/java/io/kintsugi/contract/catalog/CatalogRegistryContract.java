@@ -1,9 +1,9 @@
 package io.kintsugi.contract.catalog;
 
-import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
+import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginDefinition;
-import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -11,38 +11,46 @@ import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for origins defined at run time, drains, rebalancing and health overrides.
 public final class CatalogRegistryContract {
-  public static final RpcMethod<ListDefinitions, Definitions> LIST_DEFINITIONS =
-      new RpcMethod<>("catalog.call.list-definitions.v1", ListDefinitions.class, Definitions.class);
+  public static final RpcMethod<ListDefinitions, DefinitionList> LIST_DEFINITIONS =
+      new RpcMethod<>(
+          "catalog.call.list-definitions.v1", ListDefinitions.class, DefinitionList.class);
   public static final RpcMethod<SaveDefinition, DefinitionRow> SAVE_DEFINITION =
       new RpcMethod<>("catalog.call.save-definition.v1", SaveDefinition.class, DefinitionRow.class);
   public static final RpcMethod<DropOrigin, OriginDropped> DROP_ORIGIN =
       new RpcMethod<>(
           "catalog.call.drop-origin.v1", DropOrigin.class, OriginDropped.class, 120_000);
-  public static final RpcMethod<ListDrains, Drains> LIST_DRAINS =
-      new RpcMethod<>("catalog.call.list-drains.v1", ListDrains.class, Drains.class, 60_000);
-  public static final RpcMethod<SaveDrain, Drains> SAVE_DRAIN =
-      new RpcMethod<>("catalog.call.save-drain.v1", SaveDrain.class, Drains.class, 60_000);
-  public static final RpcMethod<OpenMoves, MovesOpened> OPEN_MOVES =
-      new RpcMethod<>("catalog.call.open-moves.v1", OpenMoves.class, MovesOpened.class, 780_000);
-  public static final RpcMethod<OpenDeparted, DepartedOpened> OPEN_DEPARTED =
+  public static final RpcMethod<ListDrains, DrainList> LIST_DRAINS =
+      new RpcMethod<>("catalog.call.list-drains.v1", ListDrains.class, DrainList.class, 60_000);
+  public static final RpcMethod<SaveDrain, DrainList> SAVE_DRAIN =
+      new RpcMethod<>("catalog.call.save-drain.v1", SaveDrain.class, DrainList.class, 60_000);
+  public static final RpcMethod<EnqueueMoves, MovesEnqueued> ENQUEUE_MOVES =
       new RpcMethod<>(
-          "catalog.call.open-departed.v2", OpenDeparted.class, DepartedOpened.class, 60_000);
-  public static final RpcMethod<CountUsage, Usages> COUNT_USAGE =
-      new RpcMethod<>("catalog.call.count-usage.v1", CountUsage.class, Usages.class, 780_000);
+          "catalog.call.open-moves.v1", EnqueueMoves.class, MovesEnqueued.class, 780_000);
+  public static final RpcMethod<EnqueueRemovedShards, RemovedShardsEnqueued>
+      ENQUEUE_REMOVED_SHARDS =
+          new RpcMethod<>(
+              "catalog.call.open-departed.v2",
+              EnqueueRemovedShards.class,
+              RemovedShardsEnqueued.class,
+              60_000);
+  public static final RpcMethod<CountUsage, UsageList> COUNT_USAGE =
+      new RpcMethod<>("catalog.call.count-usage.v1", CountUsage.class, UsageList.class, 780_000);
 
-  public static final RpcMethod<GetForcedHealth, ForcedWord> GET_FORCED_HEALTH =
-      new RpcMethod<>("catalog.call.get-forced-health.v1", GetForcedHealth.class, ForcedWord.class);
+  public static final RpcMethod<GetHealthOverride, HealthOverrideRow> GET_HEALTH_OVERRIDE =
+      new RpcMethod<>(
+          "catalog.call.get-forced-health.v1", GetHealthOverride.class, HealthOverrideRow.class);
 
-  public static final RpcMethod<ForcedWord, EmptyResponse> SAVE_FORCED_HEALTH =
-      new RpcMethod<>("catalog.call.save-forced-health.v1", ForcedWord.class, EmptyResponse.class);
+  public static final RpcMethod<HealthOverrideRow, EmptyResponse> SAVE_HEALTH_OVERRIDE =
+      new RpcMethod<>(
+          "catalog.call.save-forced-health.v1", HealthOverrideRow.class, EmptyResponse.class);
 
   /// The reserved origin id under which a rebalance is stored among the drains.
   public static final String REBALANCE = "*";
 
   public record ListDefinitions() {}
 
-  public record Definitions(List<DefinitionRow> rows) {
-    public Definitions {
+  public record DefinitionList(List<DefinitionRow> rows) {
+    public DefinitionList {
       rows = List.copyOf(rows);
     }
   }
@@ -58,7 +66,7 @@ public final class CatalogRegistryContract {
   /// the credentials. Fails with CONFLICT (`what=origin`) on a version mismatch or if the id
   /// belongs to a removed origin.
   public record SaveDefinition(
-      OriginDefinition definition, @Nullable String wrappedSecrets, long replaces) {}
+      OriginDefinition definition, @Nullable String wrappedSecrets, long expectedVersion) {}
 
   /// Permanently marks an origin as removed and deletes its definition, credentials and drain.
   /// Unless forced, fails with CONFLICT if a tree uses the origin or live segments depend on it
@@ -71,10 +79,10 @@ public final class CatalogRegistryContract {
   /// Lists all drains.
   ///
   /// @param countRemaining also counts the data left to move, which is slow on large origins
-  public record ListDrains(boolean counted) {}
+  public record ListDrains(boolean countRemaining) {}
 
-  public record Drains(List<Drain> drains) {
-    public Drains {
+  public record DrainList(List<Drain> drains) {
+    public DrainList {
       drains = List.copyOf(drains);
     }
   }
@@ -87,8 +95,8 @@ public final class CatalogRegistryContract {
   public record Drain(
       String originId,
       String state,
-      @Nullable String towards,
-      Instant began,
+      @Nullable String targetOriginId,
+      Instant startedAt,
       long segmentsLeft,
       long bytesLeft,
       long movedSegments,
@@ -96,7 +104,8 @@ public final class CatalogRegistryContract {
 
   /// Sets the state of a drain, or deletes it if `state` is null. Any state other than running
   /// dequeues its unclaimed tasks. The change is journaled.
-  public record SaveDrain(String originId, @Nullable String state, @Nullable String towards) {}
+  public record SaveDrain(
+      String originId, @Nullable String state, @Nullable String targetOriginId) {}
 
   /// Enqueues move tasks for live segments that have a shard on a source origin, no open task and a
   /// free failure domain. Segments of Replicated buckets are also drained if enough replicas exist
@@ -105,49 +114,55 @@ public final class CatalogRegistryContract {
   /// @param cause `drain` or `rebalance`
   /// @param max the number of tasks, 1 to 10,000
   /// @param minReplicas how many replicas are enough; null if unknown
-  public record OpenMoves(
-      String cause, List<String> from, List<Spot> spots, int max, @Nullable Integer copies) {
-    public OpenMoves {
-      from = List.copyOf(from);
-      spots = List.copyOf(spots);
+  public record EnqueueMoves(
+      String cause,
+      List<String> sourceOriginIds,
+      List<CandidateOrigin> candidates,
+      int max,
+      @Nullable Integer minReplicas) {
+    public EnqueueMoves {
+      sourceOriginIds = List.copyOf(sourceOriginIds);
+      candidates = List.copyOf(candidates);
     }
 
-    public OpenMoves(String cause, List<String> from, List<Spot> spots, int max) {
-      this(cause, from, spots, max, null);
+    public EnqueueMoves(
+        String cause, List<String> sourceOriginIds, List<CandidateOrigin> candidates, int max) {
+      this(cause, sourceOriginIds, candidates, max, null);
     }
   }
 
   /// The result of [EnqueueMoves].
   ///
   /// @param waiting segments with no free failure domain; counted only if nothing was enqueued
-  public record MovesOpened(long opened, long waiting) {}
+  public record MovesEnqueued(long enqueued, long waiting) {}
 
   /// Scans a page of live segments and reports their shards on removed origins as missing.
   ///
   /// @param after the write id to continue after; null for the first page
   /// @param max the number of segments to scan, 1 to 10,000
-  public record OpenDeparted(@Nullable String after, int max) {}
+  public record EnqueueRemovedShards(@Nullable String after, int max) {}
 
   /// The number of segments enqueued from one page. `nextAfter` is null on the last page.
-  public record DepartedOpened(long opened, @Nullable String nextAfter) {}
+  public record RemovedShardsEnqueued(long enqueued, @Nullable String nextAfter) {}
 
   public record CountUsage() {}
 
-  public record Usages(List<OriginUsage> origins) {
-    public Usages {
+  public record UsageList(List<OriginUsage> origins) {
+    public UsageList {
       origins = List.copyOf(origins);
     }
   }
 
-  public record OriginUsage(String originId, Usage usage) {}
+  public record OriginUsage(String originId, SpaceUsage usage) {}
 
-  public record GetForcedHealth(String originId) {}
+  public record GetHealthOverride(String originId) {}
 
   /// An operator's override of an origin's measured health.
   ///
   /// @param state `healthy` or `unhealthy`; null if there is no override
   /// @param until the expiry time; null if there is no override
-  public record ForcedWord(String originId, @Nullable String state, @Nullable Instant until) {}
+  public record HealthOverrideRow(
+      String originId, @Nullable String state, @Nullable Instant until) {}
 
   private CatalogRegistryContract() {}
 }

@@ -1,6 +1,6 @@
 package io.kintsugi.contract.catalog;
 
-import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
+import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
@@ -9,8 +9,9 @@ import org.jspecify.annotations.Nullable;
 /// Catalog RPCs for restriping. A segment that was written with a narrower layout because too few
 /// origins were available is rewritten once there are enough.
 public final class CatalogRestripeContract {
-  public static final RpcMethod<OpenRelays, RelaysOpened> OPEN_RELAYS =
-      new RpcMethod<>("catalog.call.open-relays.v1", OpenRelays.class, RelaysOpened.class, 60_000);
+  public static final RpcMethod<EnqueueRestripes, RestripesEnqueued> ENQUEUE_RESTRIPES =
+      new RpcMethod<>(
+          "catalog.call.open-relays.v1", EnqueueRestripes.class, RestripesEnqueued.class, 60_000);
   public static final RpcMethod<SwapSegment, SegmentSwapped> SWAP_SEGMENT =
       new RpcMethod<>("catalog.call.swap-segment.v1", SwapSegment.class, SegmentSwapped.class);
 
@@ -20,19 +21,22 @@ public final class CatalogRestripeContract {
   ///
   /// @param max the number of segments to scan, 1 to 10,000
   /// @param candidates the reachable origins; null skips the check for missing replicas
-  public record OpenRelays(
-      int domains, @Nullable String after, int max, @Nullable List<Spot> spots) {
-    public OpenRelays {
-      spots = spots == null ? null : List.copyOf(spots);
+  public record EnqueueRestripes(
+      int writableDomains,
+      @Nullable String after,
+      int max,
+      @Nullable List<CandidateOrigin> candidates) {
+    public EnqueueRestripes {
+      candidates = candidates == null ? null : List.copyOf(candidates);
     }
 
-    public OpenRelays(int domains, @Nullable String after, int max) {
-      this(domains, after, max, null);
+    public EnqueueRestripes(int writableDomains, @Nullable String after, int max) {
+      this(writableDomains, after, max, null);
     }
   }
 
   /// The number of tasks enqueued from one page. `nextAfter` is null on the last page.
-  public record RelaysOpened(long opened, @Nullable String nextAfter) {}
+  public record RestripesEnqueued(long enqueued, @Nullable String nextAfter) {}
 
   /// Replaces a live segment by one with the same content, under the claim on the old segment's
   /// task. Idempotent by the new write id. Fails with CONFLICT (`what` is `session` or `claim`).

@@ -21,18 +21,21 @@ public final class CatalogScanContract {
       new RpcMethod<>("catalog.call.find-scan.v1", FindScan.class, ScanRow.class);
   public static final RpcMethod<ListScans, ScanRows> LIST_SCANS =
       new RpcMethod<>("catalog.call.list-scans.v1", ListScans.class, ScanRows.class);
-  public static final RpcMethod<ListIssues, Issues> LIST_ISSUES =
-      new RpcMethod<>("catalog.call.list-issues.v1", ListIssues.class, Issues.class);
-  public static final RpcMethod<ListExtents, Extents> LIST_EXTENTS =
-      new RpcMethod<>("catalog.call.list-extents.v1", ListExtents.class, Extents.class);
+  public static final RpcMethod<ListIssues, IssuePage> LIST_ISSUES =
+      new RpcMethod<>("catalog.call.list-issues.v1", ListIssues.class, IssuePage.class);
+  public static final RpcMethod<ListPartitions, PartitionList> LIST_PARTITIONS =
+      new RpcMethod<>("catalog.call.list-extents.v1", ListPartitions.class, PartitionList.class);
   public static final RpcMethod<GetHorizon, Horizon> GET_HORIZON =
       new RpcMethod<>("catalog.call.get-horizon.v1", GetHorizon.class, Horizon.class);
   public static final RpcMethod<ListShards, ShardRows> LIST_SHARDS =
       new RpcMethod<>("catalog.call.list-shards.v1", ListShards.class, ShardRows.class);
-  public static final RpcMethod<NoteVerified, EmptyResponse> NOTE_VERIFIED =
-      new RpcMethod<>("catalog.call.note-verified.v2", NoteVerified.class, EmptyResponse.class);
-  public static final RpcMethod<NoteUnreferenced, Orphans> NOTE_UNREFERENCED =
-      new RpcMethod<>("catalog.call.note-unreferenced.v1", NoteUnreferenced.class, Orphans.class);
+  public static final RpcMethod<RecordVerified, EmptyResponse> RECORD_VERIFIED =
+      new RpcMethod<>("catalog.call.note-verified.v2", RecordVerified.class, EmptyResponse.class);
+  public static final RpcMethod<RecordOrphanCandidates, ConfirmedOrphans> RECORD_ORPHAN_CANDIDATES =
+      new RpcMethod<>(
+          "catalog.call.note-unreferenced.v1",
+          RecordOrphanCandidates.class,
+          ConfirmedOrphans.class);
 
   /// Creates a scan. Not idempotent. The definition is opaque to the catalog.
   public record CreateScan(String definitionJson, Priority priority) {}
@@ -63,7 +66,7 @@ public final class CatalogScanContract {
   public record FindScan(String scanId) {}
 
   /// Lists all scans newest first, or only the active ones oldest first.
-  public record ListScans(boolean open, @Nullable String after, int max) {}
+  public record ListScans(boolean activeOnly, @Nullable String after, int max) {}
 
   public record ScanRows(List<ScanRow> scans, @Nullable String nextAfter) {
     public ScanRows {
@@ -87,23 +90,23 @@ public final class CatalogScanContract {
   /// One page of issues.
   ///
   /// @param bySeverity totals for the entire scan: low, medium, high, critical
-  public record Issues(List<Issue> issues, @Nullable Long nextAfter, List<Long> bySeverity) {
-    public Issues {
+  public record IssuePage(List<Issue> issues, @Nullable Long nextAfter, List<Long> bySeverity) {
+    public IssuePage {
       issues = List.copyOf(issues);
       bySeverity = List.copyOf(bySeverity);
     }
   }
 
-  public record ListExtents() {}
+  public record ListPartitions() {}
 
   /// The partitions that contain shard files of live segments.
   ///
   /// @param partitions three hex digits each, ascending
   /// @param objects live versions in the entire store; an estimate above 200,000
   /// @param bytes the stored size of all shards, estimated likewise
-  public record Extents(List<String> leaves, long objects, long bytes) {
-    public Extents {
-      leaves = List.copyOf(leaves);
+  public record PartitionList(List<String> partitions, long objects, long bytes) {
+    public PartitionList {
+      partitions = List.copyOf(partitions);
     }
   }
 
@@ -115,7 +118,7 @@ public final class CatalogScanContract {
   /// Lists the live segments of a partition by write id, including those of open multipart uploads.
   ///
   /// @param afterWriteId null for the first page
-  public record ListShards(String leaf, @Nullable String afterWriteId, int max) {}
+  public record ListShards(String partition, @Nullable String afterWriteId, int max) {}
 
   public record ShardRows(List<SegmentRow> segments, @Nullable String nextAfter) {
     public ShardRows {
@@ -139,23 +142,23 @@ public final class CatalogScanContract {
   ///
   /// @param depth quick, normal or deep
   /// @param at the [Horizon] of the segments that were checked
-  public record NoteVerified(String leaf, List<String> originIds, String depth, Instant at) {
-    public NoteVerified {
+  public record RecordVerified(String partition, List<String> originIds, String depth, Instant at) {
+    public RecordVerified {
       originIds = List.copyOf(originIds);
     }
   }
 
   /// Reports up to 10,000 files on an origin for which a scan found no catalog entry.
-  public record NoteUnreferenced(String originId, String leaf, List<String> names) {
-    public NoteUnreferenced {
+  public record RecordOrphanCandidates(String originId, String partition, List<String> names) {
+    public RecordOrphanCandidates {
       names = List.copyOf(names);
     }
   }
 
   /// The reported files that are orphans: no segment, live or deleted, references them, their
   /// session can no longer commit them, and they were first seen more than the grace period ago.
-  public record Orphans(List<String> names) {
-    public Orphans {
+  public record ConfirmedOrphans(List<String> names) {
+    public ConfirmedOrphans {
       names = List.copyOf(names);
     }
   }

@@ -3,7 +3,7 @@ package io.kintsugi.contract.catalog;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -34,10 +34,10 @@ public final class CatalogTreeContract {
   public record LoadTrees() {}
 
   /// All trees, and the names of those that have pending write intents.
-  public record LoadedTrees(List<Tree> trees, List<String> withDeeds) {
+  public record LoadedTrees(List<Tree> trees, List<String> withWriteIntents) {
     public LoadedTrees {
       trees = List.copyOf(trees);
-      withDeeds = List.copyOf(withDeeds);
+      withWriteIntents = List.copyOf(withWriteIntents);
     }
   }
 
@@ -64,18 +64,19 @@ public final class CatalogTreeContract {
   /// @param sha256 the expected checksum in hex
   /// @param verified when the content last matched it
   /// @param corruptSha256 a different checksum read while size and modification time were
-  ///     unchanged, or null
+  ///   unchanged, or null
   public record FileRecord(
       String originId,
       String path,
-      FileStamp stamp,
+      Fingerprint fingerprint,
       String sha256,
       Instant verified,
-      @Nullable String rotSha256) {}
+      @Nullable String corruptSha256) {}
 
   /// Stores the checksum of a file that was just read. If only the checksum differs from the
   /// existing record, that record is retained and marked corrupt.
-  public record SaveFileRecord(String originId, String path, FileStamp stamp, String sha256) {}
+  public record SaveFileRecord(
+      String originId, String path, Fingerprint fingerprint, String sha256) {}
 
   public record GetFileRoot(String originId) {}
 

@@ -16,16 +16,16 @@ public final class CatalogTreeVerificationContract {
       new RpcMethod<>(
           "catalog.call.save-verification.v1", SaveVerification.class, EmptyResponse.class);
 
-  public static final RpcMethod<LoadVerifications, Verifications> LOAD_VERIFICATIONS =
+  public static final RpcMethod<LoadVerifications, VerificationList> LOAD_VERIFICATIONS =
       new RpcMethod<>(
-          "catalog.call.load-verifications.v1", LoadVerifications.class, Verifications.class);
+          "catalog.call.load-verifications.v1", LoadVerifications.class, VerificationList.class);
 
-  public static final RpcMethod<ListRotten, FileRecords> LIST_ROTTEN =
-      new RpcMethod<>("catalog.call.list-rotten.v1", ListRotten.class, FileRecords.class);
+  public static final RpcMethod<ListCorruptFiles, FileRecords> LIST_CORRUPT_FILES =
+      new RpcMethod<>("catalog.call.list-rotten.v1", ListCorruptFiles.class, FileRecords.class);
 
   /// Stores the checksum of a file that was written but not read back. A later mismatch counts as
   /// corruption.
-  public static final RpcMethod<SaveFileRecord, FileRecord> EXPECT_FILE =
+  public static final RpcMethod<SaveFileRecord, FileRecord> SAVE_EXPECTED_CHECKSUM =
       new RpcMethod<>("catalog.call.expect-file.v1", SaveFileRecord.class, FileRecord.class);
 
   /// Saves the progress of a verification and acquires or renews its lease.
@@ -36,8 +36,8 @@ public final class CatalogTreeVerificationContract {
 
   public record LoadVerifications() {}
 
-  public record Verifications(List<Verification> verifications) {
-    public Verifications {
+  public record VerificationList(List<Verification> verifications) {
+    public VerificationList {
       verifications = List.copyOf(verifications);
     }
   }
@@ -46,7 +46,8 @@ public final class CatalogTreeVerificationContract {
   ///
   /// @param afterOriginId null for the first page
   /// @param max 1 to 1000
-  public record ListRotten(@Nullable String afterOriginId, @Nullable String afterPath, int max) {}
+  public record ListCorruptFiles(
+      @Nullable String afterOriginId, @Nullable String afterPath, int max) {}
 
   private CatalogTreeVerificationContract() {}
 }

@@ -1,8 +1,9 @@
 package io.kintsugi.contract.catalog;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -14,47 +15,53 @@ import org.jspecify.annotations.Nullable;
 public final class CatalogWriteIntentContract {
   /// Stores an intent, replacing the key's previous one. Idempotent by id. Fails with CONFLICT
   /// (`what=key-busy`) while another intent is in progress, or NOT_FOUND (`what=bucket`).
-  public static final RpcMethod<OpenDeed, Deed> OPEN_DEED =
-      new RpcMethod<>("catalog.call.open-deed.v1", OpenDeed.class, Deed.class);
+  public static final RpcMethod<OpenWriteIntent, WriteIntent> OPEN_WRITE_INTENT =
+      new RpcMethod<>("catalog.call.open-deed.v1", OpenWriteIntent.class, WriteIntent.class);
 
   /// Deletes a fully applied intent and stores the checksums of the written files. Has no effect if
   /// the intent was superseded.
-  public static final RpcMethod<SettleDeed, EmptyResponse> SETTLE_DEED =
-      new RpcMethod<>("catalog.call.settle-deed.v1", SettleDeed.class, EmptyResponse.class);
+  public static final RpcMethod<UpdateWriteIntent, EmptyResponse> COMPLETE_WRITE_INTENT =
+      new RpcMethod<>("catalog.call.settle-deed.v1", UpdateWriteIntent.class, EmptyResponse.class);
 
   /// Retains an intent that took effect but still has pending replicas. Responds once it is
   /// journaled.
-  public static final RpcMethod<SettleDeed, EmptyResponse> KEEP_DEED =
-      new RpcMethod<>("catalog.call.keep-deed.v1", SettleDeed.class, EmptyResponse.class);
+  public static final RpcMethod<UpdateWriteIntent, EmptyResponse> RETAIN_WRITE_INTENT =
+      new RpcMethod<>("catalog.call.keep-deed.v1", UpdateWriteIntent.class, EmptyResponse.class);
 
   /// Discards an intent that did not take effect and restores the key's previous intent.
-  public static final RpcMethod<UndoDeed, EmptyResponse> UNDO_DEED =
-      new RpcMethod<>("catalog.call.undo-deed.v1", UndoDeed.class, EmptyResponse.class);
+  public static final RpcMethod<UndoWriteIntent, EmptyResponse> UNDO_WRITE_INTENT =
+      new RpcMethod<>("catalog.call.undo-deed.v1", UndoWriteIntent.class, EmptyResponse.class);
 
-  public static final RpcMethod<FindDeeds, Deeds> FIND_DEEDS =
-      new RpcMethod<>("catalog.call.find-deeds.v1", FindDeeds.class, Deeds.class);
+  public static final RpcMethod<FindWriteIntents, WriteIntentList> FIND_WRITE_INTENTS =
+      new RpcMethod<>("catalog.call.find-deeds.v1", FindWriteIntents.class, WriteIntentList.class);
 
   /// Claims, for one minute, due intents that are open or have a pending replica on one of the
   /// given origins.
-  public static final RpcMethod<ClaimDeeds, Deeds> CLAIM_DEEDS =
-      new RpcMethod<>("catalog.call.claim-deeds.v1", ClaimDeeds.class, Deeds.class);
+  public static final RpcMethod<ClaimWriteIntents, WriteIntentList> CLAIM_WRITE_INTENTS =
+      new RpcMethod<>(
+          "catalog.call.claim-deeds.v1", ClaimWriteIntents.class, WriteIntentList.class);
 
   /// Makes the intents left open by a node's earlier processes claimable immediately.
-  public static final RpcMethod<ReleaseDeeds, EmptyResponse> RELEASE_DEEDS =
-      new RpcMethod<>("catalog.call.release-deeds.v1", ReleaseDeeds.class, EmptyResponse.class);
+  public static final RpcMethod<ReleaseWriteIntents, EmptyResponse> RELEASE_WRITE_INTENTS =
+      new RpcMethod<>(
+          "catalog.call.release-deeds.v1", ReleaseWriteIntents.class, EmptyResponse.class);
 
   /// Lists the intents of one tree by key.
-  public static final RpcMethod<ListDeeds, Deeds> LIST_DEEDS =
-      new RpcMethod<>("catalog.call.list-deeds.v1", ListDeeds.class, Deeds.class);
+  public static final RpcMethod<ListWriteIntents, WriteIntentList> LIST_WRITE_INTENTS =
+      new RpcMethod<>("catalog.call.list-deeds.v1", ListWriteIntents.class, WriteIntentList.class);
 
   /// A replica to which an intent has not been applied yet.
   ///
   /// @param observed whether the origin reported the file's state before the write
   /// @param fingerprint the file's last known state before the write; if null and `observed`, the
-  ///     file did not exist
+  ///   file did not exist
   /// @param target whether the original write goes to this replica
-  public record Place(
-      String originId, String path, boolean seen, @Nullable FileStamp stamp, boolean target) {}
+  public record PendingReplica(
+      String originId,
+      String path,
+      @JsonProperty("seen") boolean observed,
+      @JsonProperty("stamp") @Nullable Fingerprint fingerprint,
+      boolean target) {}
 
   /// A write or delete of one key.
   ///
@@ -64,26 +71,26 @@ public final class CatalogWriteIntentContract {
   /// @param createdAt taken from the catalog's clock
   /// @param open whether it is still unknown if the operation took effect
   /// @param previousReplicas the pending replicas of the previous intent, which apply again if this
-  ///     one is undone
+  ///   one is undone
   /// @param previousCreatedAt null if there was no previous intent
-  public record Deed(
+  public record WriteIntent(
       String id,
       String tree,
       String key,
       String kind,
       @Nullable String sha256,
       long sizeBytes,
-      Instant made,
+      @JsonProperty("made") Instant createdAt,
       boolean open,
-      List<Place> places,
-      List<Place> before,
-      @Nullable Instant beforeMade) {
+      @JsonProperty("places") List<PendingReplica> pendingReplicas,
+      @JsonProperty("before") List<PendingReplica> previousReplicas,
+      @JsonProperty("beforeMade") @Nullable Instant previousCreatedAt) {
     public static final String WRITTEN = "written";
     public static final String DELETED = "deleted";
 
-    public Deed {
-      places = List.copyOf(places);
-      before = List.copyOf(before);
+    public WriteIntent {
+      pendingReplicas = List.copyOf(pendingReplicas);
+      previousReplicas = List.copyOf(previousReplicas);
     }
   }
 
@@ -92,7 +99,7 @@ public final class CatalogWriteIntentContract {
   /// @param open whether the operation may still be undone
   /// @param node the node that performs it
   /// @param processInstanceId the id of that node's process, or null if unknown
-  public record OpenDeed(
+  public record OpenWriteIntent(
       String id,
       String tree,
       String key,
@@ -100,11 +107,11 @@ public final class CatalogWriteIntentContract {
       @Nullable String sha256,
       long sizeBytes,
       boolean open,
-      List<Place> places,
+      List<PendingReplica> pendingReplicas,
       String node,
-      @Nullable String life) {
-    public OpenDeed {
-      places = List.copyOf(places);
+      @Nullable String processInstanceId) {
+    public OpenWriteIntent {
+      pendingReplicas = List.copyOf(pendingReplicas);
     }
   }
 
@@ -112,42 +119,42 @@ public final class CatalogWriteIntentContract {
   ///
   /// @param written the files that now have the new content
   /// @param backoffMillis the delay before the intent can be claimed again
-  public record SettleDeed(
+  public record UpdateWriteIntent(
       String id,
       String tree,
       String key,
-      List<Place> places,
+      List<PendingReplica> pendingReplicas,
       List<SaveFileRecord> written,
-      long restMillis) {
-    public SettleDeed {
-      places = List.copyOf(places);
+      long backoffMillis) {
+    public UpdateWriteIntent {
+      pendingReplicas = List.copyOf(pendingReplicas);
       written = List.copyOf(written);
     }
   }
 
-  public record UndoDeed(String id, String tree, String key) {}
+  public record UndoWriteIntent(String id, String tree, String key) {}
 
   /// Looks up at most 20,000 keys.
-  public record FindDeeds(String tree, List<String> keys) {
-    public FindDeeds {
+  public record FindWriteIntents(String tree, List<String> keys) {
+    public FindWriteIntents {
       keys = List.copyOf(keys);
     }
   }
 
-  public record ClaimDeeds(List<String> originIds, int max) {
-    public ClaimDeeds {
+  public record ClaimWriteIntents(List<String> originIds, int max) {
+    public ClaimWriteIntents {
       originIds = List.copyOf(originIds);
     }
   }
 
   /// Identifies the current process of a node; its other processes have exited.
-  public record ReleaseDeeds(String node, String life) {}
+  public record ReleaseWriteIntents(String node, String processInstanceId) {}
 
-  public record ListDeeds(String tree, @Nullable String afterKey, int max) {}
+  public record ListWriteIntents(String tree, @Nullable String afterKey, int max) {}
 
-  public record Deeds(List<Deed> deeds) {
-    public Deeds {
-      deeds = List.copyOf(deeds);
+  public record WriteIntentList(List<WriteIntent> intents) {
+    public WriteIntentList {
+      intents = List.copyOf(intents);
     }
   }
 

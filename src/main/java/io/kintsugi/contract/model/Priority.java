@@ -24,9 +24,9 @@ public enum Priority {
   }
 
   /// Parses a label, ignoring case.
-  public static Optional<Priority> parse(String word) {
+  public static Optional<Priority> parse(String text) {
     for (var p : values()) {
-      if (p.label.toLowerCase(Locale.ROOT).equals(word.toLowerCase(Locale.ROOT))) {
+      if (p.label.toLowerCase(Locale.ROOT).equals(text.toLowerCase(Locale.ROOT))) {
         return Optional.of(p);
       }
     }

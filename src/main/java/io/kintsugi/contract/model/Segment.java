@@ -28,7 +28,7 @@ public record Segment(
     locations = List.copyOf(locations);
   }
 
-  public Segment withLocations(List<ShardLocation> elsewhere) {
+  public Segment withLocations(List<ShardLocation> newLocations) {
     return new Segment(
         ordinal,
         writeId,
@@ -39,6 +39,6 @@ public record Segment(
         footerSha256,
         shardSha256,
         shardBytes,
-        elsewhere);
+        newLocations);
   }
 }

@@ -1,27 +1,28 @@
 package io.kintsugi.contract.model;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import org.jspecify.annotations.Nullable;
 
 /// The storage location of one shard of a segment.
 ///
 /// @param index the shard index, 0 to k+m-1
 /// @param attemptId the id of the put, heal or move that wrote the shard: 32 hex digits, which end
-///     its file name
+///   its file name
 /// @param incarnation the origin's incarnation at write time; the shard counts as missing once it
-///     changes
+///   changes
 /// @param durable false if the origin never confirmed a flush, in which case the shard needs
-///     healing
+///   healing
 /// @param packed the position in a pack, or null for a standalone file
 public record ShardLocation(
     int index,
     String attemptId,
     String originId,
     String incarnation,
-    boolean landed,
+    @JsonProperty("landed") boolean durable,
     @Nullable PackLocation packed) {
   /// Creates the location of a standalone shard file.
   public ShardLocation(
-      int index, String attemptId, String originId, String incarnation, boolean landed) {
-    this(index, attemptId, originId, incarnation, landed, null);
+      int index, String attemptId, String originId, String incarnation, boolean durable) {
+    this(index, attemptId, originId, incarnation, durable, null);
   }
 }

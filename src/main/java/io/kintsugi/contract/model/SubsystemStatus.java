@@ -7,5 +7,5 @@ import org.jspecify.annotations.Nullable;
 /// Failed.
 public record SubsystemStatus(
     String name, String status, Instant lastCheck, @Nullable String errorMessage) {
-  public record Ask() {}
+  public record GetStatus() {}
 }

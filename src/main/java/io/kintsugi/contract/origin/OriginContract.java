@@ -1,5 +1,6 @@
 package io.kintsugi.contract.origin;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -34,8 +35,8 @@ public final class OriginContract {
       new RpcMethod<>(
           "origin.call.replace-origin.v1", ReplaceOrigin.class, OriginState.class, 310_000);
 
-  public static final RpcMethod<Place, Placement> PLACE =
-      new RpcMethod<>("origin.call.place.v1", Place.class, Placement.class);
+  public static final RpcMethod<PlacementRequest, Placement> PLACE_SHARDS =
+      new RpcMethod<>("origin.call.place.v1", PlacementRequest.class, Placement.class);
 
   /// Writes one shard file and responds once it is durable. The call lasts as long as its stream,
   /// so callers must not use a fixed timeout.
@@ -61,8 +62,8 @@ public final class OriginContract {
           "origin.call.verify-shard.v1", VerifyShard.class, ShardFinding.class, 3_600_000);
 
   /// Lists the existing partitions in ascending order.
-  public static final RpcMethod<ListLeaves, Leaves> LIST_LEAVES =
-      new RpcMethod<>("origin.call.list-leaves.v1", ListLeaves.class, Leaves.class);
+  public static final RpcMethod<ListPartitions, Partitions> LIST_PARTITIONS =
+      new RpcMethod<>("origin.call.list-leaves.v1", ListPartitions.class, Partitions.class);
 
   /// Lists the existing packs, ordered by name.
   public static final RpcMethod<ListPacks, Packs> LIST_PACKS =
@@ -70,8 +71,9 @@ public final class OriginContract {
 
   /// Lists one page of the shards in a pack. Only headers are checked, so a listed shard may still
   /// be corrupt.
-  public static final RpcMethod<ListPacked, PackedShards> LIST_PACKED =
-      new RpcMethod<>("origin.call.list-packed.v1", ListPacked.class, PackedShards.class, 30_000);
+  public static final RpcMethod<ListPackedShards, PackedShards> LIST_PACKED_SHARDS =
+      new RpcMethod<>(
+          "origin.call.list-packed.v1", ListPackedShards.class, PackedShards.class, 30_000);
 
   /// Verifies the shards that the caller expects in one pack.
   public static final RpcMethod<VerifyRecords, RecordFindings> VERIFY_RECORDS =
@@ -81,8 +83,8 @@ public final class OriginContract {
   /// Verifies every shard file in one partition and responds when verification starts. The ticket's
   /// stream carries one JSON [ShardFinding] per line, ordered by name, and then a
   /// [PartitionSummary]. Spaces are sent as keepalives.
-  public static final RpcMethod<VerifyExtent, EmptyResponse> VERIFY_EXTENT =
-      new RpcMethod<>("origin.call.verify-extent.v1", VerifyExtent.class, EmptyResponse.class);
+  public static final RpcMethod<VerifyPartition, EmptyResponse> VERIFY_PARTITION =
+      new RpcMethod<>("origin.call.verify-extent.v1", VerifyPartition.class, EmptyResponse.class);
 
   /// A debounced batch of shard files that another process changed.
   ///
@@ -92,12 +94,12 @@ public final class OriginContract {
       String originId,
       String incarnation,
       List<String> changed,
-      List<String> vanished,
-      List<String> unsure) {
+      List<String> deleted,
+      List<String> overflowed) {
     public FilesChanged {
       changed = List.copyOf(changed);
-      vanished = List.copyOf(vanished);
-      unsure = List.copyOf(unsure);
+      deleted = List.copyOf(deleted);
+      overflowed = List.copyOf(overflowed);
     }
   }
 
@@ -136,7 +138,7 @@ public final class OriginContract {
       int consecutiveFailures,
       Instant lastCheck,
       @Nullable String reason,
-      @Nullable String braked,
+      @Nullable String safeModeReason,
       List<String> flags) {
     public static final String HUNG = "hung";
     public static final String FULL = "full";
@@ -162,21 +164,22 @@ public final class OriginContract {
   /// @param seed differs per segment, so that parity shards are spread evenly
   /// @param sizeBytes the shard size for size-based placement, or null to use `shardBytes`
   /// @param repair true for heals and moves, which ignore the pool's minimum of healthy origins
-  public record Place(
+  public record PlacementRequest(
       int count,
       List<String> avoid,
       String strategy,
       long shardBytes,
-      long spread,
+      long seed,
       @Nullable Long sizeBytes,
       @Nullable Boolean repair) {
-    public Place {
+    public PlacementRequest {
       avoid = List.copyOf(avoid);
     }
 
     /// Creates a request for newly written shards.
-    public Place(int count, List<String> avoid, String strategy, long shardBytes, long spread) {
-      this(count, avoid, strategy, shardBytes, spread, null, null);
+    public PlacementRequest(
+        int count, List<String> avoid, String strategy, long shardBytes, long seed) {
+      this(count, avoid, strategy, shardBytes, seed, null, null);
     }
   }
 
@@ -185,11 +188,14 @@ public final class OriginContract {
   /// @param origins in shard order; fewer than requested if too few are writable
   /// @param poolSize the number of configured shard origins
   /// @param fullDomains the number of failure domains skipped only for lack of space, or null if
-  ///     unknown
+  ///   unknown
   /// @param requiredAcks with the Replicated strategy, how many copies must become and remain
-  ///     durable; null if the layout decides
+  ///   durable; null if the layout decides
   public record Placement(
-      List<OriginRef> origins, int members, @Nullable Integer full, @Nullable Integer acks) {
+      List<OriginRef> origins,
+      int poolSize,
+      @Nullable Integer fullDomains,
+      @Nullable Integer requiredAcks) {
     public Placement {
       origins = List.copyOf(origins);
     }
@@ -231,12 +237,14 @@ public final class OriginContract {
   /// @param packLocation null if the record was stored as a standalone file or the write failed
   /// @param failureCode the name of a failure code, or null if the record is durable
   public record RecordWritten(
-      @Nullable PackLocation packed, @Nullable String failedCode, @Nullable String failedText) {}
+      @Nullable PackLocation packLocation,
+      @Nullable String failureCode,
+      @Nullable String failureMessage) {}
 
   /// The pack locations to read, at most 4 MiB in total.
-  public record ReadRecords(String incarnation, List<PackLocation> places) {
+  public record ReadRecords(String incarnation, List<PackLocation> locations) {
     public ReadRecords {
-      places = List.copyOf(places);
+      locations = List.copyOf(locations);
     }
   }
 
@@ -256,22 +264,22 @@ public final class OriginContract {
   ///
   /// @param packLocation null for a standalone file
   /// @param uncached whether to bypass the page cache and use larger reads, for data that is read
-  ///     once
+  ///   once
   /// @param lastResort whether to bypass the circuit breaker because there is no other source
   public record ReadShard(
       String name,
       String incarnation,
       long offset,
       long lengthBytes,
-      StreamTicket into,
-      @Nullable PackLocation packed,
+      StreamTicket ticket,
+      @Nullable PackLocation packLocation,
       boolean uncached,
       boolean lastResort) {}
 
   public record ShardOpened(long sizeBytes) {}
 
   /// How much of a shard is verified. Each level includes the previous ones.
-  public enum Depth {
+  public enum VerifyDepth {
     /// Checks name and size without reading the shard.
     QUICK,
     /// Checks header and footer.
@@ -289,15 +297,15 @@ public final class OriginContract {
   public record VerifyShard(
       String name,
       String incarnation,
-      Depth depth,
-      @Nullable PackLocation packed,
+      VerifyDepth depth,
+      @Nullable PackLocation packLocation,
       long bytesPerSecond) {
     public VerifyShard(
-        String name, String incarnation, Depth depth, @Nullable PackLocation packed) {
-      this(name, incarnation, depth, packed, 0);
+        String name, String incarnation, VerifyDepth depth, @Nullable PackLocation packLocation) {
+      this(name, incarnation, depth, packLocation, 0);
     }
 
-    public VerifyShard(String name, String incarnation, Depth depth) {
+    public VerifyShard(String name, String incarnation, VerifyDepth depth) {
       this(name, incarnation, depth, null);
     }
   }
@@ -312,7 +320,7 @@ public final class OriginContract {
   public record ShardFinding(
       String name,
       long sizeBytes,
-      ShardStatus evidence,
+      @JsonProperty("evidence") ShardStatus status,
       @Nullable String detail,
       boolean manifestOnly,
       boolean manifestMissing,
@@ -336,7 +344,7 @@ public final class OriginContract {
   /// Requests one page of a pack's contents.
   ///
   /// @param fromOffset 0, or the previous page's `nextOffset`
-  public record ListPacked(String pack, String incarnation, long fromOffset) {}
+  public record ListPackedShards(String pack, String incarnation, long fromOffset) {}
 
   /// One page of a pack's contents, ordered by offset.
   ///
@@ -356,7 +364,7 @@ public final class OriginContract {
   public record VerifyRecords(
       String pack,
       String incarnation,
-      Depth depth,
+      VerifyDepth depth,
       long bytesPerSecond,
       List<ExpectedRecord> records) {
     public VerifyRecords {
@@ -374,7 +382,7 @@ public final class OriginContract {
   ///
   /// @param findings only the shards that are not healthy
   /// @param markerVerified whether the marker verified afterwards; if not, no shard may be treated
-  ///     as missing
+  ///   as missing
   /// @param readBytes the bytes read during verification
   public record RecordFindings(
       List<ShardFinding> findings, boolean markerVerified, long readBytes) {
@@ -383,27 +391,31 @@ public final class OriginContract {
     }
   }
 
-  public record ListLeaves(String incarnation) {}
+  public record ListPartitions(String incarnation) {}
 
   /// The partition directories of an origin, each named by three hex digits.
-  public record Leaves(List<String> leaves) {
-    public Leaves {
-      leaves = List.copyOf(leaves);
+  public record Partitions(List<String> partitions) {
+    public Partitions {
+      partitions = List.copyOf(partitions);
     }
   }
 
   /// Requests verification of all shard files in a partition.
   ///
   /// @param bytesPerSecond the read rate limit, or 0 for none
-  public record VerifyExtent(
-      String leaf, String incarnation, Depth depth, long bytesPerSecond, StreamTicket into) {}
+  public record VerifyPartition(
+      String partition,
+      String incarnation,
+      VerifyDepth depth,
+      long bytesPerSecond,
+      StreamTicket ticket) {}
 
   /// The last line of a partition verification stream.
   ///
   /// @param end always true; distinguishes this line from a finding
   /// @param markerVerified whether the marker verified afterwards; if not, no shard may be treated
-  ///     as missing
-  public record ExtentEnd(boolean end, boolean markerVerified, long names, long readBytes) {}
+  ///   as missing
+  public record PartitionSummary(boolean end, boolean markerVerified, long names, long readBytes) {}
 
   private OriginContract() {}
 }

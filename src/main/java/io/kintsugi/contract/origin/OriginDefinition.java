@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 /// @param capacityBytes the most data to store on the origin, or 0 for no limit
 /// @param costPerGb the monthly cost, in the same currency for all origins
 /// @param sizeThresholdBytes the smallest shard that SizeBased places here; null for the lowest
-///     tier
+///   tier
 /// @param weight the origin's relative share under ConsistentHash
 /// @param role `files` for an origin that exposes user files unchanged; `shards` or null for one
-///     that stores shards
+///   that stores shards
 public record OriginDefinition(
     String id,
     String kind,
@@ -66,16 +66,16 @@ public record OriginDefinition(
         null);
   }
 
-  public OriginDefinition as(String newRole) {
-    return draft().role(newRole).done();
+  public OriginDefinition withRole(String newRole) {
+    return toBuilder().role(newRole).build();
   }
 
-  public Draft draft() {
-    return new Draft(this);
+  public Builder toBuilder() {
+    return new Builder(this);
   }
 
   /// Builds a modified definition. Passing null to a setter keeps the current value.
-  public static final class Draft {
+  public static final class Builder {
     private final String id;
     private final String kind;
     private Map<String, String> settings;
@@ -91,87 +91,87 @@ public record OriginDefinition(
     private double weight;
     private @Nullable String role;
 
-    private Draft(OriginDefinition from) {
-      id = from.id;
-      kind = from.kind;
-      settings = from.settings;
-      priority = from.priority;
-      domain = from.domain;
-      enabled = from.enabled;
-      readEnabled = from.readEnabled;
-      writeEnabled = from.writeEnabled;
-      reserveBytes = from.reserveBytes;
-      capacityBytes = from.capacityBytes;
-      costPerGb = from.costPerGb;
-      sizeThresholdBytes = from.sizeThresholdBytes;
-      weight = from.weight;
-      role = from.role;
+    private Builder(OriginDefinition source) {
+      id = source.id;
+      kind = source.kind;
+      settings = source.settings;
+      priority = source.priority;
+      domain = source.domain;
+      enabled = source.enabled;
+      readEnabled = source.readEnabled;
+      writeEnabled = source.writeEnabled;
+      reserveBytes = source.reserveBytes;
+      capacityBytes = source.capacityBytes;
+      costPerGb = source.costPerGb;
+      sizeThresholdBytes = source.sizeThresholdBytes;
+      weight = source.weight;
+      role = source.role;
     }
 
-    public Draft settings(@Nullable Map<String, String> said) {
-      settings = said == null ? settings : said;
+    public Builder settings(@Nullable Map<String, String> value) {
+      settings = value == null ? settings : value;
       return this;
     }
 
-    public Draft priority(@Nullable Integer said) {
-      priority = said == null ? priority : said;
+    public Builder priority(@Nullable Integer value) {
+      priority = value == null ? priority : value;
       return this;
     }
 
-    public Draft domain(@Nullable String said) {
-      domain = said == null ? domain : said;
+    public Builder domain(@Nullable String value) {
+      domain = value == null ? domain : value;
       return this;
     }
 
-    public Draft enabled(@Nullable Boolean said) {
-      enabled = said == null ? enabled : said;
+    public Builder enabled(@Nullable Boolean value) {
+      enabled = value == null ? enabled : value;
       return this;
     }
 
-    public Draft readEnabled(@Nullable Boolean said) {
-      readEnabled = said == null ? readEnabled : said;
+    public Builder readEnabled(@Nullable Boolean value) {
+      readEnabled = value == null ? readEnabled : value;
       return this;
     }
 
-    public Draft writeEnabled(@Nullable Boolean said) {
-      writeEnabled = said == null ? writeEnabled : said;
+    public Builder writeEnabled(@Nullable Boolean value) {
+      writeEnabled = value == null ? writeEnabled : value;
       return this;
     }
 
-    public Draft reserveBytes(@Nullable Long said) {
-      reserveBytes = said == null ? reserveBytes : said;
+    public Builder reserveBytes(@Nullable Long value) {
+      reserveBytes = value == null ? reserveBytes : value;
       return this;
     }
 
-    public Draft capacityBytes(@Nullable Long said) {
-      capacityBytes = said == null ? capacityBytes : said;
+    public Builder capacityBytes(@Nullable Long value) {
+      capacityBytes = value == null ? capacityBytes : value;
       return this;
     }
 
-    public Draft costPerGb(@Nullable Double said) {
-      costPerGb = said == null ? costPerGb : said;
+    public Builder costPerGb(@Nullable Double value) {
+      costPerGb = value == null ? costPerGb : value;
       return this;
     }
 
     /// A negative value removes the threshold.
-    public Draft sizeThresholdBytes(@Nullable Long said) {
-      if (said != null) {
-        sizeThresholdBytes = said < 0 ? null : said;
+    public Builder sizeThresholdBytes(@Nullable Long value) {
+      if (value != null) {
+        sizeThresholdBytes = value < 0 ? null : value;
       }
       return this;
     }
 
-    public Draft weight(@Nullable Double said) {
-      weight = said == null ? weight : said;
+    public Builder weight(@Nullable Double value) {
+      weight = value == null ? weight : value;
       return this;
     }
 
-    public Draft role(@Nullable String said) {
-      role = said == null ? role : said;
+    public Builder role(@Nullable String value) {
+      role = value == null ? role : value;
       return this;
     }
 
-    public OriginDefinition done() {
+    public OriginDefinition build() {
       return new OriginDefinition(
           id,
           kind,

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// identity afterwards. Uncertain results are UNAVAILABLE or TIMEOUT. UNAVAILABLE with
 /// `what=unread` concerns only the requested file.
 public final class OriginFileReadContract {
-  public static final String UNREAD = "unread";
+  public static final String UNREADABLE = "unread";
 
   /// Detail of UNAVAILABLE: the required directory is missing, so its contents are unknown.
   public static final String NO_DIRECTORY = "no-folder";
@@ -50,32 +50,34 @@ public final class OriginFileReadContract {
   /// Metadata that identifies a version of a file without reading it.
   ///
   /// @param tag an opaque value that changes with every write through the backend, or null if the
-  ///     backend has none
-  public record FileStamp(long sizeBytes, Instant modified, @Nullable String tag) {}
+  ///   backend has none
+  public record Fingerprint(long sizeBytes, Instant modified, @Nullable String tag) {}
 
   /// Requests one page of a directory listing.
   ///
   /// @param directory empty for the root
   /// @param after the relative path to start after, in UTF-8 byte order; empty for the first page
   /// @param recursive true for all files below the directory, false for its direct children
-  ///     including directories
+  ///   including directories
   /// @param requiredDirectory the directory itself or an ancestor that must exist; empty for the
-  ///     root
-  public record ListFiles(String directory, String after, int max, boolean deep, String within) {
-    public ListFiles(String directory, String after, int max, boolean deep) {
-      this(directory, after, max, deep, "");
+  ///   root
+  public record ListFiles(
+      String directory, String after, int max, boolean recursive, String requiredDirectory) {
+    public ListFiles(String directory, String after, int max, boolean recursive) {
+      this(directory, after, max, recursive, "");
     }
   }
 
   /// One page of a listing, in ascending order.
   ///
   /// @param next the cursor of the next page, or null at the end; an empty page can have a
-  ///     successor
+  ///   successor
   /// @param unreadable paths that could not be examined, so that their contents are unknown
-  public record FilePage(List<ListedFile> files, @Nullable String next, List<UnreadPath> unread) {
+  public record FilePage(
+      List<ListedFile> files, @Nullable String next, List<UnreadablePath> unreadable) {
     public FilePage {
       files = List.copyOf(files);
-      unread = List.copyOf(unread);
+      unreadable = List.copyOf(unreadable);
     }
 
     public FilePage(List<ListedFile> files, @Nullable String next) {
@@ -87,34 +89,35 @@ public final class OriginFileReadContract {
   ///
   /// @param path ends in `/` for a directory
   /// @param reason a human-readable explanation
-  public record UnreadPath(String path, String reason) {}
+  public record UnreadablePath(String path, String reason) {}
 
   /// A listing entry.
   ///
   /// @param path relative to the listed directory; ends in `/` for a directory
   /// @param fingerprint null for a directory
-  public record ListedFile(String path, @Nullable FileStamp stamp) {}
+  public record ListedFile(String path, @Nullable Fingerprint fingerprint) {}
 
   /// Requests the fingerprint of a file.
   ///
   /// @param requiredDirectory an ancestor that must exist; empty for the root
-  public record FindFile(String path, String within) {
+  public record FindFile(String path, String requiredDirectory) {
     public FindFile(String path) {
       this(path, "");
     }
   }
 
-  public record FoundFile(FileStamp stamp) {}
+  public record FoundFile(Fingerprint fingerprint) {}
 
   /// Reads a range. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs.
   public record ReadFile(
-      String path, FileStamp stamp, long offset, long lengthBytes, StreamTicket into) {}
+      String path, Fingerprint fingerprint, long offset, long lengthBytes, StreamTicket ticket) {}
 
   /// Hashes a file. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs before or
   /// after reading, and with TIMEOUT after `timeoutMillis`.
   ///
   /// @param bytesPerSecond the read rate limit, or 0 for none
-  public record HashFile(String path, FileStamp stamp, long bytesPerSecond, long limitMillis) {}
+  public record HashFile(
+      String path, Fingerprint fingerprint, long bytesPerSecond, long timeoutMillis) {}
 
   /// The hex-encoded SHA-256 and the size of a file.
   public record FileHash(String sha256, long sizeBytes) {}

@@ -1,7 +1,8 @@
 package io.kintsugi.contract.origin;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
@@ -20,22 +21,22 @@ public final class OriginFileSyncContract {
   ///
   /// Fails with CONFLICT if the path is already being synced, and QUEUE_FULL if the origin is at
   /// its concurrency limit.
-  public static final RpcMethod<RefreshFile, EmptyResponse> REFRESH_FILE =
-      new RpcMethod<>("origin.call.refresh-file.v1", RefreshFile.class, EmptyResponse.class);
+  public static final RpcMethod<SyncFile, EmptyResponse> SYNC_FILE =
+      new RpcMethod<>("origin.call.refresh-file.v1", SyncFile.class, EmptyResponse.class);
 
   /// Returns the chunk index of a file. Responds when the work starts. The ticket's stream carries
   /// keepalive spaces, one JSON [ChunkIndexStats] line and then the encoded index.
-  public static final RpcMethod<CutFile, EmptyResponse> CUT_FILE =
-      new RpcMethod<>("origin.call.cut-file.v1", CutFile.class, EmptyResponse.class);
+  public static final RpcMethod<GetChunkIndex, EmptyResponse> GET_CHUNK_INDEX =
+      new RpcMethod<>("origin.call.cut-file.v1", GetChunkIndex.class, EmptyResponse.class);
 
   /// Which cached chunk indexes may be used.
-  public enum Trust {
+  public enum IndexTrust {
     /// Uses both indexes while their fingerprints match the files.
-    RECIPES,
+    BOTH,
     /// Reads the entire target, which detects corruption that left its fingerprint unchanged.
     SOURCE_ONLY,
     /// Reads both files entirely.
-    NOTHING
+    NONE
   }
 
   /// Requests a sync of one file.
@@ -45,36 +46,37 @@ public final class OriginFileSyncContract {
   /// @param expectedTarget the precondition on the target, or null to replace any version
   /// @param bytesPerSecond the rate limit, applied to each read and write separately; 0 for none
   /// @param modified the modification time to set if the backend supports it; null for the time of
-  ///     writing
-  public record RefreshFile(
+  ///   writing
+  public record SyncFile(
       String path,
-      String fromOriginId,
-      @Nullable String fromPath,
-      @Nullable FileStamp fromStamp,
-      Trust trust,
-      @Nullable Replaced replaced,
+      String sourceOriginId,
+      @Nullable String sourcePath,
+      @Nullable Fingerprint sourceFingerprint,
+      IndexTrust trust,
+      @Nullable ExpectedTarget expectedTarget,
       long bytesPerSecond,
       @Nullable Instant modified,
-      StreamTicket into) {}
+      StreamTicket ticket) {}
 
   /// A precondition on the target. On a mismatch the sync changes nothing and fails with CONFLICT
   /// (`what=file-changed`).
   ///
   /// @param fingerprint null if the target must not exist
   /// @param requiredDirectory an ancestor that must exist, empty for the root; directories below it
-  ///     are created
+  ///   are created
   /// @param quarantine whether to copy the old content to quarantine before replacing it
-  public record Replaced(@Nullable FileStamp stamp, String within, boolean keep) {}
+  public record ExpectedTarget(
+      @Nullable Fingerprint fingerprint, String requiredDirectory, boolean quarantine) {}
 
   /// A progress report.
   ///
   /// @param doneBytes the bytes processed in the current phase
   /// @param result set only in the last report
-  public record RefreshLine(
-      String phase, long doneBytes, long totalBytes, @Nullable FileRefreshed result) {}
+  public record SyncProgress(
+      String phase, long doneBytes, long totalBytes, @Nullable SyncResult result) {}
 
   /// How the target was updated.
-  public enum Outcome {
+  public enum SyncOutcome {
     /// The files were already equal.
     SAME,
     /// Only the changed chunks were transferred.
@@ -96,8 +98,8 @@ public final class OriginFileSyncContract {
   /// @param indexBytes chunk index data read and written on both origins
   /// @param quarantinePath where the old content was saved, or null
   /// @param fingerprint of the new copy; null if it is uncertain or nothing was written
-  public record FileRefreshed(
-      Outcome outcome,
+  public record SyncResult(
+      SyncOutcome outcome,
       @Nullable String reason,
       long sizeBytes,
       int pieces,
@@ -105,36 +107,36 @@ public final class OriginFileSyncContract {
       long targetReadBytes,
       long sentBytes,
       long copiedBytes,
-      long checkedBytes,
-      boolean checkedWhole,
-      long recipeBytes,
-      boolean sourceKnown,
-      boolean targetKnown,
-      @Nullable String keptAs,
-      @Nullable FileStamp stamp) {
+      @JsonProperty("checkedBytes") long verifiedBytes,
+      @JsonProperty("checkedWhole") boolean fullyVerified,
+      @JsonProperty("recipeBytes") long indexBytes,
+      @JsonProperty("sourceKnown") boolean sourceIndexCached,
+      @JsonProperty("targetKnown") boolean targetIndexCached,
+      @JsonProperty("keptAs") @Nullable String quarantinePath,
+      @JsonProperty("stamp") @Nullable Fingerprint fingerprint) {
     /// Returns the total traffic to and from both origins.
-    public long movedBytes() {
-      return sourceReadBytes + targetReadBytes + sentBytes + checkedBytes + recipeBytes;
+    public long transferredBytes() {
+      return sourceReadBytes + targetReadBytes + sentBytes + verifiedBytes + indexBytes;
     }
   }
 
   /// Requests the chunk index of a file.
   ///
   /// @param targetChunkBytes the preferred chunk size, used if it suits the file; null to choose
-  ///     automatically
+  ///   automatically
   /// @param bytesPerSecond the read rate limit, or 0 for none
-  public record CutFile(
+  public record GetChunkIndex(
       String path,
-      @Nullable Integer normalBytes,
-      boolean reread,
+      @Nullable Integer targetChunkBytes,
+      boolean ignoreCache,
       long bytesPerSecond,
-      StreamTicket into) {}
+      StreamTicket ticket) {}
 
   /// The I/O needed to obtain a chunk index.
   ///
   /// @param readBytes file data read; 0 if the index was cached
   /// @param indexBytes index data read and written
-  public record FileCut(long readBytes, long recipeBytes) {}
+  public record ChunkIndexStats(long readBytes, @JsonProperty("recipeBytes") long indexBytes) {}
 
   private OriginFileSyncContract() {}
 }

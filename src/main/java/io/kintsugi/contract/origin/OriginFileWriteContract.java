@@ -1,7 +1,7 @@
 package io.kintsugi.contract.origin;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.StreamTicket;
@@ -17,8 +17,8 @@ public final class OriginFileWriteContract {
   /// Stages a file and creates missing directories below the required one. Fails with CONFLICT if a
   /// parent is not a directory (`what=folder-is-file`) or the path is one (`what=file-is-folder`),
   /// and with STORAGE_ERROR if the origin is full.
-  public static final RpcMethod<BeginFile, BegunFile> BEGIN_FILE =
-      new RpcMethod<>("origin.call.begin-file.v1", BeginFile.class, BegunFile.class);
+  public static final RpcMethod<BeginFile, StagingHandle> BEGIN_FILE =
+      new RpcMethod<>("origin.call.begin-file.v1", BeginFile.class, StagingHandle.class);
 
   /// Responds once the stream has ended and all data is flushed.
   public static final RpcMethod<SealFile, SealedFile> SEAL_FILE =
@@ -34,8 +34,9 @@ public final class OriginFileWriteContract {
 
   /// Copies a file to the origin's quarantine before it is replaced. Fails with CONFLICT
   /// (`what=file-changed`) if the fingerprint differs. Succeeds if the file does not exist.
-  public static final RpcMethod<KeepFile, EmptyResponse> KEEP_FILE =
-      new RpcMethod<>("origin.call.keep-file.v1", KeepFile.class, EmptyResponse.class, 45_000);
+  public static final RpcMethod<QuarantineFile, EmptyResponse> QUARANTINE_FILE =
+      new RpcMethod<>(
+          "origin.call.keep-file.v1", QuarantineFile.class, EmptyResponse.class, 45_000);
 
   /// Removes a file. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs. Succeeds
   /// if the file does not exist.
@@ -45,42 +46,43 @@ public final class OriginFileWriteContract {
   /// Describes a file to stage.
   ///
   /// @param modified the modification time to set if the backend supports it; null for the time of
-  ///     writing
+  ///   writing
   /// @param requiredDirectory an ancestor that must exist; empty for the root
-  public record BeginFile(String path, long sizeBytes, @Nullable Instant modified, String within) {
+  public record BeginFile(
+      String path, long sizeBytes, @Nullable Instant modified, String requiredDirectory) {
     public BeginFile(String path, long sizeBytes) {
       this(path, sizeBytes, null, "");
     }
   }
 
   /// Identifies a staged file and the stream that receives its data.
-  public record BegunFile(String draft, StreamTicket into) {}
+  public record StagingHandle(String stagingId, StreamTicket ticket) {}
 
-  public record SealFile(String draft) {}
+  public record SealFile(String stagingId) {}
 
   public record SealedFile(long sizeBytes) {}
 
   /// Requests publication of a staged file.
   ///
   /// @param expected null to replace any version; otherwise a mismatch fails with CONFLICT
-  ///     (`what=file-changed`)
-  public record PublishFile(String draft, @Nullable Standing onlyOver) {}
+  ///   (`what=file-changed`)
+  public record PublishFile(String stagingId, @Nullable ExpectedFile expected) {}
 
   /// A precondition on the file being replaced.
   ///
   /// @param fingerprint null if the file must not exist
-  public record Standing(@Nullable FileStamp stamp) {}
+  public record ExpectedFile(@Nullable Fingerprint fingerprint) {}
 
-  public record DiscardFile(String draft) {}
+  public record DiscardFile(String stagingId) {}
 
-  public record KeepFile(String path, FileStamp stamp) {}
+  public record QuarantineFile(String path, Fingerprint fingerprint) {}
 
   /// Requests removal of a file.
   ///
   /// @param quarantine whether to preserve the content in quarantine
-  public record RemoveFile(String path, FileStamp stamp, boolean keep) {
-    public RemoveFile(String path, FileStamp stamp) {
-      this(path, stamp, false);
+  public record RemoveFile(String path, Fingerprint fingerprint, boolean quarantine) {
+    public RemoveFile(String path, Fingerprint fingerprint) {
+      this(path, fingerprint, false);
     }
   }
 

@@ -14,18 +14,17 @@ import org.jspecify.annotations.Nullable;
 /// are garbage. Removals and moves fail with UNAVAILABLE in safe mode.
 public final class OriginGcContract {
   /// Deletes standalone shard files or quarantined files.
-  public static final RpcMethod<TreatNames, NamesTreated> REMOVE_NAMES =
-      new RpcMethod<>("origin.call.remove-names.v1", TreatNames.class, NamesTreated.class, 300_000);
+  public static final RpcMethod<PathBatch, PathResults> REMOVE_PATHS =
+      new RpcMethod<>("origin.call.remove-names.v1", PathBatch.class, PathResults.class, 300_000);
 
   /// Moves standalone shard files and sealed packs to `quarantine/`, which is never read.
-  public static final RpcMethod<TreatNames, NamesTreated> QUARANTINE_NAMES =
+  public static final RpcMethod<PathBatch, PathResults> QUARANTINE_PATHS =
       new RpcMethod<>(
-          "origin.call.quarantine-names.v1", TreatNames.class, NamesTreated.class, 300_000);
+          "origin.call.quarantine-names.v1", PathBatch.class, PathResults.class, 300_000);
 
   /// Moves quarantined files back to their original paths.
-  public static final RpcMethod<TreatNames, NamesTreated> RESTORE_NAMES =
-      new RpcMethod<>(
-          "origin.call.restore-names.v1", TreatNames.class, NamesTreated.class, 300_000);
+  public static final RpcMethod<PathBatch, PathResults> RESTORE_PATHS =
+      new RpcMethod<>("origin.call.restore-names.v1", PathBatch.class, PathResults.class, 300_000);
 
   /// Verifies records of one pack and copies them to the active pack, leaving the originals
   /// unchanged. Responds once the copies are durable. Each record succeeds or fails independently.
@@ -33,28 +32,28 @@ public final class OriginGcContract {
       new RpcMethod<>(
           "origin.call.copy-records.v1", CopyRecords.class, RecordsCopied.class, 120_000);
 
-  public static final RpcMethod<ListQuarantine, Quarantine> LIST_QUARANTINE =
-      new RpcMethod<>("origin.call.list-quarantine.v1", ListQuarantine.class, Quarantine.class);
+  public static final RpcMethod<ListQuarantine, QuarantinePage> LIST_QUARANTINE =
+      new RpcMethod<>("origin.call.list-quarantine.v1", ListQuarantine.class, QuarantinePage.class);
 
   /// Enters or leaves safe mode, which blocks shard writes and deletions.
-  public static final RpcMethod<BrakeOrigin, OriginState> BRAKE_ORIGIN =
-      new RpcMethod<>("origin.call.brake-origin.v1", BrakeOrigin.class, OriginState.class);
+  public static final RpcMethod<SetSafeMode, OriginState> SET_SAFE_MODE =
+      new RpcMethod<>("origin.call.brake-origin.v1", SetSafeMode.class, OriginState.class);
 
   /// At most 256 files to remove, quarantine or restore.
   ///
   /// @param names the original paths, `objects/...` or `packs/...`
   /// @param quarantined whether a removal applies to the quarantined file instead of the original
-  ///     path
-  public record TreatNames(String incarnation, List<String> names, boolean quarantined) {
-    public TreatNames {
+  ///   path
+  public record PathBatch(String incarnation, List<String> names, boolean quarantined) {
+    public PathBatch {
       names = List.copyOf(names);
     }
   }
 
   /// One result per path, in request order. Returned only if the marker verified afterwards.
-  public record NamesTreated(List<NameTreated> names) {
-    public NamesTreated {
-      names = List.copyOf(names);
+  public record PathResults(List<PathResult> results) {
+    public PathResults {
+      results = List.copyOf(results);
     }
   }
 
@@ -64,7 +63,7 @@ public final class OriginGcContract {
   /// @param found false if the file was at neither source nor destination
   /// @param sizeBytes the size of the file, if found
   /// @param failure the error message if not done
-  public record NameTreated(
+  public record PathResult(
       String name, boolean done, boolean found, long sizeBytes, @Nullable String failure) {}
 
   /// The records to copy from `pack`, ordered by offset and at most 4 MiB in total.
@@ -83,7 +82,7 @@ public final class OriginGcContract {
   /// One result per record, in request order.
   ///
   /// @param markerVerified whether the marker verified afterwards; if not, no shard may be treated
-  ///     as missing
+  ///   as missing
   public record RecordsCopied(List<RecordCopied> records, boolean markerVerified) {
     public RecordsCopied {
       records = List.copyOf(records);
@@ -97,8 +96,8 @@ public final class OriginGcContract {
   /// @param manifestOnly whether only header or footer is damaged
   /// @param detail describes the damage or the write failure
   public record RecordCopied(
-      @Nullable PackLocation packed,
-      ShardStatus evidence,
+      @Nullable PackLocation packLocation,
+      ShardStatus status,
       boolean manifestOnly,
       @Nullable String detail) {}
 
@@ -111,14 +110,14 @@ public final class OriginGcContract {
   ///
   /// @param names the original paths, `objects/...` or `packs/...`
   /// @param nextAfter null on the last page
-  public record Quarantine(List<String> names, @Nullable String nextAfter) {
-    public Quarantine {
+  public record QuarantinePage(List<String> names, @Nullable String nextAfter) {
+    public QuarantinePage {
       names = List.copyOf(names);
     }
   }
 
   /// Enters safe mode for the given reason, or leaves it if the reason is null.
-  public record BrakeOrigin(@Nullable String reason) {}
+  public record SetSafeMode(@Nullable String reason) {}
 
   private OriginGcContract() {}
 }

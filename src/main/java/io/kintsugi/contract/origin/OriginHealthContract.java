@@ -59,18 +59,18 @@ public final class OriginHealthContract {
       @Nullable Instant forcedUntil,
       List<String> flags,
       @Nullable String reason,
-      int failuresInRow,
-      int successesInRow,
+      int consecutiveFailures,
+      int consecutiveSuccesses,
       int fall,
       int rise,
       int ejections,
       @Nullable Instant ejectedUntil,
       @Nullable Instant nextProbe,
-      Probes probes,
-      Work work,
+      ProbeStats probes,
+      OperationStats operations,
       List<HealthError> lastErrors,
-      List<Transition> transitions,
-      List<Breaker> breakers) {
+      List<HealthTransition> transitions,
+      List<BreakerStats> breakers) {
     public OriginHealth {
       flags = List.copyOf(flags);
       lastErrors = List.copyOf(lastErrors);
@@ -82,15 +82,15 @@ public final class OriginHealthContract {
   /// Statistics of health probes.
   ///
   /// @param lastAt null before the first probe
-  public record Probes(long done, long failed, @Nullable Instant lastAt, double lastMillis) {}
+  public record ProbeStats(long total, long failed, @Nullable Instant lastAt, double lastMillis) {}
 
   /// Statistics of regular I/O operations.
   ///
   /// @param slow operations that exceeded the slow threshold
   /// @param samples the number of recent operations in the percentiles, including timeouts
   /// @param stuckThreads I/O threads that are blocked past their deadline
-  public record Work(
-      long done,
+  public record OperationStats(
+      long total,
       long failed,
       long slow,
       int samples,
@@ -105,7 +105,7 @@ public final class OriginHealthContract {
   /// @param operation `probe`, `read`, `write` or `list`
   public record HealthError(Instant at, String operation, String code, String message) {}
 
-  public record Transition(Instant at, String from, String to, String reason) {}
+  public record HealthTransition(Instant at, String from, String to, String reason) {}
 
   /// The state of the circuit breaker for one operation type.
   ///
@@ -115,13 +115,13 @@ public final class OriginHealthContract {
   /// @param rejected calls rejected since startup
   /// @param openings times opened since startup
   /// @param openUntil null unless open
-  public record Breaker(
+  public record BreakerStats(
       String operation,
       String state,
       int calls,
       int failures,
       int slow,
-      long refused,
+      long rejected,
       long openings,
       @Nullable Instant openUntil) {}
 

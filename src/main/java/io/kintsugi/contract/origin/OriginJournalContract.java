@@ -60,12 +60,12 @@ public final class OriginJournalContract {
   /// Confirms a durable append. Snapshots may become durable only with their last append.
   ///
   /// @param closed true if the file accepts no more data, for example because the backend cannot
-  ///     append; null means false
-  public record JournalAppended(long sizeBytes, @Nullable Boolean ended) {}
+  ///   append; null means false
+  public record JournalAppended(long sizeBytes, @Nullable Boolean closed) {}
 
   /// Removes files that a complete snapshot supersedes. Files that are open for appending are
   /// skipped.
-  public record RemoveJournal(String incarnation, List<String> names, String evidence) {
+  public record RemoveJournal(String incarnation, List<String> names, String reason) {
     public RemoveJournal {
       names = List.copyOf(names);
     }

@@ -29,40 +29,40 @@ public enum OriginKind {
 
   private final String required;
   private final String optional;
-  private final String secrets;
+  private final String credentials;
 
   /// Each argument is a space-separated list of names.
-  OriginKind(String required, String optional, String secrets) {
+  OriginKind(String required, String optional, String credentials) {
     this.required = required;
     this.optional = optional;
-    this.secrets = secrets;
+    this.credentials = credentials;
   }
 
   /// Returns the name used in configuration files.
-  public String word() {
+  public String label() {
     return name().toLowerCase(Locale.ROOT);
   }
 
-  public List<String> required() {
-    return names(required);
+  public List<String> requiredSettings() {
+    return splitNames(required);
   }
 
-  private static List<String> names(String joined) {
+  private static List<String> splitNames(String joined) {
     return joined.isEmpty() ? List.of() : List.of(joined.split(" ", -1));
   }
 
-  public List<String> secrets() {
-    return names(secrets);
+  public List<String> credentialNames() {
+    return splitNames(credentials);
   }
 
   /// Returns all settings that this kind accepts.
   public Set<String> settings() {
-    var all = new LinkedHashSet<>(required());
-    all.addAll(names(optional));
+    var all = new LinkedHashSet<>(requiredSettings());
+    all.addAll(splitNames(optional));
     all.add(WATCH);
-    for (var secret : secrets()) {
-      all.add(secret + "_file");
-      all.add(secret + "_env");
+    for (var credential : credentialNames()) {
+      all.add(credential + "_file");
+      all.add(credential + "_env");
     }
     return all;
   }
@@ -76,9 +76,9 @@ public enum OriginKind {
     return all;
   }
 
-  public static Optional<OriginKind> of(String word) {
+  public static Optional<OriginKind> parse(String label) {
     for (var kind : values()) {
-      if (kind.word().equals(word)) {
+      if (kind.label().equals(label)) {
         return Optional.of(kind);
       }
     }
@@ -86,29 +86,39 @@ public enum OriginKind {
   }
 
   /// Returns the comma-separated labels of all kinds.
-  public static String words() {
-    var words = new ArrayList<String>();
+  public static String labels() {
+    var labels = new ArrayList<String>();
     for (var kind : values()) {
-      words.add(kind.word());
+      labels.add(kind.label());
     }
-    return String.join(", ", words);
+    return String.join(", ", labels);
   }
 
   /// Returns the first problem with the settings, or empty if they are valid.
-  public Optional<String> objection(Map<String, String> given) {
-    for (var name : required()) {
-      if (given.getOrDefault(name, "").isBlank()) {
+  public Optional<String> validate(Map<String, String> configured) {
+    for (var name : requiredSettings()) {
+      if (configured.getOrDefault(name, "").isBlank()) {
         return Optional.of(name + " is missing");
       }
     }
-    for (var name : new TreeSet<>(given.keySet())) {
-      if (secrets().contains(name)) {
+    for (var name : new TreeSet<>(configured.keySet())) {
+      if (credentialNames().contains(name)) {
         return Optional.of(
-            name + " is a credential: put it in a file (" + name + "_file) or an environment variable (" + name + "_env)");
+            name
+                + " is a credential: put it in a file ("
+                + name
+                + "_file) or an environment variable ("
+                + name
+                + "_env)");
       }
       if (!settings().contains(name)) {
         return Optional.of(
-            "unknown setting '" + name + "' for kind " + word() + "; valid settings: " + String.join(", ", settings()));
+            "unknown setting '"
+                + name
+                + "' for kind "
+                + label()
+                + "; valid settings: "
+                + String.join(", ", settings()));
       }
     }
     return Optional.empty();

@@ -1,7 +1,7 @@
 package io.kintsugi.contract.origin;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -40,14 +40,15 @@ public final class OriginRegistryContract {
       new RpcMethod<>("origin.call.change-pool.v1", ChangePool.class, PoolConfig.class, 30_000);
 
   /// Performs a dry run of placement and explains the decision for each origin.
-  public static final RpcMethod<Place, Explanation> EXPLAIN =
-      new RpcMethod<>("origin.call.explain-placement.v1", Place.class, Explanation.class);
+  public static final RpcMethod<PlacementRequest, PlacementExplanation> EXPLAIN_PLACEMENT =
+      new RpcMethod<>(
+          "origin.call.explain-placement.v1", PlacementRequest.class, PlacementExplanation.class);
 
   /// Addressed with `at(originId)`.
-  public static final RpcMethod<CountWork, Work> COUNT_WORK =
-      new RpcMethod<>("origin.call.count-work.v1", CountWork.class, Work.class);
+  public static final RpcMethod<GetIoCounters, IoCounters> GET_IO_COUNTERS =
+      new RpcMethod<>("origin.call.count-work.v1", GetIoCounters.class, IoCounters.class);
 
-  public record CreateOrigin(OriginDefinition definition, OriginCredentials secrets) {}
+  public record CreateOrigin(OriginDefinition definition, OriginCredentials credentials) {}
 
   /// A partial update of an origin. Null fields are unchanged.
   ///
@@ -66,14 +67,14 @@ public final class OriginRegistryContract {
       @Nullable Double costPerGb,
       @Nullable Long sizeThresholdBytes,
       @Nullable Double weight,
-      @Nullable OriginCredentials secrets) {
+      @Nullable OriginCredentials credentials) {
     public OriginChange {
       settings = settings == null ? null : Map.copyOf(settings);
     }
 
     /// Applies all fields except settings and credentials, which the caller merges.
-    public OriginDefinition.Draft saidOf(OriginDefinition old) {
-      return old.draft()
+    public OriginDefinition.Builder applyTo(OriginDefinition current) {
+      return current.toBuilder()
           .priority(priority)
           .domain(domain)
           .enabled(enabled)
@@ -108,7 +109,7 @@ public final class OriginRegistryContract {
   public record DrainView(
       String originId,
       String state,
-      @Nullable Instant began,
+      @Nullable Instant startedAt,
       long segmentsLeft,
       long bytesLeft,
       long movedSegments,
@@ -128,12 +129,12 @@ public final class OriginRegistryContract {
   public record RebalanceView(
       String state,
       @Nullable String originId,
-      @Nullable Instant began,
+      @Nullable Instant startedAt,
       long movedSegments,
       long movedBytes,
-      Map<String, Double> fill) {
+      Map<String, Double> utilization) {
     public RebalanceView {
-      fill = Map.copyOf(fill);
+      utilization = Map.copyOf(utilization);
     }
   }
 
@@ -153,31 +154,32 @@ public final class OriginRegistryContract {
       OriginDefinition definition,
       OriginState state,
       String source,
-      List<String> secrets,
-      Work work,
-      Usage usage,
+      List<String> credentials,
+      IoCounters ioCounters,
+      SpaceUsage usage,
       @Nullable DrainView drain) {
     public OriginView {
-      secrets = List.copyOf(secrets);
+      credentials = List.copyOf(credentials);
     }
   }
 
-  public record CountWork() {}
+  public record GetIoCounters() {}
 
   /// I/O totals since the origin was deployed.
-  public record Work(long reads, long writes, long bytesRead, long bytesWritten, long errors) {
-    public static final Work NONE = new Work(0, 0, 0, 0, 0);
+  public record IoCounters(
+      long reads, long writes, long bytesRead, long bytesWritten, long errors) {
+    public static final IoCounters NONE = new IoCounters(0, 0, 0, 0, 0);
   }
 
   /// The space that shards occupy on an origin.
   ///
   /// @param garbageBytes dead shards that await garbage collection
   /// @param segments live segments with a shard on the origin
-  public record Usage(long liveBytes, long heldBytes, long segments) {
-    public static final Usage NONE = new Usage(0, 0, 0);
+  public record SpaceUsage(long liveBytes, long garbageBytes, long segments) {
+    public static final SpaceUsage NONE = new SpaceUsage(0, 0, 0);
 
     public long usedBytes() {
-      return liveBytes + heldBytes;
+      return liveBytes + garbageBytes;
     }
   }
 
@@ -204,9 +206,10 @@ public final class OriginRegistryContract {
   /// The result of a placement dry run.
   ///
   /// @param rejectionReason why the pool rejects all writes, or null
-  public record Explanation(String strategy, List<Verdict> verdicts, @Nullable String refused) {
-    public Explanation {
-      verdicts = List.copyOf(verdicts);
+  public record PlacementExplanation(
+      String strategy, List<CandidateExplanation> candidates, @Nullable String rejectionReason) {
+    public PlacementExplanation {
+      candidates = List.copyOf(candidates);
     }
   }
 
@@ -214,7 +217,8 @@ public final class OriginRegistryContract {
   ///
   /// @param position the zero-based position among the chosen origins, or null if skipped
   /// @param rank the human-readable value by which the strategy ranked the origin
-  public record Verdict(String originId, @Nullable Integer place, String reason, String rank) {}
+  public record CandidateExplanation(
+      String originId, @Nullable Integer position, String reason, String rank) {}
 
   private OriginRegistryContract() {}
 }

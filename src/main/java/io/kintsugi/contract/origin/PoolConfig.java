@@ -4,10 +4,10 @@ package io.kintsugi.contract.origin;
 ///
 /// @param strategy the default placement strategy, which new buckets inherit
 /// @param replicationFactor with the Replicated strategy, the durable copies needed to acknowledge
-///     a write; otherwise the bucket's layout decides
+///   a write; otherwise the bucket's layout decides
 /// @param healthCheckIntervalMillis the time between probes of an origin
 /// @param autoFailover whether another origin substitutes for an unhealthy one; if not, that shard
-///     is not written
+///   is not written
 /// @param minHealthyBackends writes are rejected with fewer healthy origins
 public record PoolConfig(
     String strategy,

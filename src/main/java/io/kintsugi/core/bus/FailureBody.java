@@ -23,8 +23,9 @@ public record FailureBody(
     try {
       var body = JsonCodec.decode(json, FailureBody.class);
       var details = body.details() == null ? Map.<String, String>of() : body.details();
-      var message = body.message() == null ? "The peer reported a failure without a message" : body.message();
-      return new KintsugiException(code(body.code()), message, details);
+      var message =
+          body.message() == null ? "The peer reported a failure without a message" : body.message();
+      return new KintsugiException(parseCode(body.code()), message, details);
     } catch (IllegalArgumentException e) {
       LOG.warn("Failed to parse failure from peer body={}", json, e);
       return KintsugiException.of(
@@ -32,7 +33,7 @@ public record FailureBody(
     }
   }
 
-  private static FailureCode code(@Nullable String name) {
+  private static FailureCode parseCode(@Nullable String name) {
     for (var code : FailureCode.values()) {
       if (code.name().equals(name)) {
         return code;

@@ -30,7 +30,7 @@ public final class InlineBytes {
   }
 
   @JsonValue
-  byte[] json() {
+  byte[] toJson() {
     return bytes;
   }
 

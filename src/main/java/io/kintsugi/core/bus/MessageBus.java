@@ -16,20 +16,21 @@ public interface MessageBus {
   <E extends Record> void subscribe(Topic<E> topic, Consumer<E> listener);
 
   /// Sends a request with the method's default timeout.
-  default <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> call, Q request) {
-    return request(call, request, call.timeoutMillis());
+  default <Q extends Record, A extends Record> Future<A> request(
+      RpcMethod<Q, A> method, Q request) {
+    return request(method, request, method.timeoutMillis());
   }
 
   <Q extends Record, A extends Record> Future<A> request(
-      RpcMethod<Q, A> call, Q request, long timeoutMillis);
+      RpcMethod<Q, A> method, Q request, long timeoutMillis);
 
   /// Sends a request with a streamed body. The method's timeout starts when the body has ended. If
   /// either the request or the body fails, the other fails too.
   <Q extends Record, A extends Record> Future<A> requestWithBody(
-      ByteStreamSink body, RpcMethod<Q, A> call, Q request);
+      ByteStreamSink body, RpcMethod<Q, A> method, Q request);
 
   <Q extends Record, A extends Record> void handle(
-      RpcMethod<Q, A> call, Function<Q, Future<A>> handler);
+      RpcMethod<Q, A> method, Function<Q, Future<A>> handler);
 
   /// Completes when all subscribers and handlers registered so far are reachable.
   Future<Void> registered();

@@ -20,7 +20,7 @@ public final class MessageEnvelope {
     return new MessageEnvelope(record, new byte[0]);
   }
 
-  public <T extends Record> T open(Class<T> type) {
+  public <T extends Record> T unwrap(Class<T> type) {
     return type.isInstance(record) ? type.cast(record) : JsonCodec.decode(bytes(), type);
   }
 
@@ -35,8 +35,8 @@ public final class MessageEnvelope {
     static final String NAME = "kintsugi.parcel";
 
     @Override
-    public void encodeToWire(Buffer wire, MessageEnvelope parcel) {
-      var bytes = parcel.bytes();
+    public void encodeToWire(Buffer wire, MessageEnvelope envelope) {
+      var bytes = envelope.bytes();
       wire.appendInt(bytes.length).appendBytes(bytes);
     }
 
@@ -48,8 +48,8 @@ public final class MessageEnvelope {
     }
 
     @Override
-    public MessageEnvelope transform(MessageEnvelope parcel) {
-      return alwaysJson ? new MessageEnvelope(null, parcel.bytes()) : parcel;
+    public MessageEnvelope transform(MessageEnvelope envelope) {
+      return alwaysJson ? new MessageEnvelope(null, envelope.bytes()) : envelope;
     }
 
     @Override

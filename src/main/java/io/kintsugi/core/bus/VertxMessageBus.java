@@ -30,31 +30,31 @@ public final class VertxMessageBus implements MessageBus {
   private static final boolean ALWAYS_JSON = Boolean.getBoolean("kintsugi.bus.json");
 
   /// The effectively unlimited timeout that applies while a request body is streaming.
-  private static final long BODY_MILLIS_MAX = Duration.ofDays(7).toMillis();
+  private static final long STREAMING_TIMEOUT_MILLIS = Duration.ofDays(7).toMillis();
 
   /// How long to wait after a body fails for the handler's error, which is usually more specific.
-  private static final long REASON_MILLIS = 500;
+  private static final long HANDLER_ERROR_WAIT_MILLIS = 500;
 
   private final Vertx vertx;
-  private final EventBus events;
+  private final EventBus eventBus;
   private final List<Future<Void>> registrations = new ArrayList<>();
 
   public VertxMessageBus(Vertx vertx) {
     this.vertx = vertx;
-    events = vertx.eventBus();
-    installCodecs(events);
+    eventBus = vertx.eventBus();
+    installCodecs(eventBus);
   }
 
   /// Makes [#registered] also wait for this registration.
-  public void awaitAlso(Future<Void> registration) {
+  public void addRegistration(Future<Void> registration) {
     registrations.add(registration);
   }
 
-  public static void installCodecs(EventBus events) {
-    synchronized (events) {
+  public static void installCodecs(EventBus eventBus) {
+    synchronized (eventBus) {
       try {
-        events.registerCodec(new MessageEnvelope.Codec(ALWAYS_JSON));
-        events.registerCodec(new StreamFrame.Codec());
+        eventBus.registerCodec(new MessageEnvelope.Codec(ALWAYS_JSON));
+        eventBus.registerCodec(new StreamFrame.Codec());
       } catch (IllegalStateException e) {
         LOG.trace("Codecs already registered", e);
       }
@@ -63,36 +63,36 @@ public final class VertxMessageBus implements MessageBus {
 
   @Override
   public <E extends Record> void publish(Topic<E> topic, E event) {
-    events.publish(topic.address(), MessageEnvelope.of(event), options());
+    eventBus.publish(topic.address(), MessageEnvelope.of(event), options());
   }
 
   @Override
   public <E extends Record> void subscribe(Topic<E> topic, Consumer<E> listener) {
     var consumer =
-        events.<MessageEnvelope>consumer(
+        eventBus.<MessageEnvelope>consumer(
             topic.address(),
             message -> {
               TraceContext.set(message.headers().get(TraceContext.HEADER));
-              listener.accept(message.body().open(topic.type()));
+              listener.accept(message.body().unwrap(topic.type()));
             });
     registrations.add(consumer.completion());
   }
 
   @Override
   public <Q extends Record, A extends Record> Future<A> request(
-      RpcMethod<Q, A> call, Q request, long timeoutMillis) {
-    return events
+      RpcMethod<Q, A> method, Q request, long timeoutMillis) {
+    return eventBus
         .<MessageEnvelope>request(
-            call.address(), MessageEnvelope.of(request), options().setSendTimeout(timeoutMillis))
-        .map(message -> message.body().open(call.responseType()))
-        .recover(cause -> Future.failedFuture(failure(call, cause)));
+            method.address(), MessageEnvelope.of(request), options().setSendTimeout(timeoutMillis))
+        .map(message -> message.body().unwrap(method.responseType()))
+        .recover(cause -> Future.failedFuture(translateFailure(method, cause)));
   }
 
   @Override
   public <Q extends Record, A extends Record> Future<A> requestWithBody(
-      ByteStreamSink body, RpcMethod<Q, A> call, Q request) {
+      ByteStreamSink body, RpcMethod<Q, A> method, Q request) {
     Promise<A> response = Promise.promise();
-    request(call, request, BODY_MILLIS_MAX)
+    request(method, request, STREAMING_TIMEOUT_MILLIS)
         .onSuccess(response::tryComplete)
         .onFailure(cause -> {
           body.abort(KintsugiException.from(cause));
@@ -100,73 +100,80 @@ public final class VertxMessageBus implements MessageBus {
         });
     body.done()
         .onSuccess(_ ->
-            giveUpAfter(
+            failAfter(
                 response,
-                call.timeoutMillis(),
-                KintsugiException.of(FailureCode.TIMEOUT, "Request to " + call.address() + " timed out after its body was sent")))
-        .onFailure(cause -> giveUpAfter(response, REASON_MILLIS, KintsugiException.from(cause)));
+                method.timeoutMillis(),
+                KintsugiException.of(
+                    FailureCode.TIMEOUT,
+                    "Request to " + method.address() + " timed out after its body was sent")))
+        .onFailure(
+            cause -> failAfter(response, HANDLER_ERROR_WAIT_MILLIS, KintsugiException.from(cause)));
     return response.future();
   }
 
-  private <A> void giveUpAfter(Promise<A> response, long delayMillis, KintsugiException failure) {
+  private <A> void failAfter(Promise<A> response, long delayMillis, KintsugiException failure) {
     long timer = vertx.setTimer(delayMillis, _ -> response.tryFail(failure));
     response.future().onComplete(_ -> vertx.cancelTimer(timer));
   }
 
   @Override
   public <Q extends Record, A extends Record> void handle(
-      RpcMethod<Q, A> call, Function<Q, Future<A>> answerer) {
+      RpcMethod<Q, A> method, Function<Q, Future<A>> handler) {
     var consumer =
-        events.<MessageEnvelope>consumer(call.address(), message -> reply(call, answerer, message));
+        eventBus.<MessageEnvelope>consumer(
+            method.address(), message -> dispatch(method, handler, message));
     registrations.add(consumer.completion());
   }
 
   /// Invokes the handler and replies even if it throws, because a timeout would leave the outcome
   /// unknown to the caller.
-  private static <Q extends Record, A extends Record> void reply(
-      RpcMethod<Q, A> call, Function<Q, Future<A>> answerer, Message<MessageEnvelope> message) {
+  private static <Q extends Record, A extends Record> void dispatch(
+      RpcMethod<Q, A> method, Function<Q, Future<A>> handler, Message<MessageEnvelope> message) {
     TraceContext.set(message.headers().get(TraceContext.HEADER));
     Future.succeededFuture(message.body())
-        .compose(body -> answerer.apply(body.open(call.requestType())))
-        .onSuccess(response -> say(call, message, response))
-        .onFailure(cause -> refuse(call, message, cause));
+        .compose(body -> handler.apply(body.unwrap(method.requestType())))
+        .onSuccess(response -> sendResponse(method, message, response))
+        .onFailure(cause -> sendFailure(method, message, cause));
   }
 
-  private static void say(RpcMethod<?, ?> call, Message<MessageEnvelope> message, Record response) {
+  private static void sendResponse(
+      RpcMethod<?, ?> method, Message<MessageEnvelope> message, Record response) {
     try {
       message.reply(MessageEnvelope.of(response), options());
     } catch (RuntimeException e) {
-      refuse(call, message, e);
+      sendFailure(method, message, e);
     }
   }
 
-  private static void refuse(
-      RpcMethod<?, ?> call, Message<MessageEnvelope> message, Throwable cause) {
+  private static void sendFailure(
+      RpcMethod<?, ?> method, Message<MessageEnvelope> message, Throwable cause) {
     var failure = KintsugiException.from(cause);
     if (failure.is(FailureCode.INTERNAL_ERROR)) {
       LOG.atError()
           .setCause(cause)
           .addKeyValue("code", failure.code())
-          .log("Request handler failed address={}", call.address());
+          .log("Request handler failed address={}", method.address());
     }
-    message.fail(failure.code().status(), JsonCodec.text(FailureBody.of(failure)));
+    message.fail(failure.code().status(), JsonCodec.encodeToString(FailureBody.of(failure)));
   }
 
-  private static KintsugiException failure(RpcMethod<?, ?> call, Throwable cause) {
+  private static KintsugiException translateFailure(RpcMethod<?, ?> method, Throwable cause) {
     if (!(cause instanceof ReplyException reply)) {
       return KintsugiException.from(cause);
     }
     return switch (reply.failureType()) {
       case TIMEOUT ->
-          KintsugiException.of(FailureCode.TIMEOUT, "Request to " + call.address() + " timed out");
+          KintsugiException.of(
+              FailureCode.TIMEOUT, "Request to " + method.address() + " timed out");
       case NO_HANDLERS ->
-          KintsugiException.of(FailureCode.UNAVAILABLE, "No handler is registered for " + call.address());
-      case RECIPIENT_FAILURE -> said(reply);
+          KintsugiException.of(
+              FailureCode.UNAVAILABLE, "No handler is registered for " + method.address());
+      case RECIPIENT_FAILURE -> parseFailure(reply);
       case ERROR -> KintsugiException.from(cause);
     };
   }
 
-  private static KintsugiException said(ReplyException reply) {
+  private static KintsugiException parseFailure(ReplyException reply) {
     var message = reply.getMessage();
     return FailureBody.parse(message == null ? "" : message);
   }

@@ -16,69 +16,70 @@ import org.jspecify.annotations.Nullable;
 final class CrashInjector {
   private static final int SIGKILL = 9;
 
-  private static final int KILLED = 128 + SIGKILL;
+  private static final int SIGKILL_EXIT_CODE = 128 + SIGKILL;
 
   /// The suffix that excludes hits during startup from the count.
   private static final String SERVING = "serving";
 
   private final CrashPoint point;
-  private final int passing;
-  private volatile boolean counts;
-  private final AtomicInteger passed = new AtomicInteger();
+  private final int occurrence;
+  private volatile boolean counting;
+  private final AtomicInteger hits = new AtomicInteger();
   private final int pid = (int) ProcessHandle.current().pid();
 
   /// Resolved eagerly so that no class loading delays the kill.
   private final @Nullable MethodHandle kill = findKill();
 
-  private CrashInjector(CrashPoint point, int passing, boolean counts) {
+  private CrashInjector(CrashPoint point, int occurrence, boolean counting) {
     this.point = point;
-    this.passing = passing;
-    this.counts = counts;
+    this.occurrence = occurrence;
+    this.counting = counting;
   }
 
   /// Parses `<point>[:<occurrence>[:serving]]`. Returns null if `spec` is null.
-  static @Nullable CrashInjector of(@Nullable String text) {
-    if (text == null) {
+  static @Nullable CrashInjector parse(@Nullable String spec) {
+    if (spec == null) {
       return null;
     }
-    var words = text.split(":", 3);
+    var parts = spec.split(":", 3);
     var point =
         Arrays.stream(CrashPoint.values())
-            .filter(known -> known.word().equals(words[0]))
+            .filter(candidate -> candidate.externalName().equals(parts[0]))
             .findFirst()
-            .orElseThrow(() -> refused(text));
-    var passing = words.length == 1 ? "1" : words[1];
-    if (!passing.matches("[1-9][0-9]{0,5}") || (words.length == 3 && !words[2].equals(SERVING))) {
-      throw refused(text);
+            .orElseThrow(() -> invalidSpec(spec));
+    var occurrence = parts.length == 1 ? "1" : parts[1];
+    if (!occurrence.matches("[1-9][0-9]{0,5}")
+        || (parts.length == 3 && !parts[2].equals(SERVING))) {
+      throw invalidSpec(spec);
     }
-    return new CrashInjector(point, Integer.parseInt(passing), words.length < 3);
+    return new CrashInjector(point, Integer.parseInt(occurrence), parts.length < 3);
   }
 
-  private static IllegalArgumentException refused(String text) {
+  private static IllegalArgumentException invalidSpec(String spec) {
     return new IllegalArgumentException(
-        CrashPoint.PROPERTY + " must be <point>[:<occurrence>[:serving]], not '" + text + "'");
+        CrashPoint.PROPERTY + " must be <point>[:<occurrence>[:serving]], not '" + spec + "'");
   }
 
-  void serving() {
-    counts = true;
+  void markServing() {
+    counting = true;
   }
 
-  void pass(CrashPoint here) {
-    if (here == point && counts && passed.incrementAndGet() == passing) {
-      die();
+  void hit(CrashPoint reached) {
+    if (reached == point && counting && hits.incrementAndGet() == occurrence) {
+      killProcess();
     }
   }
 
-  private void die() {
+  private void killProcess() {
     if (kill != null) {
       try {
         int _ = (int) kill.invokeExact(pid, SIGKILL);
       } catch (Throwable e) {
-        Runtime.getRuntime().halt(KILLED);
+        Runtime.getRuntime().halt(SIGKILL_EXIT_CODE);
       }
     }
     // Fallback for platforms without kill(2). The effect on files is the same.
-    Runtime.getRuntime().halt(KILLED);
+    Runtime.getRuntime().halt(SIGKILL_EXIT_CODE);
   }
 
   // The native call is safe because the descriptor matches the POSIX signature of kill(2).
@@ -95,6 +96,6 @@ final class CrashInjector {
 
   @Override
   public String toString() {
-    return point.word() + ":" + passing;
+    return point.externalName() + ":" + occurrence;
   }
 }

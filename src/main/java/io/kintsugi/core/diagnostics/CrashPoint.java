@@ -142,30 +142,30 @@ public enum CrashPoint {
   public static final String PROPERTY = "kintsugi.crash";
 
   /// A constant, so that the JIT compiler removes the checks when no crash is configured.
-  private static final @Nullable CrashInjector FUSE =
-      CrashInjector.of(System.getProperty(PROPERTY));
+  private static final @Nullable CrashInjector INJECTOR =
+      CrashInjector.parse(System.getProperty(PROPERTY));
 
   /// Kills the process if it is configured to crash at this occurrence of this point.
-  public void pass() {
-    if (FUSE != null) {
-      FUSE.pass(this);
+  public void hit() {
+    if (INJECTOR != null) {
+      INJECTOR.hit(this);
     }
   }
 
   /// Signals that startup has finished.
-  public static void serving() {
-    if (FUSE != null) {
-      FUSE.serving();
+  public static void markServing() {
+    if (INJECTOR != null) {
+      INJECTOR.markServing();
     }
   }
 
   /// Returns the name used in the system property, such as `write.begun`.
-  public String word() {
+  public String externalName() {
     return name().toLowerCase(Locale.ROOT).replace('_', '.');
   }
 
   /// Returns the configured crash point and occurrence, if any.
   public static Optional<String> armed() {
-    return Optional.ofNullable(FUSE).map(CrashInjector::toString);
+    return Optional.ofNullable(INJECTOR).map(CrashInjector::toString);
   }
 }

@@ -20,9 +20,9 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
   /// The feature name for classes in the root package.
   static final String NODE = "node";
 
-  private static final String OURS = "io.kintsugi.";
+  private static final String BASE_PACKAGE = "io.kintsugi.";
   private static final List<String> FIELDS = List.of("task", "bucket", "object", "code");
-  private static final Pattern CONTROL = Pattern.compile("\\p{Cntrl}+");
+  private static final Pattern CONTROL_CHARACTERS = Pattern.compile("\\p{Cntrl}+");
 
   private final String node;
   private final boolean json;
@@ -34,18 +34,18 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
 
   @Override
   public String doLayout(ILoggingEvent event) {
-    return json ? json(event) : text(event);
+    return json ? formatJson(event) : formatText(event);
   }
 
-  private String json(ILoggingEvent event) {
+  private String formatJson(ILoggingEvent event) {
     var line =
         new JsonObject()
             .put("time", event.getInstant().toString())
             .put("level", event.getLevel().toString())
             .put("node", node)
-            .put("feature", feature(event.getLoggerName()))
+            .put("feature", featureOf(event.getLoggerName()))
             .put("trace", TraceContext.current());
-    FIELDS.forEach(name -> line.put(name, pair(event, name)));
+    FIELDS.forEach(name -> line.put(name, fieldValue(event, name)));
     line.put("message", event.getFormattedMessage());
     var thrown = event.getThrowableProxy();
     if (thrown != null) {
@@ -54,40 +54,40 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
     return line.encode() + "\n";
   }
 
-  private String text(ILoggingEvent event) {
+  private String formatText(ILoggingEvent event) {
     var line =
         new StringBuilder()
             .append(event.getInstant())
             .append(' ')
             .append("%-5s".formatted(event.getLevel()))
             .append(' ')
-            .append("%-8s".formatted(feature(event.getLoggerName())))
+            .append("%-8s".formatted(featureOf(event.getLoggerName())))
             .append(' ')
-            .append(oneLine(event.getFormattedMessage()));
-    FIELDS.forEach(name -> append(line, name, pair(event, name)));
+            .append(sanitize(event.getFormattedMessage()));
+    FIELDS.forEach(name -> append(line, name, fieldValue(event, name)));
     append(line, "trace", TraceContext.current());
     line.append('\n');
     if (event.getThrowableProxy() != null) {
       ThrowableProxyUtil.asString(event.getThrowableProxy())
           .lines()
-          .forEach(trace -> line.append("    ").append(oneLine(trace)).append('\n'));
+          .forEach(trace -> line.append("    ").append(sanitize(trace)).append('\n'));
     }
     return line.toString();
   }
 
-  private static String oneLine(String text) {
+  private static String sanitize(String text) {
     return text.chars().anyMatch(Character::isISOControl)
-        ? CONTROL.matcher(text).replaceAll(" ")
+        ? CONTROL_CHARACTERS.matcher(text).replaceAll(" ")
         : text;
   }
 
   private static void append(StringBuilder line, String name, @Nullable String value) {
     if (value != null) {
-      line.append(' ').append(name).append('=').append(oneLine(value));
+      line.append(' ').append(name).append('=').append(sanitize(value));
     }
   }
 
-  private static @Nullable String pair(ILoggingEvent event, String name) {
+  private static @Nullable String fieldValue(ILoggingEvent event, String name) {
     var pairs = event.getKeyValuePairs();
     if (pairs != null) {
       for (var pair : pairs) {
@@ -107,12 +107,12 @@ public final class LogLayout extends LayoutBase<ILoggingEvent> {
   }
 
   /// Returns the feature package of a Kintsugi logger, or the simple name of a library logger.
-  static String feature(String logger) {
-    if (!logger.startsWith(OURS)) {
+  static String featureOf(String logger) {
+    if (!logger.startsWith(BASE_PACKAGE)) {
       return logger.substring(logger.lastIndexOf('.') + 1);
     }
-    var rest = logger.substring(OURS.length());
-    int dot = rest.indexOf('.');
-    return dot < 0 ? NODE : rest.substring(0, dot);
+    var relativeName = logger.substring(BASE_PACKAGE.length());
+    int dot = relativeName.indexOf('.');
+    return dot < 0 ? NODE : relativeName.substring(0, dot);
   }
 }

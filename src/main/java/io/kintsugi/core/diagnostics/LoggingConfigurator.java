@@ -17,11 +17,11 @@ import org.slf4j.LoggerFactory;
 /// Configures logging to standard error and manages per-feature log levels at run time.
 public final class LoggingConfigurator {
   private static final String ROOT = "root";
-  private static final String OURS = "io.kintsugi.";
+  private static final String BASE_PACKAGE = "io.kintsugi.";
 
   /// The node's level is set on its class, because all features would inherit a level set on its
   /// package.
-  private static final String NODE_CLASS = OURS + "KintsugiNode";
+  private static final String NODE_CLASS = BASE_PACKAGE + "KintsugiNode";
 
   private static final List<String> LEVELS =
       List.of("trace", "debug", "info", "warn", "error", "off");
@@ -54,8 +54,8 @@ public final class LoggingConfigurator {
 
   /// Sets the level of one feature, or of `root`.
   public static void setLevel(String feature, String level) {
-    var word = level.toLowerCase(Locale.ROOT);
-    if (!LEVELS.contains(word)) {
+    var levelName = level.toLowerCase(Locale.ROOT);
+    if (!LEVELS.contains(levelName)) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST, "level must be one of " + LEVELS + ", not " + level);
     }
@@ -64,7 +64,7 @@ public final class LoggingConfigurator {
           FailureCode.INVALID_REQUEST,
           "Unknown feature " + feature + ". Use a name from verticles.json, node or root.");
     }
-    logger(feature).setLevel(Level.valueOf(word.toUpperCase(Locale.ROOT)));
+    logger(feature).setLevel(Level.valueOf(levelName.toUpperCase(Locale.ROOT)));
   }
 
   /// Checks for the package itself, because the feature may not have created a logger yet.
@@ -77,19 +77,19 @@ public final class LoggingConfigurator {
   /// Returns the explicitly set levels by feature.
   public static Map<String, String> levels() {
     var levels = new TreeMap<String, String>();
-    levels.put(ROOT, word(context().getLogger(Logger.ROOT_LOGGER_NAME).getLevel()));
+    levels.put(ROOT, levelName(context().getLogger(Logger.ROOT_LOGGER_NAME).getLevel()));
     for (var logger : context().getLoggerList()) {
-      if (logger.getLevel() != null && logger.getName().startsWith(OURS)) {
+      if (logger.getLevel() != null && logger.getName().startsWith(BASE_PACKAGE)) {
         var name = logger.getName();
         levels.put(
-            name.equals(NODE_CLASS) ? LogLayout.NODE : LogLayout.feature(name + "."),
-            word(logger.getLevel()));
+            name.equals(NODE_CLASS) ? LogLayout.NODE : LogLayout.featureOf(name + "."),
+            levelName(logger.getLevel()));
       }
     }
     return levels;
   }
 
-  private static String word(Level level) {
+  private static String levelName(Level level) {
     return level.toString().toLowerCase(Locale.ROOT);
   }
 
@@ -99,7 +99,7 @@ public final class LoggingConfigurator {
             switch (feature) {
               case ROOT -> Logger.ROOT_LOGGER_NAME;
               case LogLayout.NODE -> NODE_CLASS;
-              default -> OURS + feature;
+              default -> BASE_PACKAGE + feature;
             });
   }
 

@@ -28,16 +28,16 @@ public final class TraceContext {
   }
 
   /// Sets the trace id of the current request's context.
-  public static void set(@Nullable String trace) {
-    if (trace != null
+  public static void set(@Nullable String traceId) {
+    if (traceId != null
         && Vertx.currentContext() instanceof ContextInternal context
         && context.isDuplicate()) {
-      context.putLocal(LOCAL, AccessMode.CONCURRENT, trace);
+      context.putLocal(LOCAL, AccessMode.CONCURRENT, traceId);
     }
   }
 
   /// Returns a random id of 16 hex digits.
-  public static String fresh() {
+  public static String newId() {
     return HexFormat.of().toHexDigits(ThreadLocalRandom.current().nextLong());
   }
 

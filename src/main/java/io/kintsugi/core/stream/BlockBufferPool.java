@@ -11,34 +11,35 @@ public final class BlockBufferPool {
   /// Only arrays of this length are pooled.
   public static final int BLOCK_BYTES = 256 * 1024;
 
-  static final int IDLE_MAX =
+  static final int MAX_IDLE_BLOCKS =
       Math.clamp(Runtime.getRuntime().maxMemory() / 16 / BLOCK_BYTES, 1, 1024);
 
   /// With assertions enabled, released arrays are overwritten to expose use after release.
-  private static final boolean SPOILS = BlockBufferPool.class.desiredAssertionStatus();
+  private static final boolean POISON_ON_RELEASE = BlockBufferPool.class.desiredAssertionStatus();
 
-  private static final LinkedBlockingDeque<byte[]> IDLE = new LinkedBlockingDeque<>(IDLE_MAX);
+  private static final LinkedBlockingDeque<byte[]> IDLE =
+      new LinkedBlockingDeque<>(MAX_IDLE_BLOCKS);
 
   private BlockBufferPool() {}
 
   /// Returns an array of exactly this length. It may contain data of other objects.
-  public static byte[] take(int lengthBytes) {
+  public static byte[] acquire(int lengthBytes) {
     var idle = lengthBytes == BLOCK_BYTES ? IDLE.pollFirst() : null;
     return idle == null ? new byte[lengthBytes] : idle;
   }
 
   /// Returns a range of a buffer as an array that the caller may pass to [#lease]. A block-sized
   /// range is copied unless the caller holds its lease.
-  public static byte[] takeOver(Buffer buffer, int from, int to) {
-    return BufferLease.keep(buffer) || to - from != BLOCK_BYTES
-        ? ZeroCopyBuffers.array(buffer, from, to)
+  public static byte[] takeOwnership(Buffer buffer, int from, int to) {
+    return BufferLease.detach(buffer) || to - from != BLOCK_BYTES
+        ? ZeroCopyBuffers.toArray(buffer, from, to)
         : buffer.getBytes(from, to);
   }
 
   /// Returns an array to the pool. Call it once, after the last access.
-  public static void giveBack(byte[] array) {
+  public static void release(byte[] array) {
     if (array.length == BLOCK_BYTES) {
-      if (SPOILS) {
+      if (POISON_ON_RELEASE) {
         Arrays.fill(array, (byte) 0xDB);
       }
       IDLE.offerFirst(array);
@@ -47,12 +48,12 @@ public final class BlockBufferPool {
 
   /// Wraps a range of an array in a buffer that returns the array to the pool on
   /// [BufferLease#release]. The caller gives up the array.
-  public static Buffer lend(byte[] array, int offset, int lengthBytes) {
+  public static Buffer lease(byte[] array, int offset, int lengthBytes) {
     if (array.length != BLOCK_BYTES) {
-      return ZeroCopyBuffers.of(array, offset, lengthBytes);
+      return ZeroCopyBuffers.wrap(array, offset, lengthBytes);
     }
-    try (var loan = new BufferLease(() -> giveBack(array))) {
-      return loan.share(ByteBuffer.wrap(array, offset, lengthBytes));
+    try (var lease = new BufferLease(() -> release(array))) {
+      return lease.share(ByteBuffer.wrap(array, offset, lengthBytes));
     }
   }
 }

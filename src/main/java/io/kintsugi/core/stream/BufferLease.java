@@ -14,13 +14,13 @@ import java.util.concurrent.atomic.AtomicInteger;
 /// optional, because unreleased memory is garbage collected; when in doubt, do not release. Streams
 /// never release buffers. Call [#detach] before writing one buffer to several streams.
 public final class BufferLease implements AutoCloseable {
-  private final Runnable returned;
-  private final AtomicInteger holders = new AtomicInteger(1);
+  private final Runnable onReleased;
+  private final AtomicInteger referenceCount = new AtomicInteger(1);
   private final AtomicBoolean open = new AtomicBoolean(true);
 
   /// @param onReleased called at most once, when the last reference is released
-  public BufferLease(Runnable returned) {
-    this.returned = returned;
+  public BufferLease(Runnable onReleased) {
+    this.onReleased = onReleased;
   }
 
   /// Creates a buffer for one more holder. Only the owner may call this, before closing the lease.
@@ -28,47 +28,47 @@ public final class BufferLease implements AutoCloseable {
     if (!open.get()) {
       throw new IllegalStateException("The buffer lease is closed");
     }
-    holders.incrementAndGet();
-    return new Share(bytes);
+    referenceCount.incrementAndGet();
+    return new LeasedBuffer(bytes);
   }
 
   /// Releases the owner's reference.
   @Override
   public void close() {
     if (open.getAndSet(false)) {
-      leave();
+      decrement();
     }
   }
 
   /// Releases a buffer, including its slices and views. Idempotent, and a no-op for ordinary
   /// buffers.
-  public static void giveBack(Buffer buffer) {
-    if (buffer instanceof Share share && share.held.getAndSet(false)) {
-      share.loan().leave();
+  public static void release(Buffer buffer) {
+    if (buffer instanceof LeasedBuffer leased && leased.held.getAndSet(false)) {
+      leased.lease().decrement();
     }
   }
 
   /// Makes a buffer safe for several holders by never returning its memory to the pool.
   ///
   /// @return whether the buffer was leased before this call
-  public static boolean keep(Buffer buffer) {
-    return buffer instanceof Share share && share.held.getAndSet(false);
+  public static boolean detach(Buffer buffer) {
+    return buffer instanceof LeasedBuffer leased && leased.held.getAndSet(false);
   }
 
-  private void leave() {
-    if (holders.decrementAndGet() == 0) {
-      returned.run();
+  private void decrement() {
+    if (referenceCount.decrementAndGet() == 0) {
+      onReleased.run();
     }
   }
 
-  private final class Share extends BufferImpl {
+  private final class LeasedBuffer extends BufferImpl {
     private final AtomicBoolean held = new AtomicBoolean(true);
 
-    Share(ByteBuffer bytes) {
+    LeasedBuffer(ByteBuffer bytes) {
       super(Unpooled.wrappedBuffer(bytes));
     }
 
-    BufferLease loan() {
+    BufferLease lease() {
       return BufferLease.this;
     }
   }

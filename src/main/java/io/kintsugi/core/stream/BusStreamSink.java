@@ -12,70 +12,71 @@ import org.jspecify.annotations.Nullable;
 /// The event bus implementation of [ByteStreamSink]. Sends data while it has credit and queues the
 /// rest.
 public final class BusStreamSink extends StreamEndpoint implements ByteStreamSink {
-  private record Waiting(Buffer bytes, Promise<Void> sent) {}
+  private record PendingWrite(Buffer bytes, Promise<Void> sent) {}
 
   private final Promise<Void> done = Promise.promise();
-  private final ArrayDeque<Waiting> queue = new ArrayDeque<>();
+  private final ArrayDeque<PendingWrite> queue = new ArrayDeque<>();
   private long creditBytes;
-  private long nextNumber;
+  private long nextSequence;
   private boolean ending;
   private boolean endSent;
   private @Nullable Handler<Void> drainHandler;
   private @Nullable Handler<Throwable> exceptionHandler;
 
-  BusStreamSink(StreamMultiplexer hub, long stream) {
-    super(hub, stream);
+  BusStreamSink(StreamMultiplexer multiplexer, long streamId) {
+    super(multiplexer, streamId);
   }
 
   void connect(StreamFrame.Address receiver, long windowBytes) {
-    meet(receiver);
+    setPeer(receiver);
     creditBytes = windowBytes;
-    say(StreamFrame.Kind.OPEN, 0);
+    sendFrame(StreamFrame.Kind.OPEN, 0);
   }
 
   @Override
   public StreamOffer offer() {
-    return new StreamOffer(hub.address(), stream);
+    return new StreamOffer(multiplexer.address(), streamId);
   }
 
   @Override
-  StreamFrame.Kind greeting() {
+  StreamFrame.Kind handshakeKind() {
     return StreamFrame.Kind.ACCEPT;
   }
 
   @Override
   void onFrame(StreamFrame frame) {
     switch (frame.kind()) {
-      case ACCEPT, CREDIT -> grant(frame.number());
+      case ACCEPT, CREDIT -> addCredit(frame.number());
       case CLOSED -> {
         if (endSent) {
           finish();
           done.tryComplete();
         } else {
-          finish(unexpected(frame), true);
+          fail(unexpectedFrame(frame), true);
         }
       }
-      default -> finish(unexpected(frame), true);
+      default -> fail(unexpectedFrame(frame), true);
     }
   }
 
-  private static KintsugiException unexpected(StreamFrame frame) {
-    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "Unexpected stream frame " + frame.kind());
+  private static KintsugiException unexpectedFrame(StreamFrame frame) {
+    return KintsugiException.of(
+        FailureCode.INTERNAL_ERROR, "Unexpected stream frame " + frame.kind());
   }
 
-  private void grant(long bytes) {
+  private void addCredit(long bytes) {
     creditBytes += bytes;
     // Completing a write can re-enter write, end or abort.
     while (creditBytes > 0 && !queue.isEmpty()) {
-      var waiting = queue.remove();
-      send(waiting.bytes());
-      waiting.sent().complete();
+      var pending = queue.remove();
+      sendData(pending.bytes());
+      pending.sent().complete();
     }
     sendEnd();
-    drained();
+    notifyDrained();
   }
 
-  private void drained() {
+  private void notifyDrained() {
     var handler = drainHandler;
     if (handler != null && !writeQueueFull()) {
       drainHandler = null;
@@ -83,50 +84,49 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
     }
   }
 
-  private void send(Buffer bytes) {
+  private void sendData(Buffer bytes) {
     creditBytes -= bytes.length();
-    moved();
-    say(StreamFrame.Kind.DATA, nextNumber++, bytes);
+    recordProgress();
+    sendFrame(StreamFrame.Kind.DATA, nextSequence++, bytes);
   }
 
   /// Sends END once the peer is connected and the queue is empty. END consumes no credit.
   private void sendEnd() {
     if (ending && !endSent && !isEnded() && queue.isEmpty() && hasPeer()) {
       endSent = true;
-      moved();
-      say(StreamFrame.Kind.END, nextNumber++);
+      recordProgress();
+      sendFrame(StreamFrame.Kind.END, nextSequence++);
     }
   }
 
   @Override
   public Future<Void> write(Buffer bytes) {
-    hub.here();
+    multiplexer.requireContext();
     if (isEnded() || ending) {
-      return Future.failedFuture(whyNot());
+      return Future.failedFuture(closedError());
     }
     if (bytes.length() == 0) {
       return Future.succeededFuture();
     }
     if (creditBytes > 0 && queue.isEmpty()) {
-      send(bytes);
-      return isEnded() ? Future.failedFuture(whyNot()) : Future.succeededFuture();
+      sendData(bytes);
+      return isEnded() ? Future.failedFuture(closedError()) : Future.succeededFuture();
     }
     Promise<Void> sent = Promise.promise();
-    queue.add(new Waiting(bytes, sent));
+    queue.add(new PendingWrite(bytes, sent));
     return sent.future();
   }
 
-  private KintsugiException whyNot() {
+  private KintsugiException closedError() {
     var failure = failure();
     return failure != null
         ? failure
-        : KintsugiException.of(
-            FailureCode.CANCELLED, "Cannot write to a stream that has ended");
+        : KintsugiException.of(FailureCode.CANCELLED, "Cannot write to a stream that has ended");
   }
 
   @Override
   public Future<Void> end() {
-    hub.here();
+    multiplexer.requireContext();
     ending = true;
     sendEnd();
     return done.future();
@@ -134,8 +134,8 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
 
   @Override
   public void abort(KintsugiException failure) {
-    hub.here();
-    finish(failure, true);
+    multiplexer.requireContext();
+    fail(failure, true);
   }
 
   @Override
@@ -144,7 +144,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
   }
 
   @Override
-  void failed(KintsugiException failure) {
+  void onFailed(KintsugiException failure) {
     done.tryFail(failure);
     while (!queue.isEmpty()) {
       queue.remove().sent().fail(failure);
@@ -152,7 +152,7 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
     if (exceptionHandler != null) {
       exceptionHandler.handle(failure);
     }
-    drained();
+    notifyDrained();
   }
 
   @Override
@@ -167,17 +167,17 @@ public final class BusStreamSink extends StreamEndpoint implements ByteStreamSin
 
   @Override
   public BusStreamSink drainHandler(@Nullable Handler<Void> handler) {
-    hub.here();
+    multiplexer.requireContext();
     drainHandler = handler;
     if (isEnded()) {
-      soon(this::drained);
+      runLater(this::notifyDrained);
     }
     return this;
   }
 
   @Override
   public BusStreamSink exceptionHandler(@Nullable Handler<Throwable> handler) {
-    hub.here();
+    multiplexer.requireContext();
     exceptionHandler = handler;
     var failure = failure();
     if (handler != null && failure != null) {

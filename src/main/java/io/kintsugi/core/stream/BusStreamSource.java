@@ -10,42 +10,42 @@ import org.jspecify.annotations.Nullable;
 /// The event bus implementation of [ByteStreamSource]. Buffers at most one window plus one frame.
 public final class BusStreamSource extends StreamEndpoint implements ByteStreamSource {
   private final int windowBytes;
-  private final ArrayDeque<Buffer> arrived = new ArrayDeque<>();
+  private final ArrayDeque<Buffer> buffered = new ArrayDeque<>();
   private long demand = Long.MAX_VALUE;
-  private long nextNumber;
-  private long takenBytes;
-  private long waitingBytes;
-  private long waitingBytesMax;
+  private long nextSequence;
+  private long uncreditedBytes;
+  private long bufferedBytes;
+  private long peakBufferedBytes;
   private boolean endArrived;
   private boolean delivering;
   private @Nullable Handler<Buffer> handler;
   private @Nullable Handler<Void> endHandler;
   private @Nullable Handler<Throwable> exceptionHandler;
 
-  BusStreamSource(StreamMultiplexer hub, long stream, int windowBytes) {
+  BusStreamSource(StreamMultiplexer multiplexer, long streamId, int windowBytes) {
     if (windowBytes < 1) {
       throw new IllegalArgumentException("windowBytes must be positive: " + windowBytes);
     }
     this.windowBytes = windowBytes;
-    super(hub, stream);
+    super(multiplexer, streamId);
   }
 
   void accept(StreamFrame.Address sender) {
-    meet(sender);
-    say(StreamFrame.Kind.ACCEPT, windowBytes);
+    setPeer(sender);
+    sendFrame(StreamFrame.Kind.ACCEPT, windowBytes);
   }
 
   @Override
   public StreamTicket ticket() {
-    return new StreamTicket(hub.address(), stream, windowBytes);
+    return new StreamTicket(multiplexer.address(), streamId, windowBytes);
   }
 
-  public long waitingBytesMax() {
-    return waitingBytesMax;
+  public long peakBufferedBytes() {
+    return peakBufferedBytes;
   }
 
   @Override
-  StreamFrame.Kind greeting() {
+  StreamFrame.Kind handshakeKind() {
     return StreamFrame.Kind.OPEN;
   }
 
@@ -54,38 +54,39 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
     switch (frame.kind()) {
       case OPEN -> {}
       case DATA -> {
-        if (inOrder(frame)) {
-          moved();
-          arrived.add(frame.data());
-          waitingBytes += frame.data().length();
-          waitingBytesMax = Math.max(waitingBytesMax, waitingBytes);
+        if (checkSequence(frame)) {
+          recordProgress();
+          buffered.add(frame.data());
+          bufferedBytes += frame.data().length();
+          peakBufferedBytes = Math.max(peakBufferedBytes, bufferedBytes);
           deliver();
         }
       }
       case END -> {
-        if (inOrder(frame)) {
-          moved();
+        if (checkSequence(frame)) {
+          recordProgress();
           endArrived = true;
           deliver();
         }
       }
       default ->
-          finish(
-              KintsugiException.of(FailureCode.INTERNAL_ERROR, "Unexpected stream frame " + frame.kind()),
+          fail(
+              KintsugiException.of(
+                  FailureCode.INTERNAL_ERROR, "Unexpected stream frame " + frame.kind()),
               true);
     }
   }
 
-  private boolean inOrder(StreamFrame frame) {
-    if (frame.number() == nextNumber && !endArrived) {
-      nextNumber++;
+  private boolean checkSequence(StreamFrame frame) {
+    if (frame.number() == nextSequence && !endArrived) {
+      nextSequence++;
       return true;
     }
-    var lost =
+    var failure =
         KintsugiException.of(
             FailureCode.UNAVAILABLE,
-            "Stream frame " + nextNumber + " was lost; received frame " + frame.number());
-    finish(lost, true);
+            "Stream frame " + nextSequence + " was lost; received frame " + frame.number());
+    fail(failure, true);
     return false;
   }
 
@@ -95,44 +96,44 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
     }
     delivering = true;
     try {
-      while (!isEnded() && demand > 0 && handler != null && !arrived.isEmpty()) {
-        handOver(handler, arrived.remove());
+      while (!isEnded() && demand > 0 && handler != null && !buffered.isEmpty()) {
+        deliverBuffer(handler, buffered.remove());
       }
     } catch (RuntimeException | Error e) {
       // The handler lost these bytes, so continuing would leave a gap in the data.
-      finish(KintsugiException.from(e), true);
+      fail(KintsugiException.from(e), true);
       throw e;
     } finally {
       delivering = false;
     }
-    if (endArrived && arrived.isEmpty() && !isEnded() && demand > 0 && endHandler != null) {
+    if (endArrived && buffered.isEmpty() && !isEnded() && demand > 0 && endHandler != null) {
       finish();
-      say(StreamFrame.Kind.CLOSED, 0);
+      sendFrame(StreamFrame.Kind.CLOSED, 0);
       endHandler.handle(null);
     }
   }
 
-  private void handOver(Handler<Buffer> to, Buffer bytes) {
+  private void deliverBuffer(Handler<Buffer> consumer, Buffer bytes) {
     if (demand != Long.MAX_VALUE) {
       demand--;
     }
-    waitingBytes -= bytes.length();
-    takenBytes += bytes.length();
-    moved();
+    bufferedBytes -= bytes.length();
+    uncreditedBytes += bytes.length();
+    recordProgress();
     // Returning credit every half window keeps the sender busy with few frames.
-    if (takenBytes >= (windowBytes + 1) / 2 && !endArrived) {
-      say(StreamFrame.Kind.CREDIT, takenBytes);
-      takenBytes = 0;
+    if (uncreditedBytes >= (windowBytes + 1) / 2 && !endArrived) {
+      sendFrame(StreamFrame.Kind.CREDIT, uncreditedBytes);
+      uncreditedBytes = 0;
     }
-    to.handle(bytes);
+    consumer.handle(bytes);
   }
 
   @Override
   public void cancel(KintsugiException reason) {
-    hub.here();
+    multiplexer.requireContext();
     if (!isEnded()) {
       exceptionHandler = null;
-      finish(reason, true);
+      fail(reason, true);
     }
   }
 
@@ -142,25 +143,25 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
   }
 
   @Override
-  void failed(KintsugiException cause) {
-    arrived.clear();
-    waitingBytes = 0;
+  void onFailed(KintsugiException cause) {
+    buffered.clear();
+    bufferedBytes = 0;
     if (exceptionHandler != null) {
       exceptionHandler.handle(cause);
     }
   }
 
   @Override
-  public BusStreamSource handler(@Nullable Handler<Buffer> next) {
-    hub.here();
-    handler = next;
+  public BusStreamSource handler(@Nullable Handler<Buffer> newHandler) {
+    multiplexer.requireContext();
+    handler = newHandler;
     deliver();
     return this;
   }
 
   @Override
   public BusStreamSource pause() {
-    hub.here();
+    multiplexer.requireContext();
     demand = 0;
     return this;
   }
@@ -172,7 +173,7 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
 
   @Override
   public BusStreamSource fetch(long amount) {
-    hub.here();
+    multiplexer.requireContext();
     if (amount < 0) {
       throw new IllegalArgumentException("amount must not be negative: " + amount);
     }
@@ -182,20 +183,20 @@ public final class BusStreamSource extends StreamEndpoint implements ByteStreamS
   }
 
   @Override
-  public BusStreamSource endHandler(@Nullable Handler<Void> next) {
-    hub.here();
-    endHandler = next;
+  public BusStreamSource endHandler(@Nullable Handler<Void> newHandler) {
+    multiplexer.requireContext();
+    endHandler = newHandler;
     deliver();
     return this;
   }
 
   @Override
-  public BusStreamSource exceptionHandler(@Nullable Handler<Throwable> next) {
-    hub.here();
-    exceptionHandler = next;
+  public BusStreamSource exceptionHandler(@Nullable Handler<Throwable> newHandler) {
+    multiplexer.requireContext();
+    exceptionHandler = newHandler;
     var failure = failure();
-    if (next != null && failure != null) {
-      next.handle(failure);
+    if (newHandler != null && failure != null) {
+      newHandler.handle(failure);
     }
     return this;
   }

@@ -13,29 +13,29 @@ import org.jspecify.annotations.Nullable;
 abstract class StreamEndpoint {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
-  private record Peer(StreamFrame.Address address, MessageProducer<StreamFrame> road) {}
+  private record Peer(StreamFrame.Address address, MessageProducer<StreamFrame> producer) {}
 
-  final StreamMultiplexer hub;
-  final long stream;
+  final StreamMultiplexer multiplexer;
+  final long streamId;
   private final StreamFrame.Address self;
   private final ContextInternal context;
   private @Nullable Peer peer;
   private @Nullable KintsugiException failure;
-  private long heardNanos = System.nanoTime();
-  private long saidNanos = heardNanos;
-  private long movedNanos = heardNanos;
+  private long lastReceivedNanos = System.nanoTime();
+  private long lastSentNanos = lastReceivedNanos;
+  private long lastProgressNanos = lastReceivedNanos;
   private boolean ended;
 
-  StreamEndpoint(StreamMultiplexer hub, long stream) {
-    this.hub = hub;
-    this.stream = stream;
-    self = new StreamFrame.Address(hub.address(), stream);
-    context = hub.here();
-    hub.add(this);
+  StreamEndpoint(StreamMultiplexer multiplexer, long streamId) {
+    this.multiplexer = multiplexer;
+    this.streamId = streamId;
+    self = new StreamFrame.Address(multiplexer.address(), streamId);
+    context = multiplexer.requireContext();
+    multiplexer.add(this);
   }
 
   /// Reports a failure to this endpoint's user, after the stream has ended.
-  abstract void failed(KintsugiException failure);
+  abstract void onFailed(KintsugiException failure);
 
   abstract void onFrame(StreamFrame frame);
 
@@ -43,10 +43,10 @@ abstract class StreamEndpoint {
   abstract StreamFrame.Kind failureKind();
 
   /// Returns the kind of frame that the peer must send first.
-  abstract StreamFrame.Kind greeting();
+  abstract StreamFrame.Kind handshakeKind();
 
-  final void meet(StreamFrame.Address address) {
-    peer = new Peer(address, hub.road(address.hub()));
+  final void setPeer(StreamFrame.Address address) {
+    peer = new Peer(address, multiplexer.producerFor(address.multiplexer()));
   }
 
   final boolean hasPeer() {
@@ -61,92 +61,92 @@ abstract class StreamEndpoint {
     return failure;
   }
 
-  final void moved() {
-    movedNanos = System.nanoTime();
+  final void recordProgress() {
+    lastProgressNanos = System.nanoTime();
   }
 
-  final void heard(long nowNanos) {
-    heardNanos = nowNanos;
+  final void recordPeerAlive(long nowNanos) {
+    lastReceivedNanos = nowNanos;
   }
 
-  final void soon(Runnable task) {
+  final void runLater(Runnable task) {
     context.runOnContext(_ -> task.run());
   }
 
   final void receive(StreamFrame frame) {
-    context.dispatch(frame, this::take);
+    context.dispatch(frame, this::handleFrame);
   }
 
-  private void take(StreamFrame frame) {
-    if (peer == null && frame.kind() == greeting()) {
-      meet(frame.from());
+  private void handleFrame(StreamFrame frame) {
+    if (peer == null && frame.kind() == handshakeKind()) {
+      setPeer(frame.from());
     } else if (peer == null || !peer.address().equals(frame.from())) {
-      hub.turnAway(
-          frame, KintsugiException.of(FailureCode.CONFLICT, "The stream is already connected to another peer"));
+      multiplexer.reject(
+          frame,
+          KintsugiException.of(
+              FailureCode.CONFLICT, "The stream is already connected to another peer"));
       return;
     }
-    heardNanos = System.nanoTime();
+    lastReceivedNanos = System.nanoTime();
     switch (frame.kind()) {
-      case ERROR, CANCEL -> finish(FailureBody.parse(frame.data().toString()), false);
+      case ERROR, CANCEL -> fail(FailureBody.parse(frame.data().toString()), false);
       case PING -> {}
       default -> onFrame(frame);
     }
   }
 
-  final void say(StreamFrame.Kind kind, long number) {
-    say(kind, number, StreamFrame.NOTHING);
+  final void sendFrame(StreamFrame.Kind kind, long number) {
+    sendFrame(kind, number, StreamFrame.NO_DATA);
   }
 
-  final void say(StreamFrame.Kind kind, long number, Buffer data) {
+  final void sendFrame(StreamFrame.Kind kind, long number, Buffer data) {
     if (peer != null) {
-      saidNanos = System.nanoTime();
-      peer.road()
-          .write(new StreamFrame(kind, peer.address().stream(), number, self, data))
-          .onFailure(_ -> finish(unreachable(), false));
+      lastSentNanos = System.nanoTime();
+      peer.producer()
+          .write(new StreamFrame(kind, peer.address().streamId(), number, self, data))
+          .onFailure(_ -> fail(unreachable(), false));
     }
   }
 
   private static KintsugiException unreachable() {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "The stream peer is unreachable");
+    return KintsugiException.of(FailureCode.UNAVAILABLE, "The stream peer is unreachable");
   }
 
   final void finish() {
     ended = true;
-    hub.remove(this);
+    multiplexer.remove(this);
   }
 
   /// Fails the stream unless it has already ended.
-  final void finish(KintsugiException reason, boolean tellPeer) {
+  final void fail(KintsugiException reason, boolean notifyPeer) {
     if (ended) {
       return;
     }
     finish();
     failure = reason;
     if (peer == null) {
-      hub.remember(stream, reason);
-    } else if (tellPeer) {
-      say(failureKind(), 0, StreamFrame.reason(reason));
+      multiplexer.recordEarlyFailure(streamId, reason);
+    } else if (notifyPeer) {
+      sendFrame(failureKind(), 0, StreamFrame.encodeFailure(reason));
     }
-    failed(reason);
+    onFailed(reason);
   }
 
   final void tick(long nowNanos) {
-    context.dispatch(nowNanos, this::look);
+    context.dispatch(nowNanos, this::checkTimeouts);
   }
 
-  private void look(long nowNanos) {
-    var limits = hub.limits();
-    if (nowNanos - heardNanos > limits.silenceMillis() * NANOS_PER_MILLI) {
-      finish(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "The stream peer is unresponsive"),
+  private void checkTimeouts(long nowNanos) {
+    var limits = multiplexer.timeouts();
+    if (nowNanos - lastReceivedNanos > limits.peerTimeoutMillis() * NANOS_PER_MILLI) {
+      fail(KintsugiException.of(FailureCode.UNAVAILABLE, "The stream peer is unresponsive"), true);
+    } else if (nowNanos - lastProgressNanos > limits.stallMillis() * NANOS_PER_MILLI) {
+      fail(
+          KintsugiException.of(
+              FailureCode.TIMEOUT, "The stream timed out without transferring data"),
           true);
-    } else if (nowNanos - movedNanos > limits.stallMillis() * NANOS_PER_MILLI) {
-      finish(
-          KintsugiException.of(FailureCode.TIMEOUT, "The stream timed out without transferring data"),
-          true);
-    } else if (nowNanos - saidNanos > limits.pingMillis() * NANOS_PER_MILLI) {
-      say(StreamFrame.Kind.PING, 0);
+    } else if (nowNanos - lastSentNanos > limits.pingMillis() * NANOS_PER_MILLI) {
+      sendFrame(StreamFrame.Kind.PING, 0);
     }
   }
 }

@@ -12,10 +12,10 @@ import io.vertx.core.eventbus.MessageCodec;
 ///
 /// @param streamId the id of the stream at the destination multiplexer
 /// @param number a gapless sequence number from 0 for DATA and END, credit in bytes for ACCEPT and
-///     CREDIT, otherwise 0
+///   CREDIT, otherwise 0
 /// @param from the sending endpoint, so that frames for unknown streams can be rejected
 /// @param data the payload for DATA, a JSON failure for ERROR and CANCEL, otherwise empty
-public record StreamFrame(Kind kind, long stream, long number, Address from, Buffer data) {
+public record StreamFrame(Kind kind, long streamId, long number, Address from, Buffer data) {
   public enum Kind {
     /// Receiver to sender: accepts an offer.
     ACCEPT(1),
@@ -39,16 +39,16 @@ public record StreamFrame(Kind kind, long stream, long number, Address from, Buf
     }
 
     /// Returns whether this frame ends the stream and must not be replied to.
-    boolean isLast() {
+    boolean isTerminal() {
       return this == CLOSED || this == ERROR || this == CANCEL;
     }
 
     /// Returns the kind of frame that fails the endpoint that sent this one.
-    Kind refusal() {
+    Kind rejectionKind() {
       return this == ACCEPT || this == CREDIT ? ERROR : CANCEL;
     }
 
-    static Kind of(byte code) {
+    static Kind fromCode(byte code) {
       for (var kind : values()) {
         if (kind.code == code) {
           return kind;
@@ -59,11 +59,11 @@ public record StreamFrame(Kind kind, long stream, long number, Address from, Buf
   }
 
   /// Identifies a stream endpoint.
-  public record Address(String hub, long stream) {}
+  public record Address(String multiplexer, long streamId) {}
 
-  static final Buffer NOTHING = Buffer.buffer(0);
+  static final Buffer NO_DATA = Buffer.buffer(0);
 
-  static Buffer reason(KintsugiException failure) {
+  static Buffer encodeFailure(KintsugiException failure) {
     return Buffer.buffer(JsonCodec.encode(FailureBody.of(failure)));
   }
 
@@ -73,28 +73,28 @@ public record StreamFrame(Kind kind, long stream, long number, Address from, Buf
 
     @Override
     public void encodeToWire(Buffer wire, StreamFrame frame) {
-      var hub = frame.from().hub().getBytes(UTF_8);
+      var multiplexer = frame.from().multiplexer().getBytes(UTF_8);
       wire.appendByte(frame.kind().code)
-          .appendLong(frame.stream())
+          .appendLong(frame.streamId())
           .appendLong(frame.number())
-          .appendLong(frame.from().stream())
-          .appendInt(hub.length)
-          .appendBytes(hub)
+          .appendLong(frame.from().streamId())
+          .appendInt(multiplexer.length)
+          .appendBytes(multiplexer)
           .appendInt(frame.data().length())
           .appendBuffer(frame.data());
     }
 
     @Override
     public StreamFrame decodeFromWire(int position, Buffer wire) {
-      var kind = Kind.of(wire.getByte(position));
-      long stream = wire.getLong(position + 1);
+      var kind = Kind.fromCode(wire.getByte(position));
+      long streamId = wire.getLong(position + 1);
       long number = wire.getLong(position + 9);
       long fromStream = wire.getLong(position + 17);
-      int hubEnd = position + 29 + wire.getInt(position + 25);
-      var hub = wire.getString(position + 29, hubEnd, UTF_8.name());
-      int start = hubEnd + Integer.BYTES;
-      var data = wire.slice(start, start + wire.getInt(hubEnd));
-      return new StreamFrame(kind, stream, number, new Address(hub, fromStream), data);
+      int addressEnd = position + 29 + wire.getInt(position + 25);
+      var multiplexer = wire.getString(position + 29, addressEnd, UTF_8.name());
+      int start = addressEnd + Integer.BYTES;
+      var data = wire.slice(start, start + wire.getInt(addressEnd));
+      return new StreamFrame(kind, streamId, number, new Address(multiplexer, fromStream), data);
     }
 
     @Override

@@ -29,11 +29,12 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
   /// @param pingMillis how long an endpoint may send nothing before it sends a ping
   /// @param peerTimeoutMillis how long a peer may send nothing before it is considered dead
   /// @param stallMillis how long a stream with a live peer may transfer no data. There is no
-  ///     minimum rate, because streams such as scan findings are inherently slow. Gateways may be
-  ///     stricter.
-  public record Limits(long tickMillis, long pingMillis, long silenceMillis, long stallMillis) {
-    public static final Limits USUAL =
-        new Limits(1_000, 3_000, 30_000, Duration.ofMinutes(10).toMillis());
+  ///   minimum rate, because streams such as scan findings are inherently slow. Gateways may be
+  ///   stricter.
+  public record Timeouts(
+      long tickMillis, long pingMillis, long peerTimeoutMillis, long stallMillis) {
+    public static final Timeouts DEFAULT =
+        new Timeouts(1_000, 3_000, 30_000, Duration.ofMinutes(10).toMillis());
   }
 
   private static final DeliveryOptions OPTIONS =
@@ -41,62 +42,63 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
           .setCodecName(StreamFrame.Codec.NAME)
           .setTracingPolicy(TracingPolicy.IGNORE);
 
-  private static final int REASONS_MAX = 1_024;
+  private static final int MAX_EARLY_FAILURES = 1_024;
 
-  private final EventBus events;
+  private final EventBus eventBus;
   private final ContextInternal context;
   private final String address;
-  private final Limits limits;
+  private final Timeouts timeouts;
   private final Future<Void> registered;
   private final Map<Long, StreamEndpoint> streams = new HashMap<>();
-  private final Map<Long, KintsugiException> reasons =
+  private final Map<Long, KintsugiException> earlyFailures =
       new LinkedHashMap<>() {
         @Override
         protected boolean removeEldestEntry(Map.Entry<Long, KintsugiException> eldest) {
-          return size() > REASONS_MAX;
+          return size() > MAX_EARLY_FAILURES;
         }
       };
-  private long lastStream;
-  private long tickedNanos = System.nanoTime();
+  private long lastStreamId;
+  private long lastTickNanos = System.nanoTime();
   private boolean closed;
 
   public StreamMultiplexer(Vertx vertx, String node) {
-    this(vertx, node, Limits.USUAL);
+    this(vertx, node, Timeouts.DEFAULT);
   }
 
-  public StreamMultiplexer(Vertx vertx, String node, Limits limits) {
-    this.limits = limits;
-    events = vertx.eventBus();
+  public StreamMultiplexer(Vertx vertx, String node, Timeouts timeouts) {
+    this.timeouts = timeouts;
+    eventBus = vertx.eventBus();
     context = ((ContextInternal) vertx.getOrCreateContext()).unwrap();
-    VertxMessageBus.installCodecs(events);
-    address = "blob." + node + "." + TraceContext.fresh();
+    VertxMessageBus.installCodecs(eventBus);
+    address = "blob." + node + "." + TraceContext.newId();
     registered =
-        events.<StreamFrame>consumer(address, message -> receive(message.body())).completion();
-    vertx.setPeriodic(limits.tickMillis(), _ -> tick());
+        eventBus.<StreamFrame>consumer(address, message -> receive(message.body())).completion();
+    vertx.setPeriodic(timeouts.tickMillis(), _ -> tick());
     context.closeFuture().add(this);
   }
 
   @Override
   public ByteStreamSink offer() {
-    return new BusStreamSink(this, ++lastStream);
+    return new BusStreamSink(this, ++lastStreamId);
   }
 
   @Override
   public ByteStreamSource accept(StreamOffer offer, int windowBytes) {
-    var source = new BusStreamSource(this, ++lastStream, windowBytes);
-    source.accept(new StreamFrame.Address(offer.hub(), offer.stream()));
+    var source = new BusStreamSource(this, ++lastStreamId, windowBytes);
+    source.accept(new StreamFrame.Address(offer.multiplexer(), offer.streamId()));
     return source;
   }
 
   @Override
-  public ByteStreamSource await(int windowBytes) {
-    return new BusStreamSource(this, ++lastStream, windowBytes);
+  public ByteStreamSource listen(int windowBytes) {
+    return new BusStreamSource(this, ++lastStreamId, windowBytes);
   }
 
   @Override
   public ByteStreamSink connect(StreamTicket ticket) {
-    var sink = new BusStreamSink(this, ++lastStream);
-    sink.connect(new StreamFrame.Address(ticket.hub(), ticket.stream()), ticket.windowBytes());
+    var sink = new BusStreamSink(this, ++lastStreamId);
+    sink.connect(
+        new StreamFrame.Address(ticket.multiplexer(), ticket.streamId()), ticket.windowBytes());
     return sink;
   }
 
@@ -109,12 +111,12 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     return address;
   }
 
-  Limits limits() {
-    return limits;
+  Timeouts timeouts() {
+    return timeouts;
   }
 
   /// Returns the current context, which must be this verticle's or a per-request duplicate of it.
-  ContextInternal here() {
+  ContextInternal requireContext() {
     var current = ContextInternal.current();
     if (current == null || !context.equals(current.unwrap()) || !current.isRunningOnContext()) {
       throw new IllegalStateException(
@@ -123,64 +125,68 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     return current;
   }
 
-  void add(StreamEndpoint end) {
-    streams.put(end.stream, end);
+  void add(StreamEndpoint endpoint) {
+    streams.put(endpoint.streamId, endpoint);
     if (closed) {
-      context.runOnContext(
-          _ -> end.finish(unavailable("The stream peer was shut down"), true));
+      context.runOnContext(_ -> endpoint.fail(unavailable("The stream peer was shut down"), true));
     }
   }
 
-  void remove(StreamEndpoint end) {
-    streams.remove(end.stream, end);
+  void remove(StreamEndpoint endpoint) {
+    streams.remove(endpoint.streamId, endpoint);
   }
 
   /// Stores the failure of a stream whose peer has not connected yet, to report it later.
-  void remember(long stream, KintsugiException reason) {
-    reasons.put(stream, reason);
+  void recordEarlyFailure(long streamId, KintsugiException reason) {
+    earlyFailures.put(streamId, reason);
   }
 
-  public int open() {
+  public int openStreamCount() {
     return streams.size();
   }
 
-  MessageProducer<StreamFrame> road(String hub) {
-    return events.sender(hub, OPTIONS);
+  MessageProducer<StreamFrame> producerFor(String multiplexer) {
+    return eventBus.sender(multiplexer, OPTIONS);
   }
 
   private void receive(StreamFrame frame) {
-    var end = streams.get(frame.stream());
-    if (end != null) {
-      end.receive(frame);
+    var endpoint = streams.get(frame.streamId());
+    if (endpoint != null) {
+      endpoint.receive(frame);
     } else {
-      turnAway(
+      reject(
           frame,
-          reasons.getOrDefault(frame.stream(), unavailable("The stream peer no longer exists")));
+          earlyFailures.getOrDefault(
+              frame.streamId(), unavailable("The stream peer no longer exists")));
     }
   }
 
   /// Fails the sender of an unexpected frame. Terminal frames get no reply, or two multiplexers
   /// would reject each other forever.
-  void turnAway(StreamFrame frame, KintsugiException reason) {
-    if (!frame.kind().isLast()) {
-      var from = new StreamFrame.Address(address, frame.stream());
+  void reject(StreamFrame frame, KintsugiException reason) {
+    if (!frame.kind().isTerminal()) {
+      var from = new StreamFrame.Address(address, frame.streamId());
       var response =
           new StreamFrame(
-              frame.kind().refusal(), frame.from().stream(), 0, from, StreamFrame.reason(reason));
-      events.send(frame.from().hub(), response, OPTIONS);
+              frame.kind().rejectionKind(),
+              frame.from().streamId(),
+              0,
+              from,
+              StreamFrame.encodeFailure(reason));
+      eventBus.send(frame.from().multiplexer(), response, OPTIONS);
     }
   }
 
   private void tick() {
     long now = System.nanoTime();
     // After a pause of this process, frames from live peers may still be waiting in the queue.
-    boolean stoodStill = now - tickedNanos > limits.silenceMillis() * 1_000_000 / 2;
-    tickedNanos = now;
-    for (var end : new ArrayList<>(streams.values())) {
-      if (stoodStill) {
-        end.heard(now);
+    boolean processWasPaused = now - lastTickNanos > timeouts.peerTimeoutMillis() * 1_000_000 / 2;
+    lastTickNanos = now;
+    for (var endpoint : new ArrayList<>(streams.values())) {
+      if (processWasPaused) {
+        endpoint.recordPeerAlive(now);
       }
-      end.tick(now);
+      endpoint.tick(now);
     }
   }
 
@@ -189,7 +195,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     context.runOnContext(_ -> {
       closed = true;
       new ArrayList<>(streams.values())
-          .forEach(end -> end.finish(unavailable("The stream peer was shut down"), true));
+          .forEach(endpoint -> endpoint.fail(unavailable("The stream peer was shut down"), true));
       completion.succeed();
     });
   }

@@ -4,4 +4,4 @@ package io.kintsugi.core.stream;
 /// [StreamTransport#accept].
 ///
 /// @param multiplexer the bus address of the sender's multiplexer
-public record StreamOffer(String hub, long stream) {}
+public record StreamOffer(String multiplexer, long streamId) {}

@@ -5,4 +5,4 @@ package io.kintsugi.core.stream;
 ///
 /// @param multiplexer the bus address of the receiver's multiplexer
 /// @param windowBytes the sender's initial credit
-public record StreamTicket(String hub, long stream, int windowBytes) {}
+public record StreamTicket(String multiplexer, long streamId, int windowBytes) {}

@@ -20,7 +20,7 @@ public interface StreamTransport {
   ByteStreamSource accept(StreamOffer offer, int windowBytes);
 
   /// The receiving end of a pull. It fails if no sender connects within the peer timeout.
-  ByteStreamSource await(int windowBytes);
+  ByteStreamSource listen(int windowBytes);
 
   /// The sending end of a pull.
   ByteStreamSink connect(StreamTicket ticket);

@@ -10,11 +10,11 @@ import java.nio.ByteBuffer;
 public final class ZeroCopyBuffers {
   private ZeroCopyBuffers() {}
 
-  public static Buffer of(byte[] array) {
-    return of(array, 0, array.length);
+  public static Buffer wrap(byte[] array) {
+    return wrap(array, 0, array.length);
   }
 
-  public static Buffer of(byte[] array, int offset, int length) {
+  public static Buffer wrap(byte[] array, int offset, int length) {
     return BufferInternal.buffer(Unpooled.wrappedBuffer(array, offset, length));
   }
 
@@ -24,14 +24,14 @@ public final class ZeroCopyBuffers {
   }
 
   /// Returns the backing array if the range covers it exactly, otherwise a copy of the range.
-  public static byte[] array(Buffer buffer, int from, int to) {
+  public static byte[] toArray(Buffer buffer, int from, int to) {
     var bytes = ((BufferInternal) buffer).getByteBuf();
-    boolean whole =
+    boolean coversBackingArray =
         from == 0
             && to == buffer.length()
             && bytes.hasArray()
             && bytes.arrayOffset() + bytes.readerIndex() == 0
             && bytes.array().length == to;
-    return whole ? bytes.array() : buffer.getBytes(from, to);
+    return coversBackingArray ? bytes.array() : buffer.getBytes(from, to);
   }
 }

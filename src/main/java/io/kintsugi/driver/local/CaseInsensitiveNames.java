@@ -19,73 +19,73 @@ final class CaseInsensitiveNames {
   private CaseInsensitiveNames() {}
 
   /// Throws [NoSuchFileException] if the name resolves only to a file with different case.
-  static void requireListed(Path root, String name) throws IOException {
-    if (other(root, name) != null) {
+  static void requireExactCase(Path root, String name) throws IOException {
+    if (findConflict(root, name) != null) {
       throw new NoSuchFileException(name);
     }
   }
 
   /// Fails with [DriverError.CaseConflict] if the name or an ancestor collides with an existing
   /// entry.
-  static void requireDistinct(Path root, String name) throws IOException, DriverException {
-    var there = name;
-    while (!there.isEmpty()
-        && !Files.exists(LocalFileNameCodec.find(root, there), NOFOLLOW_LINKS)) {
-      there = PathValidator.directory(there);
+  static void requireNoConflict(Path root, String name) throws IOException, DriverException {
+    var existing = name;
+    while (!existing.isEmpty()
+        && !Files.exists(LocalFileNameCodec.resolve(root, existing), NOFOLLOW_LINKS)) {
+      existing = PathValidator.parent(existing);
     }
-    var other = other(root, there);
-    if (other != null) {
-      throw new DriverException(new DriverError.Alike(name, other));
+    var conflict = findConflict(root, existing);
+    if (conflict != null) {
+      throw new DriverException(new DriverError.CaseConflict(name, conflict));
     }
   }
 
   /// Returns the stored spelling of the path if it differs from `name`, otherwise null.
-  private static @Nullable String other(Path root, String name) throws IOException {
-    if (!answersToAny(root, name)) {
+  private static @Nullable String findConflict(Path root, String name) throws IOException {
+    if (!existsWithSwappedCase(root, name)) {
       return null;
     }
-    var at = root;
-    var way = new ArrayList<String>();
+    var directory = root;
+    var segments = new ArrayList<String>();
     boolean same = true;
     for (var part : name.split("/", -1)) {
-      var listed = listed(at, part);
-      same &= listed.equals(part);
-      way.add(listed);
-      at = LocalFileNameCodec.find(at, part);
+      var storedName = findStoredName(directory, part);
+      same &= storedName.equals(part);
+      segments.add(storedName);
+      directory = LocalFileNameCodec.resolve(directory, part);
     }
-    return same ? null : String.join("/", way);
+    return same ? null : String.join("/", segments);
   }
 
   /// A cheap pre-check that is almost always false on case-sensitive file systems.
-  private static boolean answersToAny(Path root, String name) {
-    var swapped = swapped(name);
+  private static boolean existsWithSwappedCase(Path root, String name) {
+    var swapped = swapCase(name);
     return !swapped.equals(name)
-        && Files.exists(LocalFileNameCodec.find(root, swapped), NOFOLLOW_LINKS);
+        && Files.exists(LocalFileNameCodec.resolve(root, swapped), NOFOLLOW_LINKS);
   }
 
-  private static String swapped(String name) {
+  private static String swapCase(String name) {
     var swapped = new StringBuilder();
     name.codePoints()
-        .map(point ->
-            Character.isLowerCase(point)
-                ? Character.toUpperCase(point)
-                : Character.toLowerCase(point))
+        .map(codePoint ->
+            Character.isLowerCase(codePoint)
+                ? Character.toUpperCase(codePoint)
+                : Character.toLowerCase(codePoint))
         .forEach(swapped::appendCodePoint);
     return swapped.toString();
   }
 
   /// Returns the spelling in the directory listing, preferring an exact match; `name` if none
   /// matches.
-  private static String listed(Path directory, String name) throws IOException {
+  private static String findStoredName(Path directory, String name) throws IOException {
     var found = name;
     try (var entries = Files.newDirectoryStream(directory)) {
       for (var entry : entries) {
-        var listed = LocalFileNameCodec.of(entry);
-        if (listed.equals(name)) {
+        var storedName = LocalFileNameCodec.fileName(entry);
+        if (storedName.equals(name)) {
           return name;
         }
-        if (listed.equalsIgnoreCase(name)) {
-          found = listed;
+        if (storedName.equalsIgnoreCase(name)) {
+          found = storedName;
         }
       }
     } catch (DirectoryIteratorException e) {

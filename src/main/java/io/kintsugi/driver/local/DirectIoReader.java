@@ -19,22 +19,21 @@ import org.jspecify.annotations.Nullable;
 /// Reads a file with `O_DIRECT`, so that checks see what is on disk and do not evict other data
 /// from the page cache.
 record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
-    implements StorageDriver.Reading {
+    implements StorageDriver.ReadHandle {
   /// Alignment of offsets, lengths and addresses. Valid for any block size that divides it.
   static final int ALIGNMENT = 1 << 12;
 
   /// Null if this JDK lacks the optional module that defines the option.
-  private static final @Nullable OpenOption PAST_CACHE = find();
+  private static final @Nullable OpenOption DIRECT = findDirectOption();
 
   /// Returns null if direct I/O is not supported.
   static @Nullable DirectIoReader open(String name, Path path, OpenFileRegistry files)
       throws IOException, DriverException {
-    if (PAST_CACHE == null) {
+    if (DIRECT == null) {
       return null;
     }
     try {
-      return new DirectIoReader(
-          name, files.add(name, FileChannel.open(path, READ, PAST_CACHE)), files);
+      return new DirectIoReader(name, files.add(name, FileChannel.open(path, READ, DIRECT)), files);
     } catch (NoSuchFileException e) {
       throw e;
     } catch (IOException e) {
@@ -43,7 +42,7 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
     }
   }
 
-  private static @Nullable OpenOption find() {
+  private static @Nullable OpenOption findDirectOption() {
     try {
       for (var option : Class.forName("com.sun.nio.file.ExtendedOpenOption").getEnumConstants()) {
         if (option.toString().equals("DIRECT")) {
@@ -58,11 +57,11 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
 
   @Override
   public long sizeBytes() throws DriverException {
-    return ErrnoMapper.attempt(name, channel::size);
+    return ErrnoMapper.callIo(name, channel::size);
   }
 
   @Override
-  public boolean favoursLargePieces() {
+  public boolean prefersLargeReads() {
     return true;
   }
 
@@ -73,67 +72,70 @@ record DirectIoReader(String name, FileChannel channel, OpenFileRegistry files)
 
   @Override
   public long read(List<ByteBuffer> targets, long position) throws DriverException {
-    long wanted = targets.stream().mapToLong(ByteBuffer::remaining).sum();
-    return ErrnoMapper.attempt(
+    long requestedBytes = targets.stream().mapToLong(ByteBuffer::remaining).sum();
+    return ErrnoMapper.callIo(
         name,
         () -> {
-          var filling = new ArrayDeque<>(targets);
-          var buffer = HugePagePool.take();
+          var pending = new ArrayDeque<>(targets);
+          var buffer = HugePagePool.acquire();
           try {
             long read = 0;
-            while (read < wanted) {
-              var some = readSome(buffer, wanted - read, position + read);
-              if (!some.hasRemaining()) {
+            while (read < requestedBytes) {
+              var chunk = readAligned(buffer, requestedBytes - read, position + read);
+              if (!chunk.hasRemaining()) {
                 break;
               }
-              read += some.remaining();
-              spread(some, filling);
+              read += chunk.remaining();
+              scatter(chunk, pending);
             }
             return read;
           } finally {
-            HugePagePool.giveBack(buffer);
+            HugePagePool.release(buffer);
           }
         });
   }
 
   @Override
-  public StorageDriver.@Nullable Lent lend(long position, int lengthBytes) throws DriverException {
-    var page = position % ALIGNMENT + lengthBytes <= HugePages.BYTES ? HugePagePool.lend() : null;
+  public StorageDriver.@Nullable BorrowedBuffer readPooled(long position, int lengthBytes)
+      throws DriverException {
+    var page =
+        position % ALIGNMENT + lengthBytes <= HugePages.BYTES ? HugePagePool.tryLease() : null;
     if (page == null) {
       return null;
     }
-    StorageDriver.Lent lent = null;
+    StorageDriver.BorrowedBuffer lease = null;
     try {
-      var bytes = ErrnoMapper.attempt(name, () -> readSome(page.bytes(), lengthBytes, position));
+      var bytes = ErrnoMapper.callIo(name, () -> readAligned(page.bytes(), lengthBytes, position));
       // A read can also stop short at a bad sector. The fallback read then reports the error.
       if (bytes.remaining() == lengthBytes || position + bytes.remaining() >= sizeBytes()) {
-        lent = new StorageDriver.Lent(bytes, page.giveBack());
+        lease = new StorageDriver.BorrowedBuffer(bytes, page.release());
       }
-      return lent;
+      return lease;
     } finally {
-      if (lent == null) {
-        page.giveBack().run();
+      if (lease == null) {
+        page.release().run();
       }
     }
   }
 
   /// Performs one read. Returns an empty buffer at the end of the file.
-  private ByteBuffer readSome(ByteBuffer buffer, long wanted, long position) throws IOException {
+  private ByteBuffer readAligned(ByteBuffer buffer, long requestedBytes, long position)
+      throws IOException {
     int skip = (int) (position % ALIGNMENT);
-    long whole = Math.ceilDiv(skip + wanted, ALIGNMENT) * ALIGNMENT;
-    buffer.clear().limit((int) Math.min(buffer.capacity(), whole));
+    long alignedBytes = Math.ceilDiv(skip + requestedBytes, ALIGNMENT) * ALIGNMENT;
+    buffer.clear().limit((int) Math.min(buffer.capacity(), alignedBytes));
     int read = channel.read(buffer, position - skip);
-    return buffer.position(0).slice(skip, (int) Math.clamp(read - (long) skip, 0, wanted));
+    return buffer.position(0).slice(skip, (int) Math.clamp(read - (long) skip, 0, requestedBytes));
   }
 
-  private static void spread(ByteBuffer some, ArrayDeque<ByteBuffer> filling) {
-    while (some.hasRemaining()) {
-      var target = filling.element();
-      int length = Math.min(some.remaining(), target.remaining());
-      target.put(some.slice(some.position(), length));
-      some.position(some.position() + length);
+  private static void scatter(ByteBuffer chunk, ArrayDeque<ByteBuffer> pending) {
+    while (chunk.hasRemaining()) {
+      var target = pending.element();
+      int length = Math.min(chunk.remaining(), target.remaining());
+      target.put(chunk.slice(chunk.position(), length));
+      chunk.position(chunk.position() + length);
       if (!target.hasRemaining()) {
-        filling.remove();
+        pending.remove();
       }
     }
   }

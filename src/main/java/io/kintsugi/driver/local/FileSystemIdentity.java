@@ -14,21 +14,21 @@ import java.util.Optional;
 final class FileSystemIdentity {
   private static final Path BY_UUID = Path.of("/dev/disk/by-uuid");
 
-  private final Map<String, Object> told;
-  private final long fileSystem;
+  private final Map<String, Object> attributes;
+  private final long fileSystemId;
 
-  private FileSystemIdentity(Map<String, Object> told, long fileSystem) {
-    this.told = told;
-    this.fileSystem = fileSystem;
+  private FileSystemIdentity(Map<String, Object> attributes, long fileSystemId) {
+    this.attributes = attributes;
+    this.fileSystemId = fileSystemId;
   }
 
   static FileSystemIdentity of(Path directory, StatVfs statVfs)
       throws IOException, DriverException {
-    var told = Files.readAttributes(directory, "unix:dev,ino,fileKey,isDirectory");
-    if (!Boolean.TRUE.equals(told.get("isDirectory"))) {
+    var attributes = Files.readAttributes(directory, "unix:dev,ino,fileKey,isDirectory");
+    if (!Boolean.TRUE.equals(attributes.get("isDirectory"))) {
       throw new DriverException(new DriverError.Io("", "not a directory"));
     }
-    return new FileSystemIdentity(told, statVfs.fileSystem(directory));
+    return new FileSystemIdentity(attributes, statVfs.fileSystemId(directory));
   }
 
   String key() throws IOException {
@@ -36,40 +36,42 @@ final class FileSystemIdentity {
   }
 
   /// @param fallback the key to use if the file system has no stable id
-  String key(Optional<String> otherwise) throws IOException {
-    long device = told.get("dev") instanceof Long number ? number : 0;
-    return name(fileSystem, device, BY_UUID)
-        .map(name -> "fs=" + name + ",ino=" + told.get("ino"))
-        .or(() -> otherwise)
+  String key(Optional<String> fallback) throws IOException {
+    long device = attributes.get("dev") instanceof Long number ? number : 0;
+    return stableId(fileSystemId, device, BY_UUID)
+        .map(name -> "fs=" + name + ",ino=" + attributes.get("ino"))
+        .or(() -> fallback)
         .orElse(deviceKey());
   }
 
   String inode() {
-    return String.valueOf(told.get("ino"));
+    return String.valueOf(attributes.get("ino"));
   }
 
   /// Returns a key based only on device number and inode.
   String deviceKey() {
-    return String.valueOf(told.get("fileKey"));
+    return String.valueOf(attributes.get("fileKey"));
   }
 
   /// Returns an id that survives reboots, if the file system has one.
   ///
   /// @param fileSystemId `f_fsid`; some file systems, such as XFS and FAT, report the device number
-  ///     here
+  ///   here
   /// @param byUuid a directory of symlinks from file system UUIDs to devices
-  static Optional<String> name(long number, long device, Path byUuid) throws IOException {
-    if (number == 0 || number == StatVfs.UNKNOWN) {
+  static Optional<String> stableId(long fileSystemId, long device, Path byUuid) throws IOException {
+    if (fileSystemId == 0 || fileSystemId == StatVfs.UNKNOWN) {
       return Optional.empty();
     }
-    return number == device ? uuid(device, byUuid) : Optional.of(Long.toHexString(number));
+    return fileSystemId == device
+        ? findUuid(device, byUuid)
+        : Optional.of(Long.toHexString(fileSystemId));
   }
 
-  private static Optional<String> uuid(long device, Path byUuid) throws IOException {
-    try (var links = Files.newDirectoryStream(byUuid)) {
-      for (var link : links) {
-        if (leadsTo(link, device)) {
-          return Optional.of(String.valueOf(link.getFileName()));
+  private static Optional<String> findUuid(long device, Path byUuid) throws IOException {
+    try (var symlinks = Files.newDirectoryStream(byUuid)) {
+      for (var symlink : symlinks) {
+        if (pointsTo(symlink, device)) {
+          return Optional.of(String.valueOf(symlink.getFileName()));
         }
       }
       return Optional.empty();
@@ -78,9 +80,9 @@ final class FileSystemIdentity {
     }
   }
 
-  private static boolean leadsTo(Path link, long device) throws IOException {
+  private static boolean pointsTo(Path symlink, long device) throws IOException {
     try {
-      return Files.getAttribute(link, "unix:rdev") instanceof Long number && number == device;
+      return Files.getAttribute(symlink, "unix:rdev") instanceof Long number && number == device;
     } catch (NoSuchFileException _) {
       // The device was just removed.
       return false;

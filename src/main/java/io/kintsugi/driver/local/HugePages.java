@@ -17,11 +17,11 @@ import org.jspecify.annotations.Nullable;
 final class HugePages {
   static final int BYTES = 2 << 20;
 
-  private static final int FORGET = 4;
+  private static final int MADV_DONTNEED = 4;
 
-  private static final int HUGE = 14;
+  private static final int MADV_HUGEPAGE = 14;
 
-  private static final @Nullable MethodHandle MADVISE = find();
+  private static final @Nullable MethodHandle MADVISE = findMadvise();
 
   private HugePages() {}
 
@@ -29,8 +29,8 @@ final class HugePages {
   static ByteBuffer allocate() {
     var memory = Arena.ofAuto().allocate(BYTES, BYTES);
     // Zeroing already mapped small pages. Drop them so that the next access maps a huge one.
-    advise(memory, HUGE);
-    advise(memory, FORGET);
+    advise(memory, MADV_HUGEPAGE);
+    advise(memory, MADV_DONTNEED);
     return memory.asByteBuffer();
   }
 
@@ -46,9 +46,9 @@ final class HugePages {
 
   // The native call is safe only because the descriptor matches the Linux signature.
   @SuppressWarnings("restricted")
-  private static @Nullable MethodHandle find() {
-    boolean known = System.getProperty("os.name").equals("Linux") && ADDRESS.byteSize() == 8;
-    if (!known) {
+  private static @Nullable MethodHandle findMadvise() {
+    boolean supported = System.getProperty("os.name").equals("Linux") && ADDRESS.byteSize() == 8;
+    if (!supported) {
       return null;
     }
     var linker = Linker.nativeLinker();

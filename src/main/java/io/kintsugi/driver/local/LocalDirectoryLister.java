@@ -25,83 +25,83 @@ import org.jspecify.annotations.Nullable;
 final class LocalDirectoryLister {
   private LocalDirectoryLister() {}
 
-  static Page page(String directory, Path path, String after, int limit, boolean tags)
+  static Page listPage(String directory, Path path, String after, int limit, boolean includeTags)
       throws IOException, DriverException {
     var listing = new ListingPageBuilder<Path>(after, limit, LocalDirectoryLister::isDirectory);
     try (var names = Files.newDirectoryStream(path)) {
       for (var name : names) {
-        listing.add(name, LocalFileNameCodec.of(name));
+        listing.add(name, LocalFileNameCodec.fileName(name));
       }
     } catch (DirectoryIteratorException e) {
       throw e.getCause();
     }
-    return listing.page(name ->
-        ErrnoMapper.<@Nullable Entry>attempt(
-            directory, () -> present(name, () -> entry(name, false, tags))));
+    return listing.build(name ->
+        ErrnoMapper.<@Nullable Entry>callIo(
+            directory, () -> readIfPresent(name, () -> readEntry(name, false, includeTags))));
   }
 
   private static boolean isDirectory(Path path) {
     return Files.isDirectory(path, NOFOLLOW_LINKS);
   }
 
-  interface Look {
-    Entry take() throws IOException;
+  interface EntryReader {
+    Entry read() throws IOException;
   }
 
   /// Returns null if the entry was concurrently deleted. An unreadable entry is marked as such, so
   /// it does not fail the listing.
-  static @Nullable Entry present(Path path, Look look) throws IOException {
-    var name = LocalFileNameCodec.of(path);
+  static @Nullable Entry readIfPresent(Path path, EntryReader reader) throws IOException {
+    var name = LocalFileNameCodec.fileName(path);
     try {
-      return look.take();
+      return reader.read();
     } catch (NoSuchFileException e) {
       return null;
     } catch (IOException e) {
-      if (DirectoryWalker.isOfOne(ErrnoMapper.exception(name, e).fault())) {
-        return new Entry(name, Kind.UNTOLD, 0, Instant.EPOCH, null);
+      if (DirectoryWalker.isPathSpecific(ErrnoMapper.toException(name, e).error())) {
+        return new Entry(name, Kind.UNREADABLE, 0, Instant.EPOCH, null);
       }
       throw e;
     }
   }
 
-  static Entry entry(Path path, boolean root, boolean tags) throws IOException {
-    var name = root ? "" : LocalFileNameCodec.of(path);
-    if (!tags) {
-      var told = Files.readAttributes(path, BasicFileAttributes.class, NOFOLLOW_LINKS);
-      var kind = kind(told.isRegularFile(), told.isDirectory());
+  static Entry readEntry(Path path, boolean isRoot, boolean includeTags) throws IOException {
+    var name = isRoot ? "" : LocalFileNameCodec.fileName(path);
+    if (!includeTags) {
+      var attributes = Files.readAttributes(path, BasicFileAttributes.class, NOFOLLOW_LINKS);
+      var kind = kind(attributes.isRegularFile(), attributes.isDirectory());
       return new Entry(
           name,
           kind,
-          kind == Kind.FILE ? told.size() : 0,
-          told.lastModifiedTime().toInstant(),
+          kind == Kind.FILE ? attributes.size() : 0,
+          attributes.lastModifiedTime().toInstant(),
           null);
     }
-    var told =
+    var attributes =
         Files.readAttributes(
             path, "unix:isRegularFile,isDirectory,size,lastModifiedTime,ctime,ino", NOFOLLOW_LINKS);
-    var kind = kind(is(told, "isRegularFile"), is(told, "isDirectory"));
+    var kind = kind(isTrue(attributes, "isRegularFile"), isTrue(attributes, "isDirectory"));
     return new Entry(
         name,
         kind,
-        kind == Kind.FILE && told.get("size") instanceof Long size ? size : 0,
-        time(told, "lastModifiedTime").toInstant(),
-        kind == Kind.FILE ? tag(told) : null);
+        kind == Kind.FILE && attributes.get("size") instanceof Long size ? size : 0,
+        time(attributes, "lastModifiedTime").toInstant(),
+        kind == Kind.FILE ? tag(attributes) : null);
   }
 
-  private static boolean is(Map<String, Object> told, String what) {
-    return Boolean.TRUE.equals(told.get(what));
+  private static boolean isTrue(Map<String, Object> attributes, String attribute) {
+    return Boolean.TRUE.equals(attributes.get(attribute));
   }
 
   private static Kind kind(boolean file, boolean directory) {
-    return file ? Kind.FILE : directory ? Kind.FOLDER : Kind.OTHER;
+    return file ? Kind.FILE : directory ? Kind.DIRECTORY : Kind.OTHER;
   }
 
   /// Uses ctime, which cannot be set by applications and so reflects every write.
-  private static String tag(Map<String, Object> told) {
-    return told.get("ino") + "-" + time(told, "ctime").to(TimeUnit.NANOSECONDS);
+  private static String tag(Map<String, Object> attributes) {
+    return attributes.get("ino") + "-" + time(attributes, "ctime").to(TimeUnit.NANOSECONDS);
   }
 
-  private static FileTime time(Map<String, Object> told, String what) {
-    return told.get(what) instanceof FileTime time ? time : FileTime.fromMillis(0);
+  private static FileTime time(Map<String, Object> attributes, String attribute) {
+    return attributes.get(attribute) instanceof FileTime time ? time : FileTime.fromMillis(0);
   }
 }

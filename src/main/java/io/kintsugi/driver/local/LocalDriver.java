@@ -1,7 +1,7 @@
 package io.kintsugi.driver.local;
 
-import static io.kintsugi.driver.support.ErrnoMapper.attempt;
-import static io.kintsugi.driver.support.ErrnoMapper.perform;
+import static io.kintsugi.driver.support.ErrnoMapper.callIo;
+import static io.kintsugi.driver.support.ErrnoMapper.runIo;
 import static java.nio.file.LinkOption.NOFOLLOW_LINKS;
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardOpenOption.CREATE_NEW;
@@ -47,33 +47,35 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   /// Hook that runs before every path access.
-  void requirePresent(String name) throws DriverException {}
+  void requireMounted(String name) throws DriverException {}
 
   @Override
   public Identity identity() throws DriverException {
-    return attempt("", () -> new Identity(key(FileSystemIdentity.of(resolve(""), statVfs))));
+    return callIo("", () -> new Identity(identityKey(FileSystemIdentity.of(resolve(""), statVfs))));
   }
 
-  String key(FileSystemIdentity found) throws IOException {
-    return found.key();
+  String identityKey(FileSystemIdentity identity) throws IOException {
+    return identity.key();
   }
 
   @Override
-  public boolean wasToldAs(String key) throws DriverException {
-    return attempt("", () -> FileSystemIdentity.of(resolve(""), statVfs).deviceKey().equals(key));
+  public boolean matchesLegacyIdentity(String key) throws DriverException {
+    return callIo("", () -> FileSystemIdentity.of(resolve(""), statVfs).deviceKey().equals(key));
   }
 
   @Override
   public void createRoot() throws DriverException {
-    perform(
+    runIo(
         "",
         () -> {
-          var made = new ArrayList<Path>();
-          for (var at = resolve(""); at != null && Files.notExists(at); at = at.getParent()) {
-            made.add(at);
+          var created = new ArrayList<Path>();
+          for (var ancestor = resolve("");
+              ancestor != null && Files.notExists(ancestor);
+              ancestor = ancestor.getParent()) {
+            created.add(ancestor);
           }
           Files.createDirectories(root);
-          for (var directory : made) {
+          for (var directory : created) {
             force(directory.getParent());
           }
         });
@@ -81,13 +83,13 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public List<String> list(String directory) throws DriverException {
-    return attempt(
+    return callIo(
         directory,
         () -> {
           var names = new ArrayList<String>();
           try (var entries = Files.newDirectoryStream(resolve(directory))) {
             for (var entry : entries) {
-              names.add(LocalFileNameCodec.of(entry));
+              names.add(LocalFileNameCodec.fileName(entry));
             }
           } catch (DirectoryIteratorException e) {
             throw e.getCause();
@@ -98,35 +100,37 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public Entry stat(String name) throws DriverException {
-    return attempt(
+    return callIo(
         name,
         () -> {
-          var entry = LocalDirectoryLister.entry(resolve(name), name.isEmpty(), tellsTags());
-          CaseInsensitiveNames.requireListed(root, name);
+          var entry = LocalDirectoryLister.readEntry(resolve(name), name.isEmpty(), supportsTags());
+          CaseInsensitiveNames.requireExactCase(root, name);
           return entry;
         });
   }
 
   @Override
   public Page list(String directory, String after, int limit) throws DriverException {
-    return attempt(
+    return callIo(
         directory,
-        () -> LocalDirectoryLister.page(directory, resolve(directory), after, limit, tellsTags()));
+        () ->
+            LocalDirectoryLister.listPage(
+                directory, resolve(directory), after, limit, supportsTags()));
   }
 
   /// Returns whether inode number and ctime reliably indicate changes.
-  boolean tellsTags() {
+  boolean supportsTags() {
     return true;
   }
 
   @Override
   public void createDirectory(String directory) throws DriverException {
-    perform(directory, () -> createDirectory(resolve(directory)));
+    runIo(directory, () -> createDirectory(resolve(directory)));
   }
 
   @Override
   public void removeDirectory(String directory) throws DriverException {
-    perform(directory, () -> Files.delete(resolve(directory)));
+    runIo(directory, () -> Files.delete(resolve(directory)));
   }
 
   private static void createDirectory(Path directory) throws IOException {
@@ -140,41 +144,41 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
-  public Writing createNew(String name, long sizeBytes) throws DriverException {
-    return new LocalFile.Sequential(name, createFile(name), files);
+  public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
+    return new LocalFile.SequentialWriter(name, createFile(name), files);
   }
 
   @Override
-  public Publishing createReplacing(String name, long sizeBytes) throws DriverException {
+  public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
     var target = resolve(name);
-    perform(name, () -> CaseInsensitiveNames.requireDistinct(root, name));
-    var passing = TempFileNames.beside(name);
-    var file = createFile(passing);
-    LocalFilePermissions.take(target, resolve(passing));
-    return new LocalFile.Replacing(name, file, files, resolve(passing), target);
+    runIo(name, () -> CaseInsensitiveNames.requireNoConflict(root, name));
+    var tempName = TempFileNames.newSibling(name);
+    var file = createFile(tempName);
+    LocalFilePermissions.copy(target, resolve(tempName));
+    return new LocalFile.AtomicWriter(name, file, files, resolve(tempName), target);
   }
 
   @Override
-  public Copying copying() throws DriverException {
-    return LocalFileAssembler.COPYING;
+  public RangeCopySupport rangeCopySupport() throws DriverException {
+    return LocalFileAssembler.RANGE_COPY;
   }
 
   @Override
-  public Assembling createAssembling(String name, @Nullable String base, long sizeBytes)
+  public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
-    perform(name, () -> CaseInsensitiveNames.requireDistinct(root, name));
-    var old = base == null ? null : openChannel(base);
+    runIo(name, () -> CaseInsensitiveNames.requireNoConflict(root, name));
+    var baseChannel = base == null ? null : openChannel(base);
     try {
-      var passing = TempFileNames.beside(name);
-      var paths = new LocalFileAssembler.Beside(resolve(passing), resolve(name));
-      var file = createFile(passing);
-      if (!LocalFilePermissions.take(paths.target(), paths.passing()) && base != null) {
-        LocalFilePermissions.take(resolve(base), paths.passing());
+      var tempName = TempFileNames.newSibling(name);
+      var paths = new LocalFileAssembler.StagingPaths(resolve(tempName), resolve(name));
+      var file = createFile(tempName);
+      if (!LocalFilePermissions.copy(paths.target(), paths.tempPath()) && base != null) {
+        LocalFilePermissions.copy(resolve(base), paths.tempPath());
       }
-      return new LocalFileAssembler(this, name, paths, file, old, files);
+      return new LocalFileAssembler(this, name, paths, file, baseChannel, files);
     } catch (DriverException e) {
-      if (old != null) {
-        files.close(name, old);
+      if (baseChannel != null) {
+        files.close(name, baseChannel);
       }
       throw e;
     }
@@ -182,12 +186,12 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   /// Local file systems use the kernel's coarse clock, which advances once per tick.
   @Override
-  public Duration timeGrain() {
+  public Duration timestampGranularity() {
     return Duration.ofMillis(50);
   }
 
   private FileChannel openChannel(String name) throws DriverException {
-    return attempt(name, () -> files.add(name, FileChannel.open(resolve(name), READ)));
+    return callIo(name, () -> files.add(name, FileChannel.open(resolve(name), READ)));
   }
 
   @Override
@@ -196,12 +200,12 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
-  public Appending createAppending(String name) throws DriverException {
-    return new LocalFile.Random(name, createFile(name), files);
+  public AppendHandle createAppending(String name) throws DriverException {
+    return new LocalFile.PositionalWriter(name, createFile(name), files);
   }
 
   private FileChannel createFile(String name) throws DriverException {
-    return attempt(
+    return callIo(
         name,
         () -> {
           var path = resolve(name);
@@ -219,8 +223,8 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
-  public Reading openRead(String name) throws DriverException {
-    return attempt(
+  public ReadHandle openRead(String name) throws DriverException {
+    return callIo(
         name,
         () ->
             new LocalFile.Reader(
@@ -228,35 +232,35 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
-  public Reading openUncached(String name) throws DriverException {
+  public ReadHandle openUncached(String name) throws DriverException {
     var path = resolve(name);
     DirectIoReader direct = null;
-    if (readsPastCache()) {
+    if (supportsDirectIo()) {
       direct =
-          ErrnoMapper.<@Nullable DirectIoReader>attempt(
+          ErrnoMapper.<@Nullable DirectIoReader>callIo(
               name, () -> DirectIoReader.open(name, path, files));
     }
     return direct != null ? direct : openRead(name);
   }
 
-  private boolean readsPastCache() {
+  private boolean supportsDirectIo() {
     long blockBytes = statVfs.blockBytes(root);
     return blockBytes > 0 && DirectIoReader.ALIGNMENT % blockBytes == 0;
   }
 
   @Override
   public long sizeOf(String name) throws DriverException {
-    return attempt(name, () -> Files.size(resolve(name)));
+    return callIo(name, () -> Files.size(resolve(name)));
   }
 
   @Override
   public void flushFile(String name) throws DriverException {
-    perform(name, () -> force(resolve(name)));
+    runIo(name, () -> force(resolve(name)));
   }
 
   @Override
   public void flushDirectory(String directory) throws DriverException {
-    perform(directory, () -> force(resolve(directory)));
+    runIo(directory, () -> force(resolve(directory)));
   }
 
   @Override
@@ -282,10 +286,10 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public void rewriteSmall(String name, byte[] content) throws DriverException {
     try (var file =
-        attempt(
+        callIo(
             name,
             () ->
-                new LocalFile.Sequential(
+                new LocalFile.SequentialWriter(
                     name,
                     files.add(name, FileChannel.open(resolve(name), WRITE, TRUNCATE_EXISTING)),
                     files))) {
@@ -297,12 +301,12 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public void remove(String name) throws DriverException {
-    perform(name, () -> Files.deleteIfExists(resolve(name)));
+    runIo(name, () -> Files.deleteIfExists(resolve(name)));
   }
 
   @Override
   public void move(String from, String to) throws DriverException {
-    perform(
+    runIo(
         from,
         () -> {
           var target = resolve(to);
@@ -325,7 +329,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public Space space() throws DriverException {
-    return attempt(
+    return callIo(
         "",
         () -> {
           // Avoids FileStore, which needs a mount table that a chroot may lack.
@@ -337,7 +341,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public boolean isWritable(String directory) throws DriverException {
-    return attempt(directory, () -> Files.isWritable(resolve(directory)));
+    return callIo(directory, () -> Files.isWritable(resolve(directory)));
   }
 
   @Override
@@ -346,12 +350,12 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
-  public @Nullable Watching watch(String directory, Consumer<Change> listener)
+  public @Nullable WatchHandle watch(String directory, Consumer<Change> listener)
       throws DriverException {
     var path = resolve(directory);
-    return attempt(
+    return callIo(
         directory,
-        () -> files.add(directory, LocalDirectoryWatcher.begin(path, directory, listener, files)));
+        () -> files.add(directory, LocalDirectoryWatcher.start(path, directory, listener, files)));
   }
 
   @Override
@@ -361,13 +365,13 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   private Path resolve(String name) throws DriverException {
     files.requireOpen(name);
-    PathValidator.require(name);
-    requirePresent(name);
+    PathValidator.validate(name);
+    requireMounted(name);
     try {
-      return name.isEmpty() ? root : LocalFileNameCodec.find(root, name);
+      return name.isEmpty() ? root : LocalFileNameCodec.resolve(root, name);
     } catch (InvalidPathException e) {
       throw new DriverException(
-          new DriverError.Unsayable(name, "the file system cannot represent it"), e);
+          new DriverError.InvalidName(name, "the file system cannot represent it"), e);
     }
   }
 

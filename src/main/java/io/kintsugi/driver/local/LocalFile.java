@@ -1,7 +1,7 @@
 package io.kintsugi.driver.local;
 
-import static io.kintsugi.driver.support.ErrnoMapper.attempt;
-import static io.kintsugi.driver.support.ErrnoMapper.perform;
+import static io.kintsugi.driver.support.ErrnoMapper.callIo;
+import static io.kintsugi.driver.support.ErrnoMapper.runIo;
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 
@@ -21,7 +21,7 @@ final class LocalFile {
 
   private static void write(String name, FileChannel channel, ByteBuffer bytes)
       throws DriverException {
-    perform(
+    runIo(
         name,
         () -> {
           while (bytes.hasRemaining()) {
@@ -30,8 +30,8 @@ final class LocalFile {
         });
   }
 
-  record Sequential(String name, FileChannel channel, OpenFileRegistry files)
-      implements StorageDriver.Writing {
+  record SequentialWriter(String name, FileChannel channel, OpenFileRegistry files)
+      implements StorageDriver.WriteHandle {
     @Override
     public void write(ByteBuffer bytes) throws DriverException {
       LocalFile.write(name, channel, bytes);
@@ -44,7 +44,7 @@ final class LocalFile {
 
     @Override
     public void flush() throws DriverException {
-      perform(name, () -> channel.force(true));
+      runIo(name, () -> channel.force(true));
     }
 
     @Override
@@ -54,19 +54,20 @@ final class LocalFile {
   }
 
   /// Writes a temporary file and renames it over the target.
-  static final class Replacing implements StorageDriver.Publishing {
+  static final class AtomicWriter implements StorageDriver.ReplaceHandle {
     private final String name;
     private final FileChannel channel;
     private final OpenFileRegistry files;
-    private final Path passing;
+    private final Path tempPath;
     private final Path target;
     private boolean published;
 
-    Replacing(String name, FileChannel channel, OpenFileRegistry files, Path passing, Path target) {
+    AtomicWriter(
+        String name, FileChannel channel, OpenFileRegistry files, Path tempPath, Path target) {
       this.name = name;
       this.channel = channel;
       this.files = files;
-      this.passing = passing;
+      this.tempPath = tempPath;
       this.target = target;
     }
 
@@ -82,18 +83,18 @@ final class LocalFile {
 
     @Override
     public void flush() throws DriverException {
-      perform(name, () -> channel.force(true));
+      runIo(name, () -> channel.force(true));
     }
 
     @Override
-    public void date(Instant modified) throws DriverException {
-      perform(name, () -> Files.setLastModifiedTime(passing, FileTime.from(modified)));
+    public void setModifiedTime(Instant modified) throws DriverException {
+      runIo(name, () -> Files.setLastModifiedTime(tempPath, FileTime.from(modified)));
     }
 
     @Override
     public void publish() throws DriverException {
       flush();
-      perform(name, () -> Files.move(passing, target, ATOMIC_MOVE, REPLACE_EXISTING));
+      runIo(name, () -> Files.move(tempPath, target, ATOMIC_MOVE, REPLACE_EXISTING));
       published = true;
     }
 
@@ -103,22 +104,22 @@ final class LocalFile {
         files.close(name, channel);
       } finally {
         if (!published) {
-          perform(name, () -> Files.deleteIfExists(passing));
+          runIo(name, () -> Files.deleteIfExists(tempPath));
         }
       }
     }
   }
 
-  record Random(String name, FileChannel channel, OpenFileRegistry files)
-      implements StorageDriver.Appending {
+  record PositionalWriter(String name, FileChannel channel, OpenFileRegistry files)
+      implements StorageDriver.AppendHandle {
     @Override
     public void write(ByteBuffer bytes, long position) throws DriverException {
-      perform(
+      runIo(
           name,
           () -> {
-            long at = position;
+            long pos = position;
             while (bytes.hasRemaining()) {
-              at += channel.write(bytes, at);
+              pos += channel.write(bytes, pos);
             }
           });
     }
@@ -126,7 +127,7 @@ final class LocalFile {
     /// Uses fdatasync, which persists the length but not the timestamps.
     @Override
     public void flush() throws DriverException {
-      perform(name, () -> channel.force(false));
+      runIo(name, () -> channel.force(false));
     }
 
     @Override
@@ -136,15 +137,15 @@ final class LocalFile {
   }
 
   record Reader(String name, FileChannel channel, OpenFileRegistry files)
-      implements StorageDriver.Reading {
+      implements StorageDriver.ReadHandle {
     @Override
     public long sizeBytes() throws DriverException {
-      return attempt(name, channel::size);
+      return callIo(name, channel::size);
     }
 
     @Override
     public int read(ByteBuffer target, long position) throws DriverException {
-      return attempt(
+      return callIo(
           name,
           () -> {
             int start = target.position();

@@ -1,7 +1,7 @@
 package io.kintsugi.driver.local;
 
-import static io.kintsugi.driver.support.ErrnoMapper.attempt;
-import static io.kintsugi.driver.support.ErrnoMapper.perform;
+import static io.kintsugi.driver.support.ErrnoMapper.callIo;
+import static io.kintsugi.driver.support.ErrnoMapper.runIo;
 import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static java.nio.file.StandardOpenOption.READ;
@@ -21,24 +21,25 @@ import org.jspecify.annotations.Nullable;
 
 /// Assembles a temporary file from new bytes and ranges of a base file, then renames it over the
 /// target. The kernel copies the ranges, using reflinks where supported.
-final class LocalFileAssembler implements StorageDriver.Assembling {
-  static final StorageDriver.Copying COPYING = new StorageDriver.Copying.Within(1, 1 << 20);
+final class LocalFileAssembler implements StorageDriver.AssembleHandle {
+  static final StorageDriver.RangeCopySupport RANGE_COPY =
+      new StorageDriver.RangeCopySupport.ServerSide(1, 1 << 20);
 
-  record Beside(Path passing, Path target) {}
+  record StagingPaths(Path tempPath, Path target) {}
 
   private final LocalDriver driver;
   private final String name;
-  private final Beside paths;
+  private final StagingPaths paths;
   private final FileChannel file;
   private final @Nullable FileChannel base;
   private final OpenFileRegistry files;
   private long writtenBytes;
-  private @Nullable Instant modified;
+  private @Nullable Instant publishedTime;
 
   LocalFileAssembler(
       LocalDriver driver,
       String name,
-      Beside paths,
+      StagingPaths paths,
       FileChannel file,
       @Nullable FileChannel base,
       OpenFileRegistry files) {
@@ -53,7 +54,7 @@ final class LocalFileAssembler implements StorageDriver.Assembling {
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
     writtenBytes += bytes.remaining();
-    perform(
+    runIo(
         name,
         () -> {
           while (bytes.hasRemaining()) {
@@ -64,19 +65,20 @@ final class LocalFileAssembler implements StorageDriver.Assembling {
 
   @Override
   public void copy(long position, long lengthBytes) throws DriverException {
-    var from = base;
-    if (from == null) {
+    var source = base;
+    if (source == null) {
       throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
     }
-    perform(
+    runIo(
         name,
         () -> {
-          for (long done = 0; done < lengthBytes; ) {
-            long moved = from.transferTo(position + done, lengthBytes - done, file);
-            if (moved <= 0) {
+          for (long copiedBytes = 0; copiedBytes < lengthBytes; ) {
+            long transferred =
+                source.transferTo(position + copiedBytes, lengthBytes - copiedBytes, file);
+            if (transferred <= 0) {
               throw new EOFException("range extends past the end of the base file");
             }
-            done += moved;
+            copiedBytes += transferred;
           }
         });
     writtenBytes += lengthBytes;
@@ -89,38 +91,40 @@ final class LocalFileAssembler implements StorageDriver.Assembling {
 
   @Override
   public void flush() throws DriverException {
-    perform(name, () -> file.force(true));
+    runIo(name, () -> file.force(true));
   }
 
   @Override
-  public StorageDriver.Reading written() throws DriverException {
+  public StorageDriver.ReadHandle openStaged() throws DriverException {
     return new LocalFile.Reader(
-        name, attempt(name, () -> files.add(name, FileChannel.open(paths.passing(), READ))), files);
+        name, callIo(name, () -> files.add(name, FileChannel.open(paths.tempPath(), READ))), files);
   }
 
   @Override
-  public void date(Instant time) throws DriverException {
-    perform(name, () -> Files.setLastModifiedTime(paths.passing(), FileTime.from(time)));
+  public void setModifiedTime(Instant time) throws DriverException {
+    runIo(name, () -> Files.setLastModifiedTime(paths.tempPath(), FileTime.from(time)));
   }
 
   @Override
   public void publish() throws DriverException {
     flush();
-    perform(
+    runIo(
         name,
         () -> {
-          var told = Files.getLastModifiedTime(paths.passing()).toInstant();
-          Files.move(paths.passing(), paths.target(), ATOMIC_MOVE, REPLACE_EXISTING);
-          modified = told;
+          var time = Files.getLastModifiedTime(paths.tempPath()).toInstant();
+          Files.move(paths.tempPath(), paths.target(), ATOMIC_MOVE, REPLACE_EXISTING);
+          publishedTime = time;
         });
   }
 
   /// The rename preserves the modification time, so a different time means a later write.
   @Override
-  public StorageDriver.@Nullable Entry published() throws DriverException {
-    var told = modified == null ? null : driver.stat(name);
-    return told != null && told.sizeBytes() == writtenBytes && told.modified().equals(modified)
-        ? told
+  public StorageDriver.@Nullable Entry publishedEntry() throws DriverException {
+    var entry = publishedTime == null ? null : driver.stat(name);
+    return entry != null
+            && entry.sizeBytes() == writtenBytes
+            && entry.modified().equals(publishedTime)
+        ? entry
         : null;
   }
 
@@ -139,8 +143,8 @@ final class LocalFileAssembler implements StorageDriver.Assembling {
     try {
       files.close(name, file);
     } finally {
-      if (modified == null) {
-        perform(name, () -> Files.deleteIfExists(paths.passing()));
+      if (publishedTime == null) {
+        runIo(name, () -> Files.deleteIfExists(paths.tempPath()));
       }
     }
   }

@@ -16,23 +16,23 @@ import java.util.HexFormat;
 /// Java decodes every invalid byte, such as Latin-1 on old disks, as U+FFFD. This class maps those
 /// bytes to the private-use range U+EF80 to U+EFFF instead, so the file can still be opened.
 final class LocalFileNameCodec {
-  private static final char MEANINGLESS = '\uFFFD';
-  private static final int FIRST = 0xEF80;
-  private static final int LAST = 0xEFFF;
+  private static final char REPLACEMENT_CHAR = '\uFFFD';
+  private static final int FIRST_ESCAPE = 0xEF80;
+  private static final int LAST_ESCAPE = 0xEFFF;
 
   private LocalFileNameCodec() {}
 
   /// Decodes the last segment of a path obtained from a directory listing.
-  static String of(Path path) {
+  static String fileName(Path path) {
     var text = String.valueOf(path.getFileName());
-    return text.indexOf(MEANINGLESS) < 0 ? text : text(bytes(path));
+    return text.indexOf(REPLACEMENT_CHAR) < 0 ? text : decode(rawFileName(path));
   }
 
   /// A Path exposes its raw bytes only through its URI.
-  private static byte[] bytes(Path path) {
-    var whole = path.toUri().getRawPath();
-    int end = whole.endsWith("/") ? whole.length() - 1 : whole.length();
-    var escaped = whole.substring(whole.lastIndexOf('/', end - 1) + 1, end);
+  private static byte[] rawFileName(Path path) {
+    var rawPath = path.toUri().getRawPath();
+    int end = rawPath.endsWith("/") ? rawPath.length() - 1 : rawPath.length();
+    var escaped = rawPath.substring(rawPath.lastIndexOf('/', end - 1) + 1, end);
     var bytes = ByteBuffer.allocate(escaped.length());
     for (int i = 0; i < escaped.length(); i++) {
       if (escaped.charAt(i) == '%') {
@@ -45,24 +45,25 @@ final class LocalFileNameCodec {
     return Arrays.copyOf(bytes.array(), bytes.position());
   }
 
-  private static String text(byte[] name) {
+  private static String decode(byte[] name) {
     var bytes = ByteBuffer.wrap(name);
     var text = CharBuffer.allocate(name.length);
     var decoder = UTF_8.newDecoder();
-    for (var met = decoder.decode(bytes, text, true);
-        met.isError();
-        met = decoder.decode(bytes, text, true)) {
-      for (int i = 0; i < met.length(); i++) {
-        text.put((char) (FIRST - 0x80 + (bytes.get() & 0xFF)));
+    for (var result = decoder.decode(bytes, text, true);
+        result.isError();
+        result = decoder.decode(bytes, text, true)) {
+      for (int i = 0; i < result.length(); i++) {
+        text.put((char) (FIRST_ESCAPE - 0x80 + (bytes.get() & 0xFF)));
       }
     }
     return text.flip().toString();
   }
 
   /// Resolves a name against the root, restoring escaped bytes unless the literal name exists.
-  static Path find(Path root, String name) {
+  static Path resolve(Path root, String name) {
     var path = root.resolve(name);
-    if (name.chars().noneMatch(LocalFileNameCodec::isByte) || Files.exists(path, NOFOLLOW_LINKS)) {
+    if (name.chars().noneMatch(LocalFileNameCodec::isEscapedByte)
+        || Files.exists(path, NOFOLLOW_LINKS)) {
       return path;
     }
     var uri = new StringBuilder(root.toUri().toString());
@@ -71,21 +72,21 @@ final class LocalFileNameCodec {
     }
     var hex = HexFormat.of().withUpperCase();
     name.codePoints()
-        .forEach(point -> {
-          if (point == '/') {
+        .forEach(codePoint -> {
+          if (codePoint == '/') {
             uri.append('/');
-          } else if (isByte(point)) {
-            uri.append('%').append(hex.toHexDigits((byte) (point - FIRST + 0x80)));
+          } else if (isEscapedByte(codePoint)) {
+            uri.append('%').append(hex.toHexDigits((byte) (codePoint - FIRST_ESCAPE + 0x80)));
           } else {
-            for (byte one : Character.toString(point).getBytes(UTF_8)) {
-              uri.append('%').append(hex.toHexDigits(one));
+            for (byte value : Character.toString(codePoint).getBytes(UTF_8)) {
+              uri.append('%').append(hex.toHexDigits(value));
             }
           }
         });
     return Path.of(URI.create(uri.toString()));
   }
 
-  private static boolean isByte(int point) {
-    return point >= FIRST && point <= LAST;
+  private static boolean isEscapedByte(int codePoint) {
+    return codePoint >= FIRST_ESCAPE && codePoint <= LAST_ESCAPE;
   }
 }

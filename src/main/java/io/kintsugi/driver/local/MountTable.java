@@ -8,24 +8,26 @@ import java.util.Optional;
 /// Queries `/proc/self/mountinfo`, which does not touch the mounts and so cannot hang on them.
 public final class MountTable {
   private static final Path TABLE = Path.of("/proc/self/mountinfo");
-  private static final int MOUNT_POINT_AT = 4;
+  private static final int MOUNT_POINT_FIELD = 4;
 
   private MountTable() {}
 
   /// Returns whether this exact path is a mount point. It must be absolute and free of symlinks.
-  public static boolean has(Path mountPoint) throws IOException {
-    return Files.readAllLines(TABLE).stream().anyMatch(line -> tells(line, mountPoint.toString()));
+  public static boolean isMounted(Path mountPoint) throws IOException {
+    return Files.readAllLines(TABLE).stream()
+        .anyMatch(line -> hasMountPoint(line, mountPoint.toString()));
   }
 
-  static boolean tells(String line, String mountPoint) {
-    var fields = line.split(" ", MOUNT_POINT_AT + 2);
-    return fields.length > MOUNT_POINT_AT && unescape(fields[MOUNT_POINT_AT]).equals(mountPoint);
+  static boolean hasMountPoint(String line, String mountPoint) {
+    var fields = line.split(" ", MOUNT_POINT_FIELD + 2);
+    return fields.length > MOUNT_POINT_FIELD
+        && unescape(fields[MOUNT_POINT_FIELD]).equals(mountPoint);
   }
 
   /// Returns the file system type, source and root of the topmost mount at the path.
   static Optional<String> source(Path mountPoint) throws IOException {
     return Files.readAllLines(TABLE).stream()
-        .filter(line -> tells(line, mountPoint.toString()))
+        .filter(line -> hasMountPoint(line, mountPoint.toString()))
         .map(MountTable::source)
         .filter(source -> !source.startsWith("autofs "))
         .reduce((_, last) -> last);
@@ -33,21 +35,21 @@ public final class MountTable {
 
   static String source(String line) {
     int hyphen = line.indexOf(" - ");
-    var kind = line.substring(hyphen + 3).split(" ", 3);
-    return kind[0] + " " + unescape(kind[1]) + " " + unescape(line.split(" ", 5)[3]);
+    var fields = line.substring(hyphen + 3).split(" ", 3);
+    return fields[0] + " " + unescape(fields[1]) + " " + unescape(line.split(" ", 5)[3]);
   }
 
-  static boolean copiesAtServer(Path mountPoint) throws IOException {
+  static boolean supportsServerSideCopy(Path mountPoint) throws IOException {
     return Files.readAllLines(TABLE).stream()
-        .filter(line -> tells(line, mountPoint.toString()))
+        .filter(line -> hasMountPoint(line, mountPoint.toString()))
         .anyMatch(MountTable::isNfs42);
   }
 
   /// The fields after the hyphen are type, source and options.
   static boolean isNfs42(String line) {
     int hyphen = line.indexOf(" - ");
-    var rest = hyphen < 0 ? "" : line.substring(hyphen + 3);
-    return rest.startsWith("nfs4 ") && rest.matches(".*[ ,]vers=4\\.[2-9]([ ,].*)?");
+    var details = hyphen < 0 ? "" : line.substring(hyphen + 3);
+    return details.startsWith("nfs4 ") && details.matches(".*[ ,]vers=4\\.[2-9]([ ,].*)?");
   }
 
   /// The kernel escapes whitespace and backslashes as three octal digits.

@@ -24,8 +24,8 @@ public final class MountedDriver extends LocalDriver {
 
   /// Not cached, because the mount can disappear at any time.
   @Override
-  void requirePresent(String name) throws DriverException {
-    if (mountPoint != null && !ErrnoMapper.attempt(name, () -> MountTable.has(mountPoint))) {
+  void requireMounted(String name) throws DriverException {
+    if (mountPoint != null && !ErrnoMapper.callIo(name, () -> MountTable.isMounted(mountPoint))) {
       throw new DriverException(
           new DriverError.Disconnected(name, "nothing is mounted at " + mountPoint));
     }
@@ -33,8 +33,8 @@ public final class MountedDriver extends LocalDriver {
 
   /// Network mounts have no stable id or device number, so the mount source identifies them.
   @Override
-  String key(FileSystemIdentity found) throws IOException {
-    return found.key(
+  String identityKey(FileSystemIdentity identity) throws IOException {
+    return identity.key(
         mountPoint == null
             ? Optional.empty()
             : MountTable.source(mountPoint)
@@ -42,40 +42,41 @@ public final class MountedDriver extends LocalDriver {
                     // FUSE assigns inode numbers in lookup order, so they are not stable.
                     source.startsWith("fuse")
                         ? "mount=" + source + ",path=" + mountPoint.relativize(root())
-                        : "mount=" + source + ",ino=" + found.inode()));
+                        : "mount=" + source + ",ino=" + identity.inode()));
   }
 
   /// Does not use direct I/O, whose support and semantics depend on the server.
   @Override
-  public Reading openUncached(String name) throws DriverException {
+  public ReadHandle openUncached(String name) throws DriverException {
     return openRead(name);
   }
 
   /// Requires NFS 4.2. On other mounts the kernel would read the data and write it back.
   @Override
-  public Copying copying() throws DriverException {
+  public RangeCopySupport rangeCopySupport() throws DriverException {
     boolean serverCopies =
-        mountPoint != null && ErrnoMapper.attempt("", () -> MountTable.copiesAtServer(mountPoint));
+        mountPoint != null
+            && ErrnoMapper.callIo("", () -> MountTable.supportsServerSideCopy(mountPoint));
     return serverCopies
-        ? LocalFileAssembler.COPYING
-        : new Copying.Never("server-side range copies require an NFS 4.2 mount");
+        ? LocalFileAssembler.RANGE_COPY
+        : new RangeCopySupport.Unsupported("server-side range copies require an NFS 4.2 mount");
   }
 
   /// Some servers report times in whole seconds.
   @Override
-  public Duration timeGrain() {
+  public Duration timestampGranularity() {
     return Duration.ofSeconds(2);
   }
 
   /// Server clocks differ, and some mounts renumber inodes on every mount.
   @Override
-  boolean tellsTags() {
+  boolean supportsTags() {
     return false;
   }
 
   /// Unsupported, because inotify does not see changes made by other clients.
   @Override
-  public @Nullable Watching watch(String directory, Consumer<Change> listener) {
+  public @Nullable WatchHandle watch(String directory, Consumer<Change> listener) {
     return null;
   }
 }

@@ -16,7 +16,7 @@ import java.util.Arrays;
 /// is refused in that case. Replacing such a file would lose that process's later writes.
 final class OpenWriterDetector {
   /// `O_RDONLY | O_NONBLOCK | O_CLOEXEC`.
-  private static final int OPEN = 0x80800;
+  private static final int OPEN_FLAGS = 0x80800;
 
   private static final int F_SETSIG = 10;
   private static final int F_SETLEASE = 1024;
@@ -39,17 +39,17 @@ final class OpenWriterDetector {
     }
     try (var arena = Arena.ofConfined()) {
       var state = arena.allocate(Linker.Option.captureStateLayout());
-      int file = (int) Calls.OPEN.invokeExact(state, arena.allocateFrom(path.toString()), OPEN);
-      if (file < 0) {
+      int fd = (int) LibC.OPEN.invokeExact(state, arena.allocateFrom(path.toString()), OPEN_FLAGS);
+      if (fd < 0) {
         return errno(state) == EAGAIN;
       }
       try {
-        return (int) Calls.FCNTL.invokeExact(state, file, F_SETSIG, SIGURG) == 0
-            && (int) Calls.FCNTL.invokeExact(state, file, F_SETLEASE, F_RDLCK) < 0
+        return (int) LibC.FCNTL.invokeExact(state, fd, F_SETSIG, SIGURG) == 0
+            && (int) LibC.FCNTL.invokeExact(state, fd, F_SETLEASE, F_RDLCK) < 0
             && errno(state) == EAGAIN;
       } finally {
         // Closing also releases the lease.
-        int _ = (int) Calls.CLOSE.invokeExact(state, file);
+        int _ = (int) LibC.CLOSE.invokeExact(state, fd);
       }
     } catch (Throwable e) {
       throw new IllegalStateException("Failed to request a file lease", e);
@@ -62,7 +62,7 @@ final class OpenWriterDetector {
   }
 
   /// Lazily initialized downcall handles.
-  private static final class Calls {
+  private static final class LibC {
     static final MethodHandle OPEN =
         find("open", FunctionDescriptor.of(JAVA_INT, ADDRESS, JAVA_INT));
     static final MethodHandle FCNTL =
@@ -75,9 +75,9 @@ final class OpenWriterDetector {
     // The native calls are safe only because the descriptors match the POSIX signatures.
     @SuppressWarnings("restricted")
     private static MethodHandle find(
-        String name, FunctionDescriptor signature, Linker.Option... more) {
-      var options = Arrays.copyOf(more, more.length + 1);
-      options[more.length] = ERRNO;
+        String name, FunctionDescriptor signature, Linker.Option... extraOptions) {
+      var options = Arrays.copyOf(extraOptions, extraOptions.length + 1);
+      options[extraOptions.length] = ERRNO;
       return LINKER.downcallHandle(
           LINKER.defaultLookup().find(name).orElseThrow(), signature, options);
     }

@@ -19,39 +19,41 @@ final class StatVfs {
   static final long UNKNOWN = -1;
 
   /// `struct statvfs` of 64-bit Linux begins with longs; the eighth is `f_favail`.
-  private static final long FAVAIL_AT = 7 * Long.BYTES;
+  private static final long FAVAIL_OFFSET = 7 * Long.BYTES;
 
-  private static final long FRSIZE_AT = Long.BYTES;
-  private static final long FILES_AT = 5 * Long.BYTES;
-  private static final long FSID_AT = 8 * Long.BYTES;
+  private static final long FRSIZE_OFFSET = Long.BYTES;
+  private static final long FILES_OFFSET = 5 * Long.BYTES;
+  private static final long FSID_OFFSET = 8 * Long.BYTES;
   private static final long STRUCT_BYTES = 256;
 
-  private final @Nullable MethodHandle statvfs = find();
+  private final @Nullable MethodHandle statvfs = findStatvfs();
 
   /// Returns [#UNKNOWN] if inodes are unlimited or not reported.
   long freeInodes(Path path) {
-    return ask(
-        path, told -> told.get(JAVA_LONG, FILES_AT) > 0 ? told.get(JAVA_LONG, FAVAIL_AT) : UNKNOWN);
+    return query(
+        path,
+        stats ->
+            stats.get(JAVA_LONG, FILES_OFFSET) > 0 ? stats.get(JAVA_LONG, FAVAIL_OFFSET) : UNKNOWN);
   }
 
   /// Returns [#UNKNOWN] if not reported.
   long blockBytes(Path path) {
-    return ask(path, told -> told.get(JAVA_LONG, FRSIZE_AT));
+    return query(path, stats -> stats.get(JAVA_LONG, FRSIZE_OFFSET));
   }
 
   /// Returns `f_fsid`; 0 or [#UNKNOWN] if not reported.
-  long fileSystem(Path path) {
-    return ask(path, told -> told.get(JAVA_LONG, FSID_AT));
+  long fileSystemId(Path path) {
+    return query(path, stats -> stats.get(JAVA_LONG, FSID_OFFSET));
   }
 
-  private long ask(Path path, ToLongFunction<MemorySegment> read) {
+  private long query(Path path, ToLongFunction<MemorySegment> field) {
     if (statvfs == null) {
       return UNKNOWN;
     }
     try (var arena = Arena.ofConfined()) {
-      var response = arena.allocate(STRUCT_BYTES, Long.BYTES);
+      var stats = arena.allocate(STRUCT_BYTES, Long.BYTES);
       var name = arena.allocateFrom(path.toString());
-      return (int) statvfs.invokeExact(name, response) == 0 ? read.applyAsLong(response) : UNKNOWN;
+      return (int) statvfs.invokeExact(name, stats) == 0 ? field.applyAsLong(stats) : UNKNOWN;
     } catch (Throwable e) {
       throw new IllegalStateException("Failed to call statvfs", e);
     }
@@ -59,9 +61,9 @@ final class StatVfs {
 
   // The native call is safe only because the descriptor matches the POSIX signature.
   @SuppressWarnings("restricted")
-  private static @Nullable MethodHandle find() {
-    boolean known = System.getProperty("os.name").equals("Linux") && ADDRESS.byteSize() == 8;
-    if (!known) {
+  private static @Nullable MethodHandle findStatvfs() {
+    boolean supported = System.getProperty("os.name").equals("Linux") && ADDRESS.byteSize() == 8;
+    if (!supported) {
       return null;
     }
     var linker = Linker.nativeLinker();

@@ -30,52 +30,52 @@ import org.slf4j.LoggerFactory;
 final class S3BucketOperations {
   /// A hidden object that keeps an empty directory in existence. In the root it also holds the
   /// root's identity.
-  static final String MARK = ".kintsugi";
+  static final String DIRECTORY_MARKER = ".kintsugi";
 
   static final int NOT_IMPLEMENTED = 501;
-  private static final int KEY_BYTES_MAX = 1024;
+  private static final int MAX_KEY_BYTES = 1024;
 
   /// The lowest throughput assumed for server-side copies and multipart completion.
   private static final long SERVER_BYTES_PER_SECOND = 10_000_000;
 
   /// Added to blocking waits so that the HTTP client's own timeout fires first.
-  private static final Duration MARGIN = Duration.ofSeconds(1);
+  private static final Duration TIMEOUT_MARGIN = Duration.ofSeconds(1);
 
-  private static final long ROOM_MILLIS = 2_000;
+  private static final long UPLOAD_PERMIT_TIMEOUT_MILLIS = 2_000;
 
-  private static final int LEFT_MAX = 10_000;
+  private static final int MAX_PENDING_ABORTS = 10_000;
 
   private static final Logger LOG = LoggerFactory.getLogger(S3BucketOperations.class);
 
-  private interface Parsing<T> {
-    T of(Buffer body) throws IOException;
+  private interface BodyParser<T> {
+    T parse(Buffer body) throws IOException;
   }
 
   private final S3DriverSettings settings;
   private final S3HttpClient client;
-  private final S3ErrorMapper faults;
+  private final S3ErrorMapper errorMapper;
 
   /// Streaming transfers hold a connection for as long as their caller takes. They are limited so
   /// that connections remain for short requests.
-  private final Semaphore uploads;
+  private final Semaphore uploadPermits;
 
-  private final Semaphore downloads;
+  private final Semaphore downloadPermits;
 
   /// Assumed until the server rejects a range copy.
-  private volatile boolean copies = true;
+  private volatile boolean rangeCopySupported = true;
 
   /// Multipart uploads whose abort failed: upload id to file name.
-  private final Map<String, String> left = new ConcurrentHashMap<>();
+  private final Map<String, String> pendingAborts = new ConcurrentHashMap<>();
 
   /// When a NotFound error was last returned.
-  private volatile long missedNanos = System.nanoTime();
+  private volatile long lastNotFoundNanos = System.nanoTime();
 
   S3BucketOperations(S3DriverSettings settings, S3HttpClient client) {
     this.settings = settings;
     this.client = client;
-    faults = new S3ErrorMapper(settings);
-    uploads = new Semaphore(settings.connections() / 2);
-    downloads = new Semaphore(settings.connections() / 4);
+    errorMapper = new S3ErrorMapper(settings);
+    uploadPermits = new Semaphore(settings.connections() / 2);
+    downloadPermits = new Semaphore(settings.connections() / 4);
   }
 
   S3DriverSettings settings() {
@@ -86,28 +86,28 @@ final class S3BucketOperations {
     return client;
   }
 
-  Semaphore downloads() {
-    return downloads;
+  Semaphore downloadPermits() {
+    return downloadPermits;
   }
 
-  boolean missedNothingSince(long nanos) {
-    return missedNanos - nanos <= 0;
+  boolean noNotFoundSince(long nanos) {
+    return lastNotFoundNanos - nanos <= 0;
   }
 
-  boolean copies() {
-    return copies;
+  boolean supportsRangeCopy() {
+    return rangeCopySupported;
   }
 
-  void copiesNothing() {
-    copies = false;
+  void disableRangeCopy() {
+    rangeCopySupported = false;
   }
 
   /// Validates a file name and returns its object key.
   String key(String name) throws DriverException {
-    PathValidator.require(name);
+    PathValidator.validate(name);
     var key = settings.prefix() + name;
-    if (key.getBytes(UTF_8).length > KEY_BYTES_MAX) {
-      throw new DriverException(new DriverError.Unsayable(name, "too long for an S3 key"));
+    if (key.getBytes(UTF_8).length > MAX_KEY_BYTES) {
+      throw new DriverException(new DriverError.InvalidName(name, "too long for an S3 key"));
     }
     return key;
   }
@@ -117,8 +117,8 @@ final class S3BucketOperations {
     return directory.isEmpty() ? settings.prefix() : key(directory) + "/";
   }
 
-  String markKey(String directory) throws DriverException {
-    return directoryKey(directory) + MARK;
+  String markerKey(String directory) throws DriverException {
+    return directoryKey(directory) + DIRECTORY_MARKER;
   }
 
   void requireOpen(String name) throws DriverException {
@@ -129,134 +129,139 @@ final class S3BucketOperations {
 
   /// Sends a request and returns the response, whatever its status.
   S3ClientResponse send(String name, S3ClientRequest request) throws DriverException {
-    return send(name, request, S3HttpClient.RESPONSE_BYTES_MAX, settings.timeout());
+    return send(name, request, S3HttpClient.MAX_RESPONSE_BYTES, settings.timeout());
   }
 
   S3ClientResponse send(String name, S3ClientRequest request, int maxBytes, Duration timeout)
       throws DriverException {
     try {
-      return BlockingFutures.on(client.send(request, maxBytes, timeout), timeout.plus(MARGIN));
+      return BlockingFutures.await(
+          client.send(request, maxBytes, timeout), timeout.plus(TIMEOUT_MARGIN));
     } catch (Exception e) {
-      throw silence(name, e);
+      throw mapTransportFailure(name, e);
     }
   }
 
   /// Sends a request whose response body has at most `bytes` bytes.
-  S3ClientResponse range(String name, S3ClientRequest request, int bytes) throws DriverException {
+  S3ClientResponse sendRangeRequest(String name, S3ClientRequest request, int bytes)
+      throws DriverException {
     try {
-      return BlockingFutures.on(client.range(request, bytes), settings.timeout().plus(MARGIN));
+      return BlockingFutures.await(
+          client.sendRange(request, bytes), settings.timeout().plus(TIMEOUT_MARGIN));
     } catch (Exception e) {
-      throw silence(name, e);
+      throw mapTransportFailure(name, e);
     }
   }
 
-  S3ClientResponse ask(String name, S3ClientRequest request) throws DriverException {
-    return done(name, send(name, request));
+  S3ClientResponse execute(String name, S3ClientRequest request) throws DriverException {
+    return requireSuccess(name, send(name, request));
   }
 
   /// Like [#send], with the timeout extended for the amount of data the server must process.
-  S3ClientResponse answer(String name, S3ClientRequest request, long sizeBytes)
+  S3ClientResponse sendLongRunning(String name, S3ClientRequest request, long sizeBytes)
       throws DriverException {
     var timeout = settings.timeout().plusSeconds(sizeBytes / SERVER_BYTES_PER_SECOND);
-    return send(name, request, S3HttpClient.RESPONSE_BYTES_MAX, timeout);
+    return send(name, request, S3HttpClient.MAX_RESPONSE_BYTES, timeout);
   }
 
-  S3ClientResponse done(String name, S3ClientResponse response) throws DriverException {
-    if (!response.isDone()) {
-      throw refusal(name, response);
+  S3ClientResponse requireSuccess(String name, S3ClientResponse response) throws DriverException {
+    if (!response.isSuccess()) {
+      throw mapErrorResponse(name, response);
     }
     return response;
   }
 
   /// Requires a successful response with an ETag. One without it comes from an intermediary, such
   /// as a firewall that serves a block page with status 200.
-  S3ClientResponse stored(String name, S3ClientResponse response) throws DriverException {
-    if (done(name, response).etag().isEmpty()) {
-      throw stranger(name);
+  S3ClientResponse requireStored(String name, S3ClientResponse response) throws DriverException {
+    if (requireSuccess(name, response).etag().isEmpty()) {
+      throw unexpectedResponse(name);
     }
     return response;
   }
 
   /// Returns the ETag from a CompleteMultipartUpload response.
-  String joined(String name, S3ClientResponse response) throws DriverException {
+  String parseCompletedEtag(String name, S3ClientResponse response) throws DriverException {
     try {
-      return S3ResponseParser.text(done(name, response).body(), "ETag");
+      return S3ResponseParser.parseElement(requireSuccess(name, response).body(), "ETag");
     } catch (IOException e) {
-      throw stranger(name);
+      throw unexpectedResponse(name);
     }
   }
 
-  private static DriverException stranger(String name) {
+  private static DriverException unexpectedResponse(String name) {
     return new DriverException(
         new DriverError.Io(
             name, "the response did not come from an S3 server; check for a proxy or firewall"));
   }
 
-  DriverException refusal(String name, S3ClientResponse response) {
-    var refusal = faults.refusal(name, response);
-    if (refusal.fault() instanceof DriverError.NotFound) {
-      missedNanos = System.nanoTime();
+  DriverException mapErrorResponse(String name, S3ClientResponse response) {
+    var exception = errorMapper.fromResponse(name, response);
+    if (exception.error() instanceof DriverError.NotFound) {
+      lastNotFoundNanos = System.nanoTime();
     }
-    return refusal;
+    return exception;
   }
 
-  DriverException silence(String name, Exception cause) {
+  DriverException mapTransportFailure(String name, Exception cause) {
     if (cause instanceof InterruptedException) {
       Thread.currentThread().interrupt();
     }
     return client.isClosed()
         ? new DriverException(new DriverError.Disconnected(name, "the driver is closed"), cause)
-        : faults.silence(name, cause);
+        : errorMapper.fromTransportFailure(name, cause);
   }
 
   S3ClientResponse head(String name) throws DriverException {
     var response = send(name, S3ClientRequest.of(HttpMethod.HEAD, key(name)));
     // Some servers have no ETag for files added outside S3, but all report Last-Modified.
-    if (response.isDone()
+    if (response.isSuccess()
         && response.etag().isEmpty()
         && response.header("last-modified").isEmpty()) {
-      throw stranger(name);
+      throw unexpectedResponse(name);
     }
     return response;
   }
 
   boolean isFile(String name) throws DriverException {
     var response = head(name);
-    if (response.isMissing()) {
+    if (response.isNotFound()) {
       return false;
     }
-    done(name, response);
+    requireSuccess(name, response);
     return true;
   }
 
   /// Returns whether the directory contains any key, including its marker.
   boolean hasKeys(String directory) throws DriverException {
-    var found = list(directory, Map.of("prefix", directoryKey(directory), "max-keys", "1"));
-    return !found.items().isEmpty() || !found.prefixes().isEmpty();
+    var listing = list(directory, Map.of("prefix", directoryKey(directory), "max-keys", "1"));
+    return !listing.items().isEmpty() || !listing.prefixes().isEmpty();
   }
 
   S3ResponseParser.Listing list(String directory, Map<String, String> params)
       throws DriverException {
     var request =
         S3ClientRequest.of(HttpMethod.GET, "")
-            .with("list-type", "2")
-            .with("encoding-type", "url")
-            .with(params);
-    return parse(directory, ask(directory, request), S3ResponseParser::listing);
+            .withQuery("list-type", "2")
+            .withQuery("encoding-type", "url")
+            .withQuery(params);
+    return parse(directory, execute(directory, request), S3ResponseParser::parseListing);
   }
 
-  S3ResponseParser.Uploads uploads(String name, S3ClientResponse response) throws DriverException {
-    return parse(name, response, S3ResponseParser::uploads);
+  S3ResponseParser.UploadListing parseUploads(String name, S3ClientResponse response)
+      throws DriverException {
+    return parse(name, response, S3ResponseParser::parseUploads);
   }
 
-  String text(String name, S3ClientResponse response, String element) throws DriverException {
-    return parse(name, response, body -> S3ResponseParser.text(body, element));
+  String parseElement(String name, S3ClientResponse response, String element)
+      throws DriverException {
+    return parse(name, response, body -> S3ResponseParser.parseElement(body, element));
   }
 
-  private static <T> T parse(String name, S3ClientResponse response, Parsing<T> parsing)
+  private static <T> T parse(String name, S3ClientResponse response, BodyParser<T> parser)
       throws DriverException {
     try {
-      return parsing.of(response.body());
+      return parser.parse(response.body());
     } catch (IOException e) {
       throw new DriverException(new DriverError.Io(name, String.valueOf(e.getMessage())), e);
     }
@@ -264,51 +269,54 @@ final class S3BucketOperations {
 
   /// Aborts a multipart upload without throwing. Leftover parts are invisible but billed, so
   /// failures are queued for [#retryPendingAborts].
-  void abort(String name, String uploadId) {
+  void abortUpload(String name, String uploadId) {
     try {
       var response =
-          send(name, S3ClientRequest.of(HttpMethod.DELETE, key(name)).with("uploadId", uploadId));
-      if (!response.isMissing()) {
-        done(name, response);
+          send(
+              name,
+              S3ClientRequest.of(HttpMethod.DELETE, key(name)).withQuery("uploadId", uploadId));
+      if (!response.isNotFound()) {
+        requireSuccess(name, response);
       }
-      left.remove(uploadId);
+      pendingAborts.remove(uploadId);
     } catch (DriverException e) {
-      LOG.debug("Failed to abort multipart upload error={}", e.fault().text());
-      if (left.size() < LEFT_MAX) {
-        left.put(uploadId, name);
+      LOG.debug("Failed to abort multipart upload error={}", e.error().describe());
+      if (pendingAborts.size() < MAX_PENDING_ABORTS) {
+        pendingAborts.put(uploadId, name);
       }
     }
   }
 
   /// Returns the number of uploads that were aborted successfully.
-  int abortLeft() {
-    var all = Map.copyOf(left);
-    all.forEach((uploadId, name) -> abort(name, uploadId));
-    return (int) all.keySet().stream().filter(uploadId -> !left.containsKey(uploadId)).count();
+  int retryPendingAborts() {
+    var pending = Map.copyOf(pendingAborts);
+    pending.forEach((uploadId, name) -> abortUpload(name, uploadId));
+    return (int)
+        pending.keySet().stream().filter(uploadId -> !pendingAborts.containsKey(uploadId)).count();
   }
 
   /// Starts a streaming upload. Fails with [DriverError.Throttled] if too many are in progress.
-  S3RequestBody upload(String name, S3ClientRequest request) throws DriverException {
-    boolean free = false;
+  S3RequestBody startUpload(String name, S3ClientRequest request) throws DriverException {
+    boolean acquired = false;
     try {
-      free = uploads.tryAcquire(ROOM_MILLIS, TimeUnit.MILLISECONDS);
-      if (!free) {
+      acquired = uploadPermits.tryAcquire(UPLOAD_PERMIT_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS);
+      if (!acquired) {
         throw new DriverException(new DriverError.Throttled(name));
       }
       var upload = S3RequestBody.await(client.upload(request), settings.timeout());
-      upload.whenOver(uploads::release);
+      upload.onComplete(uploadPermits::release);
       return upload;
     } catch (Exception e) {
-      if (free) {
-        uploads.release();
+      if (acquired) {
+        uploadPermits.release();
       }
-      throw silence(name, e);
+      throw mapTransportFailure(name, e);
     }
   }
 
   /// Returns whether the ETag shows that the server stored different bytes. ETags that are not a
   /// plaintext MD5, as with SSE-KMS or SSE-C, are not compared.
-  static boolean differs(S3ClientResponse response, byte[] md5) {
+  static boolean isEtagMismatch(S3ClientResponse response, byte[] md5) {
     var tag = response.etag().replace("\"", "");
     boolean encrypted =
         response.header("x-amz-server-side-encryption").startsWith("aws:kms")

@@ -18,75 +18,76 @@ import org.slf4j.LoggerFactory;
 final class S3ConditionalWriteProbe {
   private static final Logger LOG = LoggerFactory.getLogger(S3ConditionalWriteProbe.class);
 
-  private final S3BucketOperations place;
-  private volatile @Nullable Boolean refuses;
+  private final S3BucketOperations bucket;
+  private volatile @Nullable Boolean supported;
 
-  S3ConditionalWriteProbe(S3BucketOperations place) {
-    this.place = place;
+  S3ConditionalWriteProbe(S3BucketOperations bucket) {
+    this.bucket = bucket;
   }
 
-  boolean refusesSecond() throws DriverException {
-    var known = refuses;
-    if (known == null) {
-      known = look();
+  boolean isSupported() throws DriverException {
+    var cached = supported;
+    if (cached == null) {
+      cached = probe();
     }
-    return known;
+    return cached;
   }
 
-  private synchronized boolean look() throws DriverException {
-    var known = refuses;
-    if (known != null) {
-      return known;
+  private synchronized boolean probe() throws DriverException {
+    var cached = supported;
+    if (cached != null) {
+      return cached;
     }
-    var name = TempFileNames.beside("");
-    boolean found;
+    var name = TempFileNames.newSibling("");
+    boolean enforced;
     try {
-      found = accepts(name) && isRefused(name);
+      enforced = acceptsFirstWrite(name) && rejectsSecondWrite(name);
     } finally {
-      place.send(name, S3ClientRequest.of(HttpMethod.DELETE, place.key(name)));
+      bucket.send(name, S3ClientRequest.of(HttpMethod.DELETE, bucket.key(name)));
     }
-    if (!found) {
-      LOG.warn("S3 server limitation bucket={} detail={}", place.settings().bucket(), LIMIT);
+    if (!enforced) {
+      LOG.warn("S3 server limitation bucket={} detail={}", bucket.settings().bucket(), LIMITATION);
     }
-    refuses = found;
-    return found;
+    supported = enforced;
+    return enforced;
   }
 
-  private static final String LIMIT =
-      "the server does not support conditional writes, so each new key is checked for existence first";
+  private static final String LIMITATION =
+      "the server does not support conditional writes, so each new key is checked for existence"
+          + " first";
 
-  private boolean accepts(String name) throws DriverException {
+  private boolean acceptsFirstWrite(String name) throws DriverException {
     var response = put(name);
     if (response.status() == 501 || response.status() == 400) {
       return false;
     }
-    place.done(name, response);
+    bucket.requireSuccess(name, response);
     return true;
   }
 
-  private boolean isRefused(String name) throws DriverException {
+  private boolean rejectsSecondWrite(String name) throws DriverException {
     var response = put(name);
     if (response.status() == 412) {
       return true;
     }
-    place.done(name, response);
+    bucket.requireSuccess(name, response);
     return false;
   }
 
   private S3ClientResponse put(String name) throws DriverException {
-    return place.send(
+    return bucket.send(
         name,
-        S3ClientRequest.of(HttpMethod.PUT, place.key(name))
-            .header("if-none-match", "*")
-            .body("probe".getBytes(UTF_8)));
+        S3ClientRequest.of(HttpMethod.PUT, bucket.key(name))
+            .withHeader("if-none-match", "*")
+            .withBody("probe".getBytes(UTF_8)));
   }
 
-  List<String> limits() {
-    var all = new ArrayList<String>();
-    var known = refuses;
-    if (known != null && !known) {
-      all.add(LIMIT);
+  List<String> limitations() {
+    var limitations = new ArrayList<String>();
+    var cached = supported;
+    if (cached != null && !cached) {
+      limitations.add(LIMITATION);
     }
-    return all;
+    return limitations;
   }
 }

@@ -16,149 +16,154 @@ import org.jspecify.annotations.Nullable;
 /// most writes need no extra request.
 final class S3DirectoryEmulator {
   /// A deleted root may go unnoticed for this long.
-  private static final Duration REMEMBERED = Duration.ofSeconds(2);
+  private static final Duration ROOT_CACHE_TTL = Duration.ofSeconds(2);
 
-  private static final int KNOWN_MAX = 20_000;
+  private static final int MAX_CACHED_DIRECTORIES = 20_000;
 
-  private final S3BucketOperations place;
+  private final S3BucketOperations bucket;
 
   /// Directories known to exist under the cached root. Stale entries are harmless: a removed
   /// directory was empty and reappears with its first key.
-  private final Set<String> known = ConcurrentHashMap.newKeySet();
+  private final Set<String> knownDirectories = ConcurrentHashMap.newKeySet();
 
   /// Directories whose marker this driver created. Cleared when full.
-  private final Set<String> made = ConcurrentHashMap.newKeySet();
+  private final Set<String> createdDirectories = ConcurrentHashMap.newKeySet();
 
-  private volatile @Nullable Seen seen;
+  private volatile @Nullable CachedRoot cachedRoot;
 
-  private record Seen(String identity, long atNanos, long toldNanos) {}
+  private record CachedRoot(String identity, long requestNanos, long responseNanos) {}
 
-  S3DirectoryEmulator(S3BucketOperations place) {
-    this.place = place;
+  S3DirectoryEmulator(S3BucketOperations bucket) {
+    this.bucket = bucket;
   }
 
   /// Returns the root's identity, or fails with [DriverError.NotFound]. The cache is bypassed after
   /// any NotFound error, since a missing root could be its cause.
   String identity() throws DriverException {
-    place.requireOpen("");
-    var last = seen;
-    if (last != null
-        && System.nanoTime() - last.atNanos() < REMEMBERED.toNanos()
-        && place.missedNothingSince(last.toldNanos())) {
-      return last.identity();
+    bucket.requireOpen("");
+    var cached = cachedRoot;
+    if (cached != null
+        && System.nanoTime() - cached.requestNanos() < ROOT_CACHE_TTL.toNanos()
+        && bucket.noNotFoundSince(cached.responseNanos())) {
+      return cached.identity();
     }
-    var found = lookAtRoot();
-    if (found == null) {
+    var identity = refreshRoot();
+    if (identity == null) {
       throw new DriverException(new DriverError.NotFound(""));
     }
-    return found;
+    return identity;
   }
 
   /// Checks bucket access and reads the root's identity. Returns null if there is no root.
-  @Nullable String lookAtRoot() throws DriverException {
-    var at = System.nanoTime();
+  @Nullable String refreshRoot() throws DriverException {
+    var requestNanos = System.nanoTime();
     requireBucket();
-    var found = rootIdentity();
-    var before = seen;
-    if (found == null || before == null || !before.identity().equals(found)) {
-      known.clear();
+    var identity = fetchRootIdentity();
+    var previous = cachedRoot;
+    if (identity == null || previous == null || !previous.identity().equals(identity)) {
+      knownDirectories.clear();
     }
-    seen = found == null ? null : new Seen(found, at, System.nanoTime());
-    return found;
+    cachedRoot =
+        identity == null ? null : new CachedRoot(identity, requestNanos, System.nanoTime());
+    return identity;
   }
 
   private void requireBucket() throws DriverException {
-    var response = place.send("", S3ClientRequest.of(HttpMethod.HEAD, ""));
-    var bucket = "bucket " + place.settings().bucket();
+    var response = bucket.send("", S3ClientRequest.of(HttpMethod.HEAD, ""));
+    var description = "bucket " + bucket.settings().bucket();
     switch (response.status()) {
       case 404 ->
-          throw new DriverException(new DriverError.Misconfigured("", bucket + " does not exist"));
+          throw new DriverException(
+              new DriverError.Misconfigured("", description + " does not exist"));
       case 400, 401, 403 ->
           throw new DriverException(
-              new DriverError.Misconfigured("", "access to " + bucket + " was denied; check the credentials and region"));
-      default -> place.done("", response);
+              new DriverError.Misconfigured(
+                  "",
+                  "access to " + description + " was denied; check the credentials and region"));
+      default -> bucket.requireSuccess("", response);
     }
   }
 
-  private @Nullable String rootIdentity() throws DriverException {
-    var response = place.send("", S3ClientRequest.of(HttpMethod.GET, place.markKey("")));
-    if (!response.isMissing()) {
-      return place.done("", response).body().toString(UTF_8);
+  private @Nullable String fetchRootIdentity() throws DriverException {
+    var response = bucket.send("", S3ClientRequest.of(HttpMethod.GET, bucket.markerKey("")));
+    if (!response.isNotFound()) {
+      return bucket.requireSuccess("", response).body().toString(UTF_8);
     }
     // A prefix populated by other applications is a valid root without a marker.
-    var settings = place.settings();
-    return place.hasKeys("") ? settings.bucket() + "/" + settings.prefix() : null;
+    var settings = bucket.settings();
+    return bucket.hasKeys("") ? settings.bucket() + "/" + settings.prefix() : null;
   }
 
-  void forget() {
-    seen = null;
-    known.clear();
+  void invalidate() {
+    cachedRoot = null;
+    knownDirectories.clear();
   }
 
   /// Fails with [DriverError.NotFound] for `name` if the directory does not exist.
-  void require(String directory, String name) throws DriverException {
+  void requireExists(String directory, String name) throws DriverException {
     identity();
-    if (!directory.isEmpty() && !isThere(directory)) {
+    if (!directory.isEmpty() && !exists(directory)) {
       throw new DriverException(new DriverError.NotFound(name));
     }
   }
 
-  private boolean isThere(String directory) throws DriverException {
-    if (known.contains(directory)) {
+  private boolean exists(String directory) throws DriverException {
+    if (knownDirectories.contains(directory)) {
       return true;
     }
-    boolean there = place.hasKeys(directory);
-    if (there) {
-      remember(directory);
+    boolean exists = bucket.hasKeys(directory);
+    if (exists) {
+      cache(directory);
     }
-    return there;
+    return exists;
   }
 
-  private void remember(String directory) {
-    if (known.size() >= KNOWN_MAX) {
-      known.clear();
+  private void cache(String directory) {
+    if (knownDirectories.size() >= MAX_CACHED_DIRECTORIES) {
+      knownDirectories.clear();
     }
-    known.add(directory);
+    knownDirectories.add(directory);
   }
 
   /// Creates a directory whose parent exists. Idempotent.
-  void make(String directory) throws DriverException {
-    place.key(directory);
-    require(PathValidator.directory(directory), directory);
-    if (isThere(directory)) {
+  void create(String directory) throws DriverException {
+    bucket.key(directory);
+    requireExists(PathValidator.parent(directory), directory);
+    if (exists(directory)) {
       return;
     }
-    if (place.isFile(directory)) {
-      throw new DriverException(new DriverError.Exists(directory));
+    if (bucket.isFile(directory)) {
+      throw new DriverException(new DriverError.AlreadyExists(directory));
     }
-    place.ask(
-        directory, S3ClientRequest.of(HttpMethod.PUT, place.markKey(directory)).body(new byte[0]));
-    remember(directory);
-    if (made.size() >= KNOWN_MAX) {
-      made.clear();
+    bucket.execute(
+        directory,
+        S3ClientRequest.of(HttpMethod.PUT, bucket.markerKey(directory)).withBody(new byte[0]));
+    cache(directory);
+    if (createdDirectories.size() >= MAX_CACHED_DIRECTORIES) {
+      createdDirectories.clear();
     }
-    made.add(directory);
+    createdDirectories.add(directory);
   }
 
   /// Drops a directory from the caches and returns whether this driver created its marker.
-  boolean unmake(String directory) {
-    known.remove(directory);
-    return made.remove(directory);
+  boolean evict(String directory) {
+    knownDirectories.remove(directory);
+    return createdDirectories.remove(directory);
   }
 
   /// Creates a file's parent directory if necessary, but no further ancestors.
-  void makeFor(String name) throws DriverException {
-    var directory = PathValidator.directory(name);
+  void createParent(String name) throws DriverException {
+    var directory = PathValidator.parent(name);
     if (directory.isEmpty()) {
       identity();
-    } else if (known.contains(directory)) {
+    } else if (knownDirectories.contains(directory)) {
       identity();
       // identity() clears the cache if the root has changed.
-      if (!known.contains(directory)) {
-        make(directory);
+      if (!knownDirectories.contains(directory)) {
+        create(directory);
       }
     } else {
-      make(directory);
+      create(directory);
     }
   }
 }

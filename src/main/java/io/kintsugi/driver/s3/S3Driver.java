@@ -5,7 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
-import io.kintsugi.driver.s3.S3ObjectWriter.Manner;
+import io.kintsugi.driver.s3.S3ObjectWriter.WriteMode;
 import io.kintsugi.driver.s3.client.S3ClientRequest;
 import io.kintsugi.driver.s3.client.S3ClientResponse;
 import io.kintsugi.driver.s3.client.S3DriverSettings;
@@ -29,32 +29,32 @@ import org.jspecify.annotations.Nullable;
 /// Each file is one object. A directory exists while it contains a key; explicitly created
 /// directories and the root hold a marker object (see [S3DirectoryEmulator]).
 public final class S3Driver implements StorageDriver {
-  private static final int KEYS_MAX = 1000;
+  private static final int MAX_KEYS = 1000;
 
   /// The status returned for a range request on an empty object.
-  private static final int NO_SUCH_RANGE = 416;
+  private static final int RANGE_NOT_SATISFIABLE = 416;
 
-  private final S3BucketOperations place;
+  private final S3BucketOperations bucket;
   private final S3DirectoryEmulator directories;
   private final S3ConditionalWriteProbe probe;
   private final S3UsageTracker usage;
-  private final S3ObjectMover moving;
+  private final S3ObjectMover mover;
 
   public S3Driver(Vertx vertx, S3DriverSettings settings) {
     this(vertx, settings, Clock.systemUTC());
   }
 
   public S3Driver(Vertx vertx, S3DriverSettings settings, Clock clock) {
-    place = new S3BucketOperations(settings, new S3HttpClient(vertx, settings, clock));
-    directories = new S3DirectoryEmulator(place);
-    probe = new S3ConditionalWriteProbe(place);
-    usage = new S3UsageTracker(place);
-    moving = new S3ObjectMover(place);
+    bucket = new S3BucketOperations(settings, new S3HttpClient(vertx, settings, clock));
+    directories = new S3DirectoryEmulator(bucket);
+    probe = new S3ConditionalWriteProbe(bucket);
+    usage = new S3UsageTracker(bucket);
+    mover = new S3ObjectMover(bucket);
   }
 
   /// Describes the server's deviations from S3 that have been detected so far.
-  public List<String> limits() {
-    return probe.limits();
+  public List<String> detectedLimitations() {
+    return probe.limitations();
   }
 
   @Override
@@ -64,16 +64,17 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public void createRoot() throws DriverException {
-    if (directories.lookAtRoot() == null) {
+    if (directories.refreshRoot() == null) {
       requireWritable("");
-      var request = S3ClientRequest.of(HttpMethod.PUT, place.markKey(""));
+      var request = S3ClientRequest.of(HttpMethod.PUT, bucket.markerKey(""));
       var id = UUID.randomUUID().toString().getBytes(UTF_8);
-      var response = place.send("", request.header("if-none-match", "*").body(id));
+      var response = bucket.send("", request.withHeader("if-none-match", "*").withBody(id));
       // 412 means that another client created the root concurrently.
       if (response.status() != 412) {
-        place.done("", response.status() == 501 ? place.send("", request.body(id)) : response);
+        bucket.requireSuccess(
+            "", response.status() == 501 ? bucket.send("", request.withBody(id)) : response);
       }
-      directories.forget();
+      directories.invalidate();
     }
   }
 
@@ -81,7 +82,7 @@ public final class S3Driver implements StorageDriver {
   public List<String> list(String directory) throws DriverException {
     var names = new ArrayList<String>();
     for (@Nullable String after = ""; after != null; ) {
-      var page = list(directory, after, KEYS_MAX);
+      var page = list(directory, after, MAX_KEYS);
       page.entries().forEach(entry -> names.add(entry.name()));
       after = page.next();
     }
@@ -90,36 +91,36 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public Page list(String directory, String after, int limit) throws DriverException {
-    return new S3DirectoryLister(place, directory, after, limit).page();
+    return new S3DirectoryLister(bucket, directory, after, limit).listPage();
   }
 
   @Override
   public Entry stat(String name) throws DriverException {
     if (!name.isEmpty()) {
-      var response = place.head(name);
-      if (!response.isMissing()) {
-        return file(name, place.done(name, response));
+      var response = bucket.head(name);
+      if (!response.isNotFound()) {
+        return toEntry(name, bucket.requireSuccess(name, response));
       }
     }
-    if (name.isEmpty() ? directories.lookAtRoot() == null : !place.hasKeys(name)) {
+    if (name.isEmpty() ? directories.refreshRoot() == null : !bucket.hasKeys(name)) {
       throw notFound(name);
     }
-    return new Entry(PathValidator.last(name), Kind.FOLDER, 0, Instant.EPOCH, null);
+    return new Entry(PathValidator.fileName(name), Kind.DIRECTORY, 0, Instant.EPOCH, null);
   }
 
-  private static Entry file(String name, S3ClientResponse response) {
+  private static Entry toEntry(String name, S3ClientResponse response) {
     return new Entry(
-        PathValidator.last(name),
+        PathValidator.fileName(name),
         Kind.FILE,
         response.contentLength(),
-        response.modified(),
+        response.lastModified(),
         response.etag().isEmpty() ? null : response.etag());
   }
 
   @Override
   public void createDirectory(String directory) throws DriverException {
     requireWritable(directory);
-    directories.make(directory);
+    directories.create(directory);
   }
 
   /// Deletes the marker only if this driver created it; another client may still want it.
@@ -127,66 +128,67 @@ public final class S3Driver implements StorageDriver {
   public void removeDirectory(String directory) throws DriverException {
     requireWritable(directory);
     if (!list(directory, "", 1).entries().isEmpty()) {
-      throw new DriverException(new DriverError.Exists(directory));
+      throw new DriverException(new DriverError.AlreadyExists(directory));
     }
-    if (directories.unmake(directory)) {
-      place.send(directory, S3ClientRequest.of(HttpMethod.DELETE, place.markKey(directory)));
+    if (directories.evict(directory)) {
+      bucket.send(directory, S3ClientRequest.of(HttpMethod.DELETE, bucket.markerKey(directory)));
     }
   }
 
   @Override
-  public Writing createNew(String name, long sizeBytes) throws DriverException {
-    place.key(name);
+  public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
+    bucket.key(name);
     requireWritable(name);
-    directories.makeFor(name);
-    boolean told = probe.refusesSecond();
-    if (!told && place.isFile(name)) {
-      throw new DriverException(new DriverError.Exists(name));
+    directories.createParent(name);
+    boolean conditional = probe.isSupported();
+    if (!conditional && bucket.isFile(name)) {
+      throw new DriverException(new DriverError.AlreadyExists(name));
     }
-    return writing(name, sizeBytes, told ? Manner.IF_NEW : Manner.PLAIN);
+    return newWriter(
+        name, sizeBytes, conditional ? WriteMode.CREATE_ONLY : WriteMode.UNCONDITIONAL);
   }
 
   @Override
-  public Publishing createReplacing(String name, long sizeBytes) throws DriverException {
-    return replacing(name, sizeBytes);
+  public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
+    return newReplacingWriter(name, sizeBytes);
   }
 
-  private S3ObjectWriter replacing(String name, long sizeBytes) throws DriverException {
-    place.key(name);
+  private S3ObjectWriter newReplacingWriter(String name, long sizeBytes) throws DriverException {
+    bucket.key(name);
     requireWritable(name);
-    directories.makeFor(name);
-    if (place.hasKeys(name)) {
-      throw new DriverException(new DriverError.Exists(name));
+    directories.createParent(name);
+    if (bucket.hasKeys(name)) {
+      throw new DriverException(new DriverError.AlreadyExists(name));
     }
-    return writing(name, sizeBytes, Manner.PUBLISHED);
+    return newWriter(name, sizeBytes, WriteMode.ON_PUBLISH);
   }
 
   @Override
-  public Copying copying() throws DriverException {
-    return place.copies()
-        ? S3ObjectAssembler.COPYING
-        : new Copying.Never("the server does not support UploadPartCopy");
+  public RangeCopySupport rangeCopySupport() throws DriverException {
+    return bucket.supportsRangeCopy()
+        ? S3ObjectAssembler.RANGE_COPY
+        : new RangeCopySupport.Unsupported("the server does not support UploadPartCopy");
   }
 
   @Override
-  public Assembling createAssembling(String name, @Nullable String base, long sizeBytes)
+  public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
-    var writing = replacing(name, sizeBytes);
+    var writer = newReplacingWriter(name, sizeBytes);
     return base == null
-        ? new S3FullUploadAssembler(this, name, writing)
+        ? new S3FullUploadAssembler(this, name, writer)
         : new S3ObjectAssembler(
-            this, name, new S3MultipartUpload(place, name, base, sizeBytes), usage::landed);
+            this, name, new S3MultipartUpload(bucket, name, base, sizeBytes), usage::recordWrite);
   }
 
   /// Changes are detected by ETag rather than by time.
   @Override
-  public Duration timeGrain() {
+  public Duration timestampGranularity() {
     return Duration.ZERO;
   }
 
-  private S3ObjectWriter writing(String name, long sizeBytes, Manner manner)
+  private S3ObjectWriter newWriter(String name, long sizeBytes, WriteMode mode)
       throws DriverException {
-    return new S3ObjectWriter(place, name, sizeBytes, manner, usage::landed);
+    return new S3ObjectWriter(bucket, name, sizeBytes, mode, usage::recordWrite);
   }
 
   @Override
@@ -195,23 +197,23 @@ public final class S3Driver implements StorageDriver {
   }
 
   @Override
-  public Appending createAppending(String name) throws DriverException {
+  public AppendHandle createAppending(String name) throws DriverException {
     throw new DriverException(new DriverError.Io(name, "S3 objects cannot be appended to"));
   }
 
   @Override
-  public Reading openRead(String name) throws DriverException {
-    var response = place.done(name, place.head(name));
+  public ReadHandle openRead(String name) throws DriverException {
+    var response = bucket.requireSuccess(name, bucket.head(name));
     long size = response.contentLength();
     if (size < 0) {
       throw new DriverException(new DriverError.Io(name, "the response has no Content-Length"));
     }
-    return new S3ObjectReader(place, name, place.key(name), size, response.etag());
+    return new S3ObjectReader(bucket, name, bucket.key(name), size, response.etag());
   }
 
   /// S3 reads never use the local page cache.
   @Override
-  public Reading openUncached(String name) throws DriverException {
+  public ReadHandle openUncached(String name) throws DriverException {
     return openRead(name);
   }
 
@@ -222,25 +224,25 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public void flushFile(String name) throws DriverException {
-    place.done(name, place.head(name));
+    bucket.requireSuccess(name, bucket.head(name));
   }
 
   /// Acknowledged objects are already durable, so this only checks that the directory exists.
   @Override
   public void flushDirectory(String directory) throws DriverException {
-    directories.require(directory, directory);
+    directories.requireExists(directory, directory);
   }
 
   @Override
   public byte[] readSmall(String name, int maxBytes) throws DriverException {
     // A single request, so that a concurrent replacement cannot produce mixed content.
     var request =
-        S3ClientRequest.of(HttpMethod.GET, place.key(name))
-            .header("range", "bytes=0-" + (Math.max(1, maxBytes) - 1));
-    var response = place.range(name, request, maxBytes);
-    return response.status() == NO_SUCH_RANGE
+        S3ClientRequest.of(HttpMethod.GET, bucket.key(name))
+            .withHeader("range", "bytes=0-" + (Math.max(1, maxBytes) - 1));
+    var response = bucket.sendRangeRequest(name, request, maxBytes);
+    return response.status() == RANGE_NOT_SATISFIABLE
         ? new byte[0]
-        : place.done(name, response).body().getBytes();
+        : bucket.requireSuccess(name, response).body().getBytes();
   }
 
   @Override
@@ -252,10 +254,10 @@ public final class S3Driver implements StorageDriver {
   public void rewriteSmall(String name, byte[] content) throws DriverException {
     requireWritable(name);
     flushFile(name);
-    write(writing(name, content.length, Manner.PLAIN), content);
+    write(newWriter(name, content.length, WriteMode.UNCONDITIONAL), content);
   }
 
-  private static void write(Writing file, byte[] content) throws DriverException {
+  private static void write(WriteHandle file, byte[] content) throws DriverException {
     try (file) {
       file.write(ByteBuffer.wrap(content));
       file.flush();
@@ -265,28 +267,30 @@ public final class S3Driver implements StorageDriver {
   @Override
   public void remove(String name) throws DriverException {
     requireWritable(name);
-    var request = S3ClientRequest.of(HttpMethod.DELETE, place.key(name));
-    var response = place.send(name, request);
-    if (!response.isMissing()) {
-      place.done(name, response);
+    var request = S3ClientRequest.of(HttpMethod.DELETE, bucket.key(name));
+    var response = bucket.send(name, request);
+    if (!response.isNotFound()) {
+      bucket.requireSuccess(name, response);
     }
   }
 
   @Override
   public void move(String from, String to) throws DriverException {
-    place.key(to);
+    bucket.key(to);
     requireWritable(to);
-    var source = place.done(from, place.head(from));
-    directories.makeFor(to);
-    if (place.isFile(to)) {
-      throw new DriverException(new DriverError.Exists(to));
+    var source = bucket.requireSuccess(from, bucket.head(from));
+    directories.createParent(to);
+    if (bucket.isFile(to)) {
+      throw new DriverException(new DriverError.AlreadyExists(to));
     }
-    moving.move(from, to, source);
+    mover.move(from, to, source);
   }
 
   @Override
-  public int giveUp(Instant before, Predicate<String> own) throws DriverException {
-    return place.settings().readOnly() ? 0 : new S3StaleUploadCleaner(place).giveUp(before, own);
+  public int abortStaleUploads(Instant before, Predicate<String> isOwned) throws DriverException {
+    return bucket.settings().readOnly()
+        ? 0
+        : new S3StaleUploadCleaner(bucket).abortStale(before, isOwned);
   }
 
   @Override
@@ -296,12 +300,12 @@ public final class S3Driver implements StorageDriver {
 
   @Override
   public boolean isWritable(String directory) throws DriverException {
-    return !place.settings().readOnly()
-        && (directory.isEmpty() ? directories.lookAtRoot() != null : place.hasKeys(directory));
+    return !bucket.settings().readOnly()
+        && (directory.isEmpty() ? directories.refreshRoot() != null : bucket.hasKeys(directory));
   }
 
   private void requireWritable(String name) throws DriverException {
-    if (place.settings().readOnly()) {
+    if (bucket.settings().readOnly()) {
       throw new DriverException(new DriverError.ReadOnly(name));
     }
   }
@@ -313,6 +317,6 @@ public final class S3Driver implements StorageDriver {
   @Override
   public void close() {
     usage.close();
-    place.client().close();
+    bucket.client().close();
   }
 }

@@ -7,11 +7,11 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /// Adapts an [S3ObjectWriter] for assembly without a base object, where all content is uploaded.
-record S3FullUploadAssembler(S3Driver driver, String name, S3ObjectWriter writing)
-    implements StorageDriver.Assembling {
+record S3FullUploadAssembler(S3Driver driver, String name, S3ObjectWriter writer)
+    implements StorageDriver.AssembleHandle {
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
-    writing.write(bytes);
+    writer.write(bytes);
   }
 
   @Override
@@ -21,32 +21,32 @@ record S3FullUploadAssembler(S3Driver driver, String name, S3ObjectWriter writin
 
   @Override
   public void flush() throws DriverException {
-    writing.flush();
+    writer.flush();
   }
 
   @Override
   public void publish() throws DriverException {
-    writing.publish();
+    writer.publish();
   }
 
   @Override
-  public StorageDriver.@Nullable Reading written() {
+  public StorageDriver.@Nullable ReadHandle openStaged() {
     return null;
   }
 
   @Override
-  public StorageDriver.@Nullable Entry published() throws DriverException {
-    return entry(driver, name, writing.tag());
+  public StorageDriver.@Nullable Entry publishedEntry() throws DriverException {
+    return statIfEtagMatches(driver, name, writer.etag());
   }
 
-  static StorageDriver.@Nullable Entry entry(S3Driver driver, String name, String tag)
+  static StorageDriver.@Nullable Entry statIfEtagMatches(S3Driver driver, String name, String etag)
       throws DriverException {
-    var told = tag.isEmpty() ? null : driver.stat(name);
-    return told != null && S3MultipartUpload.isSame(tag, told.tag()) ? told : null;
+    var entry = etag.isEmpty() ? null : driver.stat(name);
+    return entry != null && S3MultipartUpload.isSameEtag(etag, entry.tag()) ? entry : null;
   }
 
   @Override
   public void close() {
-    writing.close();
+    writer.close();
   }
 }

@@ -15,109 +15,110 @@ import org.jspecify.annotations.Nullable;
 final class S3MultipartUpload {
   /// The S3 limit of 10,000 parts is divided among full uploaded parts, full copied parts and one
   /// extra part per delta piece.
-  private static final int SENT_MAX = 7_000;
+  private static final int MAX_UPLOADED_PARTS = 7_000;
 
-  private static final int COPIED_MAX = 1_000;
-  static final int PIECES_MAX = 1_900;
+  private static final int MAX_COPIED_PARTS = 1_000;
+  static final int MAX_PIECES = 1_900;
 
   /// Longer ranges are split so that no single request takes long.
-  private static final long COPY_BYTES = 512L << 20;
+  private static final long COPY_PART_BYTES = 512L << 20;
 
-  private final S3BucketOperations place;
+  private final S3BucketOperations bucket;
   private final String name;
   private final String key;
   private final String sourcePath;
-  private final String sourceTag;
+  private final String sourceEtag;
   private final long sizeBytes;
-  private final List<String> tags = new ArrayList<>();
+  private final List<String> partEtags = new ArrayList<>();
   private @Nullable String uploadId;
 
-  S3MultipartUpload(S3BucketOperations place, String name, String base, long sizeBytes)
+  S3MultipartUpload(S3BucketOperations bucket, String name, String base, long sizeBytes)
       throws DriverException {
-    this.place = place;
+    this.bucket = bucket;
     this.name = name;
     this.sizeBytes = sizeBytes;
-    key = place.key(name);
-    sourceTag = place.done(base, place.head(base)).etag();
+    key = bucket.key(name);
+    sourceEtag = bucket.requireSuccess(base, bucket.head(base)).etag();
     sourcePath =
-        "/" + place.settings().bucket() + "/" + S3RequestSigner.encode(place.key(base), true);
+        "/" + bucket.settings().bucket() + "/" + S3RequestSigner.encode(bucket.key(base), true);
   }
 
   /// Returns the size of an uploaded part.
   int partBytes() {
-    long least = Math.ceilDiv(Math.max(0, sizeBytes), SENT_MAX);
-    return Math.toIntExact(Math.max(least, place.settings().partBytes()));
+    long minBytes = Math.ceilDiv(Math.max(0, sizeBytes), MAX_UPLOADED_PARTS);
+    return Math.toIntExact(Math.max(minBytes, bucket.settings().partBytes()));
   }
 
-  private S3ClientRequest next() throws DriverException {
+  private S3ClientRequest nextPartRequest() throws DriverException {
     var id = uploadId;
     if (id == null) {
-      var begun = S3ClientRequest.of(HttpMethod.POST, key).with("uploads", "");
-      id = place.text(name, place.ask(name, begun), "UploadId");
+      var createRequest = S3ClientRequest.of(HttpMethod.POST, key).withQuery("uploads", "");
+      id = bucket.parseElement(name, bucket.execute(name, createRequest), "UploadId");
       uploadId = id;
     }
     return S3ClientRequest.of(HttpMethod.PUT, key)
-        .with("partNumber", Integer.toString(tags.size() + 1))
-        .with("uploadId", id);
+        .withQuery("partNumber", Integer.toString(partEtags.size() + 1))
+        .withQuery("uploadId", id);
   }
 
-  void send(byte[] bytes) throws DriverException {
-    var response = place.stored(name, place.send(name, next().body(bytes)));
-    if (S3BucketOperations.differs(response, S3ClientRequest.digest("MD5", bytes))) {
+  void uploadPart(byte[] bytes) throws DriverException {
+    var response = bucket.requireStored(name, bucket.send(name, nextPartRequest().withBody(bytes)));
+    if (S3BucketOperations.isEtagMismatch(response, S3ClientRequest.digest("MD5", bytes))) {
       throw new DriverException(
           new DriverError.Io(name, "the ETag does not match the uploaded data"));
     }
-    tags.add(response.etag());
+    partEtags.add(response.etag());
   }
 
-  void copy(long position, long lengthBytes) throws DriverException {
-    long usual = Math.max(COPY_BYTES, Math.ceilDiv(Math.max(0, sizeBytes), COPIED_MAX));
-    long count = Math.max(1, Math.ceilDiv(lengthBytes, usual));
-    long each = Math.ceilDiv(lengthBytes, count);
-    for (long done = 0; done < lengthBytes; done += each) {
-      long length = Math.min(each, lengthBytes - done);
-      long from = position + done;
+  void copyRange(long position, long lengthBytes) throws DriverException {
+    long maxPartBytes =
+        Math.max(COPY_PART_BYTES, Math.ceilDiv(Math.max(0, sizeBytes), MAX_COPIED_PARTS));
+    long count = Math.max(1, Math.ceilDiv(lengthBytes, maxPartBytes));
+    long bytesPerPart = Math.ceilDiv(lengthBytes, count);
+    for (long copiedBytes = 0; copiedBytes < lengthBytes; copiedBytes += bytesPerPart) {
+      long length = Math.min(bytesPerPart, lengthBytes - copiedBytes);
+      long from = position + copiedBytes;
       var part =
-          next()
-              .header("x-amz-copy-source", sourcePath)
-              .header("x-amz-copy-source-range", "bytes=" + from + "-" + (from + length - 1));
-      if (!sourceTag.isEmpty()) {
-        part = part.header("x-amz-copy-source-if-match", sourceTag);
+          nextPartRequest()
+              .withHeader("x-amz-copy-source", sourcePath)
+              .withHeader("x-amz-copy-source-range", "bytes=" + from + "-" + (from + length - 1));
+      if (!sourceEtag.isEmpty()) {
+        part = part.withHeader("x-amz-copy-source-if-match", sourceEtag);
       }
-      var response = place.answer(name, part, length);
+      var response = bucket.sendLongRunning(name, part, length);
       if (response.status() == 412) {
         throw new DriverException(
             new DriverError.Io(name, "the source object was replaced during the copy"));
       }
       if (response.status() == S3BucketOperations.NOT_IMPLEMENTED) {
-        place.copiesNothing();
+        bucket.disableRangeCopy();
       }
-      tags.add(place.text(name, place.done(name, response), "ETag"));
+      partEtags.add(bucket.parseElement(name, bucket.requireSuccess(name, response), "ETag"));
     }
   }
 
   /// Completes the upload and returns the object's ETag.
   String complete() throws DriverException {
-    if (tags.isEmpty()) {
-      send(new byte[0]);
+    if (partEtags.isEmpty()) {
+      uploadPart(new byte[0]);
     }
     var request =
         S3ClientRequest.of(HttpMethod.POST, key)
-            .with("uploadId", String.valueOf(uploadId))
-            .header("content-type", "application/xml")
-            .body(S3ResponseParser.parts(tags));
-    var tag = place.joined(name, place.answer(name, request, sizeBytes));
+            .withQuery("uploadId", String.valueOf(uploadId))
+            .withHeader("content-type", "application/xml")
+            .withBody(S3ResponseParser.completeUploadXml(partEtags));
+    var etag = bucket.parseCompletedEtag(name, bucket.sendLongRunning(name, request, sizeBytes));
     uploadId = null;
-    return tag;
+    return etag;
   }
 
   /// Compares ETags, ignoring quotes and the weak prefix that compressing proxies add.
-  static boolean isSame(String tag, @Nullable String other) {
-    return !tag.isEmpty() && other != null && bare(tag).equals(bare(other));
+  static boolean isSameEtag(String etag, @Nullable String other) {
+    return !etag.isEmpty() && other != null && normalizeEtag(etag).equals(normalizeEtag(other));
   }
 
-  private static String bare(String tag) {
-    return tag.replaceFirst("^W/", "").replace("\"", "").replace("&quot;", "");
+  private static String normalizeEtag(String etag) {
+    return etag.replaceFirst("^W/", "").replace("\"", "").replace("&quot;", "");
   }
 
   /// Aborts the upload on a best-effort basis.
@@ -125,7 +126,7 @@ final class S3MultipartUpload {
     var id = uploadId;
     uploadId = null;
     if (id != null) {
-      place.abort(name, id);
+      bucket.abortUpload(name, id);
     }
   }
 }

@@ -11,68 +11,68 @@ import org.jspecify.annotations.Nullable;
 
 /// Assembles an object on the server from uploaded data and ranges of a base object, using a
 /// multipart upload.
-final class S3ObjectAssembler implements StorageDriver.Assembling {
-  static final StorageDriver.Copying COPYING =
-      new StorageDriver.Copying.Within(
-          S3DriverSettings.PART_BYTES_MIN, S3MultipartUpload.PIECES_MAX);
+final class S3ObjectAssembler implements StorageDriver.AssembleHandle {
+  static final StorageDriver.RangeCopySupport RANGE_COPY =
+      new StorageDriver.RangeCopySupport.ServerSide(
+          S3DriverSettings.MIN_PART_BYTES, S3MultipartUpload.MAX_PIECES);
 
   private final S3Driver driver;
   private final String name;
-  private final S3MultipartUpload parts;
-  private final LongConsumer landed;
+  private final S3MultipartUpload upload;
+  private final LongConsumer onStored;
 
   /// Unsent data. One minimum-size part is held back so that the part before a copied range is
   /// never too small.
-  private final ByteBuffer kept;
+  private final ByteBuffer buffer;
 
   private long writtenBytes;
-  private @Nullable String tag;
-  private boolean over;
+  private @Nullable String etag;
+  private boolean finished;
 
-  S3ObjectAssembler(S3Driver driver, String name, S3MultipartUpload parts, LongConsumer landed) {
+  S3ObjectAssembler(S3Driver driver, String name, S3MultipartUpload upload, LongConsumer onStored) {
     this.driver = driver;
     this.name = name;
-    this.parts = parts;
-    this.landed = landed;
-    kept = ByteBuffer.allocate(parts.partBytes() + S3DriverSettings.PART_BYTES_MIN);
+    this.upload = upload;
+    this.onStored = onStored;
+    buffer = ByteBuffer.allocate(upload.partBytes() + S3DriverSettings.MIN_PART_BYTES);
   }
 
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
     requireOpen();
     while (bytes.hasRemaining()) {
-      if (!kept.hasRemaining()) {
-        send(parts.partBytes());
+      if (!buffer.hasRemaining()) {
+        uploadPart(upload.partBytes());
       }
-      int length = Math.min(kept.remaining(), bytes.remaining());
-      kept.put(bytes.slice(bytes.position(), length));
+      int length = Math.min(buffer.remaining(), bytes.remaining());
+      buffer.put(bytes.slice(bytes.position(), length));
       bytes.position(bytes.position() + length);
       writtenBytes += length;
     }
   }
 
-  private void send(int length) throws DriverException {
-    parts.send(Arrays.copyOf(kept.array(), length));
-    kept.flip().position(length);
-    kept.compact();
+  private void uploadPart(int length) throws DriverException {
+    upload.uploadPart(Arrays.copyOf(buffer.array(), length));
+    buffer.flip().position(length);
+    buffer.compact();
   }
 
-  private void sendRest() throws DriverException {
-    if (kept.position() > 0) {
-      send(kept.position());
+  private void uploadBuffered() throws DriverException {
+    if (buffer.position() > 0) {
+      uploadPart(buffer.position());
     }
   }
 
   @Override
   public void copy(long position, long lengthBytes) throws DriverException {
     requireOpen();
-    sendRest();
-    parts.copy(position, lengthBytes);
+    uploadBuffered();
+    upload.copyRange(position, lengthBytes);
     writtenBytes += lengthBytes;
   }
 
   private void requireOpen() throws DriverException {
-    if (over) {
+    if (finished) {
       throw new DriverException(new DriverError.Io(name, "the upload is already finished"));
     }
   }
@@ -82,29 +82,29 @@ final class S3ObjectAssembler implements StorageDriver.Assembling {
   public void flush() {}
 
   @Override
-  public StorageDriver.@Nullable Reading written() {
+  public StorageDriver.@Nullable ReadHandle openStaged() {
     return null;
   }
 
   @Override
   public void publish() throws DriverException {
     requireOpen();
-    sendRest();
-    tag = parts.complete();
-    over = true;
-    landed.accept(writtenBytes);
+    uploadBuffered();
+    etag = upload.complete();
+    finished = true;
+    onStored.accept(writtenBytes);
   }
 
   @Override
-  public StorageDriver.@Nullable Entry published() throws DriverException {
-    return S3FullUploadAssembler.entry(driver, name, tag == null ? "" : tag);
+  public StorageDriver.@Nullable Entry publishedEntry() throws DriverException {
+    return S3FullUploadAssembler.statIfEtagMatches(driver, name, etag == null ? "" : etag);
   }
 
   @Override
   public void close() {
-    if (!over) {
-      over = true;
-      parts.abort();
+    if (!finished) {
+      finished = true;
+      upload.abort();
     }
   }
 }

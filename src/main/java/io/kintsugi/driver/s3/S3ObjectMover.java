@@ -15,63 +15,69 @@ final class S3ObjectMover {
   /// Larger objects are copied in parts so that no single request takes long.
   private static final long PART_BYTES = 512L << 20;
 
-  private final S3BucketOperations place;
+  private final S3BucketOperations bucket;
 
-  S3ObjectMover(S3BucketOperations place) {
-    this.place = place;
+  S3ObjectMover(S3BucketOperations bucket) {
+    this.bucket = bucket;
   }
 
   void move(String from, String to, S3ClientResponse source) throws DriverException {
     long size = source.contentLength();
     if (size <= PART_BYTES) {
-      place.done(to, place.answer(to, copy(from, to, source), size));
+      bucket.requireSuccess(to, bucket.sendLongRunning(to, copyRequest(from, to, source), size));
     } else {
       copyInParts(from, to, source, size);
     }
-    var copied = place.done(to, place.head(to));
+    var copied = bucket.requireSuccess(to, bucket.head(to));
     if (copied.contentLength() != size) {
-      throw new DriverException(new DriverError.Io(to, "the copy's length differs from the source's"));
+      throw new DriverException(
+          new DriverError.Io(to, "the copy's length differs from the source's"));
     }
-    var removed = place.send(from, S3ClientRequest.of(HttpMethod.DELETE, place.key(from)));
-    if (!removed.isMissing()) {
-      place.done(from, removed);
+    var removed = bucket.send(from, S3ClientRequest.of(HttpMethod.DELETE, bucket.key(from)));
+    if (!removed.isNotFound()) {
+      bucket.requireSuccess(from, removed);
     }
   }
 
-  private S3ClientRequest copy(String from, String to, S3ClientResponse source)
+  private S3ClientRequest copyRequest(String from, String to, S3ClientResponse source)
       throws DriverException {
     var path =
-        "/" + place.settings().bucket() + "/" + S3RequestSigner.encode(place.key(from), true);
+        "/" + bucket.settings().bucket() + "/" + S3RequestSigner.encode(bucket.key(from), true);
     var request =
-        S3ClientRequest.of(HttpMethod.PUT, place.key(to)).header("x-amz-copy-source", path);
+        S3ClientRequest.of(HttpMethod.PUT, bucket.key(to)).withHeader("x-amz-copy-source", path);
     return source.etag().isEmpty()
         ? request
-        : request.header("x-amz-copy-source-if-match", source.etag());
+        : request.withHeader("x-amz-copy-source-if-match", source.etag());
   }
 
   private void copyInParts(String from, String to, S3ClientResponse source, long size)
       throws DriverException {
-    var begun = S3ClientRequest.of(HttpMethod.POST, place.key(to)).with("uploads", "");
-    var id = place.text(to, place.ask(to, begun), "UploadId");
+    var createRequest =
+        S3ClientRequest.of(HttpMethod.POST, bucket.key(to)).withQuery("uploads", "");
+    var uploadId = bucket.parseElement(to, bucket.execute(to, createRequest), "UploadId");
     try {
-      var parts = new ArrayList<String>();
-      for (long at = 0; at < size; at += PART_BYTES) {
-        long end = Math.min(size, at + PART_BYTES);
+      var partEtags = new ArrayList<String>();
+      for (long pos = 0; pos < size; pos += PART_BYTES) {
+        long end = Math.min(size, pos + PART_BYTES);
         var part =
-            copy(from, to, source)
-                .header("x-amz-copy-source-range", "bytes=" + at + "-" + (end - 1))
-                .with("partNumber", Integer.toString(parts.size() + 1))
-                .with("uploadId", id);
-        parts.add(place.text(to, place.done(to, place.answer(to, part, end - at)), "ETag"));
+            copyRequest(from, to, source)
+                .withHeader("x-amz-copy-source-range", "bytes=" + pos + "-" + (end - 1))
+                .withQuery("partNumber", Integer.toString(partEtags.size() + 1))
+                .withQuery("uploadId", uploadId);
+        partEtags.add(
+            bucket.parseElement(
+                to,
+                bucket.requireSuccess(to, bucket.sendLongRunning(to, part, end - pos)),
+                "ETag"));
       }
-      var whole =
-          S3ClientRequest.of(HttpMethod.POST, place.key(to))
-              .with("uploadId", id)
-              .header("content-type", "application/xml")
-              .body(S3ResponseParser.parts(parts));
-      place.done(to, place.answer(to, whole, size));
+      var completeRequest =
+          S3ClientRequest.of(HttpMethod.POST, bucket.key(to))
+              .withQuery("uploadId", uploadId)
+              .withHeader("content-type", "application/xml")
+              .withBody(S3ResponseParser.completeUploadXml(partEtags));
+      bucket.requireSuccess(to, bucket.sendLongRunning(to, completeRequest, size));
     } catch (DriverException e) {
-      place.abort(to, id);
+      bucket.abortUpload(to, uploadId);
       throw e;
     }
   }

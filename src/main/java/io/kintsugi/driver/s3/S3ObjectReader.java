@@ -16,32 +16,32 @@ import org.jspecify.annotations.Nullable;
 /// prefetch stream whose window grows.
 ///
 /// All requests are pinned to the ETag seen at open, so reads fail if the object is replaced.
-final class S3ObjectReader implements StorageDriver.Reading {
-  private static final int AHEAD_BYTES_MIN = 1 << 20;
+final class S3ObjectReader implements StorageDriver.ReadHandle {
+  private static final int MIN_PREFETCH_BYTES = 1 << 20;
 
   /// Bounds the memory used per reader.
-  private static final int AHEAD_BYTES_MAX = 4 << 20;
+  private static final int MAX_PREFETCH_BYTES = 4 << 20;
 
-  private final S3BucketOperations place;
+  private final S3BucketOperations bucket;
   private final String name;
   private final String key;
   private final long sizeBytes;
   private final String etag;
 
   /// This and the following fields are guarded by `this`.
-  private @Nullable Ahead ahead;
+  private @Nullable Prefetch prefetch;
 
   private long lastEnd = -1;
-  private int aheadBytes = AHEAD_BYTES_MIN;
+  private int prefetchBytes = MIN_PREFETCH_BYTES;
   private boolean closed;
 
   /// An open download and its read position.
   ///
   /// @param reused true if it was started by an earlier read
-  private record Ahead(S3ResponseBody download, long position, long end, boolean kept) {}
+  private record Prefetch(S3ResponseBody download, long position, long end, boolean reused) {}
 
-  S3ObjectReader(S3BucketOperations place, String name, String key, long sizeBytes, String etag) {
-    this.place = place;
+  S3ObjectReader(S3BucketOperations bucket, String name, String key, long sizeBytes, String etag) {
+    this.bucket = bucket;
     this.name = name;
     this.key = key;
     this.sizeBytes = sizeBytes;
@@ -60,17 +60,17 @@ final class S3ObjectReader implements StorageDriver.Reading {
       return 0;
     }
     var bytes = target.slice(target.position(), length);
-    if (!continued(bytes, position)) {
-      var whole = fetch(position, length);
-      bytes.put(bytes.position(), whole);
+    if (!tryReadPrefetched(bytes, position)) {
+      var data = fetch(position, length);
+      bytes.put(bytes.position(), data);
     }
     target.position(target.position() + length);
     return length;
   }
 
   /// Reads from an existing or new prefetch stream. Returns false if a range request is needed.
-  private boolean continued(ByteBuffer target, long position) throws DriverException {
-    var stream = take(position, target.remaining());
+  private boolean tryReadPrefetched(ByteBuffer target, long position) throws DriverException {
+    var stream = acquirePrefetch(position, target.remaining());
     if (stream == null) {
       return false;
     }
@@ -80,66 +80,66 @@ final class S3ObjectReader implements StorageDriver.Reading {
       if (filled.hasRemaining()) {
         throw new DriverException(new DriverError.Io(name, "the response body is truncated"));
       }
-      keep(new Ahead(stream.download(), position + filled.position(), stream.end(), true));
+      retain(new Prefetch(stream.download(), position + filled.position(), stream.end(), true));
       return true;
     } catch (Exception e) {
       release(stream);
-      boolean cut = !(e instanceof TimeoutException || e instanceof InterruptedException);
-      if (cut && stream.kept()) {
+      boolean retryable = !(e instanceof TimeoutException || e instanceof InterruptedException);
+      if (retryable && stream.reused()) {
         // The server may have closed an idle stream. Retry with a range request.
         return false;
       }
-      throw place.silence(name, e);
+      throw bucket.mapTransportFailure(name, e);
     }
   }
 
   /// Returns a stream that the caller owns exclusively until it calls [#retain].
-  private @Nullable Ahead take(long position, int length) throws DriverException {
-    Ahead stale;
+  private @Nullable Prefetch acquirePrefetch(long position, int length) throws DriverException {
+    Prefetch stale;
     synchronized (this) {
-      var found = ahead;
-      boolean inTurn = position == lastEnd;
+      var current = prefetch;
+      boolean sequential = position == lastEnd;
       lastEnd = position + length;
-      if (found != null && found.position() == position && found.end() >= position + length) {
-        ahead = null;
-        return found;
+      if (current != null && current.position() == position && current.end() >= position + length) {
+        prefetch = null;
+        return current;
       }
-      if (!inTurn || position + length == sizeBytes || closed) {
+      if (!sequential || position + length == sizeBytes || closed) {
         return null;
       }
-      stale = found;
-      ahead = null;
+      stale = current;
+      prefetch = null;
     }
     if (stale != null) {
       release(stale);
     }
-    return begin(position, length);
+    return startPrefetch(position, length);
   }
 
-  private @Nullable Ahead begin(long position, int length) throws DriverException {
-    if (!place.downloads().tryAcquire()) {
+  private @Nullable Prefetch startPrefetch(long position, int length) throws DriverException {
+    if (!bucket.downloadPermits().tryAcquire()) {
       return null;
     }
     int bytes;
     synchronized (this) {
-      bytes = Math.ceilDiv(aheadBytes, length) * length;
-      aheadBytes = Math.min(AHEAD_BYTES_MAX, aheadBytes * 2);
+      bytes = Math.ceilDiv(prefetchBytes, length) * length;
+      prefetchBytes = Math.min(MAX_PREFETCH_BYTES, prefetchBytes * 2);
     }
     long end = Math.min(sizeBytes, position + bytes);
     try {
-      var opening = place.client().open(range(position, end));
+      var opening = bucket.client().open(rangeRequest(position, end));
       try {
-        var opened = BlockingFutures.on(opening, place.settings().timeout().plusSeconds(1));
+        var opened = BlockingFutures.await(opening, bucket.settings().timeout().plusSeconds(1));
         var download = opened.download();
-        check(opened.response(), position);
+        validateResponse(opened.response(), position);
         if (download == null) {
-          throw place.refusal(name, opened.response());
+          throw bucket.mapErrorResponse(name, opened.response());
         }
         if (opened.response().contentLength() > end - position) {
           throw new DriverException(
               new DriverError.Io(name, "the server returned more bytes than requested"));
         }
-        return new Ahead(download, position, end, false);
+        return new Prefetch(download, position, end, false);
       } catch (Exception e) {
         opening.onSuccess(late -> {
           if (late.download() != null) {
@@ -149,71 +149,71 @@ final class S3ObjectReader implements StorageDriver.Reading {
         throw e;
       }
     } catch (Exception e) {
-      place.downloads().release();
-      throw place.silence(name, e);
+      bucket.downloadPermits().release();
+      throw bucket.mapTransportFailure(name, e);
     }
   }
 
-  private void keep(Ahead stream) {
-    Ahead surplus = stream;
+  private void retain(Prefetch stream) {
+    Prefetch unused = stream;
     synchronized (this) {
       boolean done = stream.position() == stream.end();
       if (!done && !closed) {
-        surplus = ahead;
-        ahead = stream;
+        unused = prefetch;
+        prefetch = stream;
       }
     }
-    if (surplus != null) {
-      release(surplus);
+    if (unused != null) {
+      release(unused);
     }
   }
 
-  private void release(Ahead stream) {
+  private void release(Prefetch stream) {
     stream.download().close();
-    place.downloads().release();
+    bucket.downloadPermits().release();
   }
 
   private byte[] fetch(long position, int length) throws DriverException {
-    var response = place.range(name, range(position, position + length), length);
-    check(response, position);
+    var response = bucket.sendRangeRequest(name, rangeRequest(position, position + length), length);
+    validateResponse(response, position);
     if (response.body().length() != length) {
       throw new DriverException(new DriverError.Io(name, "the response body is truncated"));
     }
     return response.body().getBytes();
   }
 
-  private S3ClientRequest range(long position, long end) {
+  private S3ClientRequest rangeRequest(long position, long end) {
     var request =
         S3ClientRequest.of(HttpMethod.GET, key)
-            .header("range", "bytes=" + position + "-" + (end - 1));
-    return etag.isEmpty() ? request : request.header("if-match", etag);
+            .withHeader("range", "bytes=" + position + "-" + (end - 1));
+    return etag.isEmpty() ? request : request.withHeader("if-match", etag);
   }
 
-  private void check(S3ClientResponse response, long position) throws DriverException {
-    boolean whole = response.status() == 200 && position == 0;
-    if (response.status() == 206 || whole) {
-      if (!etag.isEmpty() && !S3MultipartUpload.isSame(etag, response.etag())) {
-        throw new DriverException(new DriverError.Io(name, "the response's ETag does not match the opened object"));
+  private void validateResponse(S3ClientResponse response, long position) throws DriverException {
+    boolean fullObject = response.status() == 200 && position == 0;
+    if (response.status() == 206 || fullObject) {
+      if (!etag.isEmpty() && !S3MultipartUpload.isSameEtag(etag, response.etag())) {
+        throw new DriverException(
+            new DriverError.Io(name, "the response's ETag does not match the opened object"));
       }
       return;
     }
     throw switch (response.status()) {
       case 200 ->
-          new DriverException(
-              new DriverError.Io(name, "the server ignored the Range header"));
+          new DriverException(new DriverError.Io(name, "the server ignored the Range header"));
       case 412, 416 ->
           new DriverException(new DriverError.Io(name, "it was replaced while it was being read"));
-      default -> place.refusal(name, response);
+      default -> bucket.mapErrorResponse(name, response);
     };
   }
 
   @Override
   public void close() {
-    Ahead last;
+    Prefetch last;
     synchronized (this) {
       closed = true;
-      last = ahead;
-      ahead = null;
+      last = prefetch;
+      prefetch = null;
     }
     if (last != null) {
       release(last);

@@ -22,73 +22,73 @@ import org.jspecify.annotations.Nullable;
 /// earlier aborts the upload.
 ///
 /// Large bodies of known length are streamed. Others are buffered one part at a time.
-final class S3ObjectWriter implements StorageDriver.Publishing {
-  private static final int SMALL_BYTES = 1 << 20;
-  private static final int PARTS_MAX = 10_000;
+final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
+  private static final int STREAMING_THRESHOLD_BYTES = 1 << 20;
+  private static final int MAX_PARTS = 10_000;
 
-  private static final String SHA256 = "x-amz-checksum-sha256";
+  private static final String SHA256_HEADER = "x-amz-checksum-sha256";
 
-  private final S3BucketOperations place;
+  private final S3BucketOperations bucket;
   private final String name;
   private final String key;
   private final long sizeBytes;
-  private final Manner manner;
-  private final LongConsumer landed;
+  private final WriteMode mode;
+  private final LongConsumer onStored;
   private final boolean streamed;
-  private final long pieceBytes;
-  private final ByteArrayOutputStream kept = new ByteArrayOutputStream();
-  private final List<String> parts = new ArrayList<>();
+  private final long partBytes;
+  private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
+  private final List<String> partEtags = new ArrayList<>();
   private final MessageDigest md5 = S3ClientRequest.digest("MD5");
   private @Nullable String uploadId;
   private @Nullable S3RequestBody upload;
-  private long pieceLeft;
+  private long partRemainingBytes;
   private long writtenBytes;
-  private String tag = "";
-  private boolean flushed;
-  private boolean over;
+  private String etag = "";
+  private boolean committed;
+  private boolean finished;
 
   /// How the object is committed.
-  enum Manner {
+  enum WriteMode {
     /// The server rejects the write if the key exists.
-    IF_NEW,
-    PLAIN,
+    CREATE_ONLY,
+    UNCONDITIONAL,
     /// Committed by publish rather than by flush.
-    PUBLISHED
+    ON_PUBLISH
   }
 
   /// @param onStored receives the object's size in bytes once it is committed
   S3ObjectWriter(
-      S3BucketOperations place, String name, long sizeBytes, Manner manner, LongConsumer landed)
+      S3BucketOperations bucket, String name, long sizeBytes, WriteMode mode, LongConsumer onStored)
       throws DriverException {
-    this.place = place;
+    this.bucket = bucket;
     this.name = name;
     this.sizeBytes = sizeBytes;
-    this.manner = manner;
-    this.landed = landed;
-    key = place.key(name);
-    var settings = place.settings();
-    streamed = sizeBytes > SMALL_BYTES && !settings.keepsBodies();
-    pieceBytes = pieceBytes(settings);
+    this.mode = mode;
+    this.onStored = onStored;
+    key = bucket.key(name);
+    var settings = bucket.settings();
+    streamed = sizeBytes > STREAMING_THRESHOLD_BYTES && !settings.requiresBuffering();
+    partBytes = choosePartBytes(settings);
   }
 
   /// A single streamed PUT commits with its last byte, so it cannot be used when the caller decides
   /// later whether to publish.
-  private boolean isWhole(S3DriverSettings settings) {
-    return streamed && manner != Manner.PUBLISHED && sizeBytes <= settings.multipartBytes();
+  private boolean isSinglePut(S3DriverSettings settings) {
+    return streamed && mode != WriteMode.ON_PUBLISH && sizeBytes <= settings.multipartBytes();
   }
 
   /// Returns the bytes per request: the whole object for a single PUT, otherwise one part.
-  private long pieceBytes(S3DriverSettings settings) {
-    if (isWhole(settings)) {
+  private long choosePartBytes(S3DriverSettings settings) {
+    if (isSinglePut(settings)) {
       return sizeBytes;
     }
-    long least = Math.ceilDiv(Math.max(0, sizeBytes), PARTS_MAX);
-    return Math.max(least, streamed ? settings.multipartBytes() : settings.partBytes());
+    long minBytes = Math.ceilDiv(Math.max(0, sizeBytes), MAX_PARTS);
+    return Math.max(minBytes, streamed ? settings.multipartBytes() : settings.partBytes());
   }
 
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
-    if (over) {
+    if (finished) {
       throw new DriverException(new DriverError.Io(name, "the upload is already finished"));
     }
     if (sizeBytes >= 0 && writtenBytes + bytes.remaining() > sizeBytes) {
@@ -96,7 +96,7 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
     }
     try {
       while (bytes.hasRemaining()) {
-        int length = streamed ? stream(bytes) : keep(bytes);
+        int length = streamed ? writeStreamed(bytes) : writeBuffered(bytes);
         writtenBytes += length;
       }
     } catch (DriverException e) {
@@ -105,100 +105,104 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
     }
   }
 
-  private int stream(ByteBuffer bytes) throws DriverException {
-    var sending = upload;
-    if (sending == null) {
-      pieceLeft = Math.min(pieceBytes, sizeBytes - writtenBytes);
-      sending = place.upload(name, target(parts.size() + 1).streamed(pieceLeft));
-      upload = sending;
+  private int writeStreamed(ByteBuffer bytes) throws DriverException {
+    var body = upload;
+    if (body == null) {
+      partRemainingBytes = Math.min(partBytes, sizeBytes - writtenBytes);
+      body =
+          bucket.startUpload(
+              name, putRequest(partEtags.size() + 1).withStreamedBody(partRemainingBytes));
+      upload = body;
     }
-    int length = (int) Math.min(pieceLeft, bytes.remaining());
-    var piece = bytes.slice(bytes.position(), length);
-    md5.update(piece.duplicate());
+    int length = (int) Math.min(partRemainingBytes, bytes.remaining());
+    var chunk = bytes.slice(bytes.position(), length);
+    md5.update(chunk.duplicate());
     try {
-      sending.write(piece);
+      body.write(chunk);
     } catch (Exception e) {
-      throw place.silence(name, e);
+      throw bucket.mapTransportFailure(name, e);
     }
     bytes.position(bytes.position() + length);
-    pieceLeft -= length;
-    if (pieceLeft == 0 && uploadId != null) {
-      parts.add(sent(finish()).etag());
+    partRemainingBytes -= length;
+    if (partRemainingBytes == 0 && uploadId != null) {
+      partEtags.add(verifyStored(finishStream()).etag());
     }
     return length;
   }
 
-  private S3ClientResponse finish() throws DriverException {
-    var sending = upload;
-    if (sending == null) {
+  private S3ClientResponse finishStream() throws DriverException {
+    var body = upload;
+    if (body == null) {
       throw new IllegalStateException("No upload is in progress");
     }
     try {
-      return sending.finish();
+      return body.finish();
     } catch (Exception e) {
-      sending.abort();
-      throw place.silence(name, e);
+      body.abort();
+      throw bucket.mapTransportFailure(name, e);
     } finally {
       upload = null;
     }
   }
 
-  private int keep(ByteBuffer bytes) throws DriverException {
-    if (kept.size() == pieceBytes) {
-      parts.add(sendKept(parts.size() + 1).etag());
+  private int writeBuffered(ByteBuffer bytes) throws DriverException {
+    if (buffer.size() == partBytes) {
+      partEtags.add(sendBuffered(partEtags.size() + 1).etag());
     }
-    int length = (int) Math.min(pieceBytes - kept.size(), bytes.remaining());
+    int length = (int) Math.min(partBytes - buffer.size(), bytes.remaining());
     var copy = new byte[length];
     bytes.get(copy);
-    kept.writeBytes(copy);
+    buffer.writeBytes(copy);
     return length;
   }
 
-  private S3ClientResponse sendKept(int part) throws DriverException {
-    var bytes = kept.toByteArray();
-    kept.reset();
+  private S3ClientResponse sendBuffered(int part) throws DriverException {
+    var bytes = buffer.toByteArray();
+    buffer.reset();
     md5.update(bytes);
-    return sent(place.send(name, vouched(target(part), bytes)));
+    return verifyStored(bucket.send(name, attachBody(putRequest(part), bytes)));
   }
 
-  private S3ClientRequest vouched(S3ClientRequest request, byte[] bytes) {
-    var whole = request.body(bytes);
-    return place.settings().checksums() == S3DriverSettings.Checksums.ALWAYS
-        ? whole.header(
-            SHA256, Base64.getEncoder().encodeToString(S3ClientRequest.digest("SHA-256", bytes)))
-        : whole;
+  private S3ClientRequest attachBody(S3ClientRequest request, byte[] bytes) {
+    var withBody = request.withBody(bytes);
+    return bucket.settings().checksums() == S3DriverSettings.ChecksumMode.ALWAYS
+        ? withBody.withHeader(
+            SHA256_HEADER,
+            Base64.getEncoder().encodeToString(S3ClientRequest.digest("SHA-256", bytes)))
+        : withBody;
   }
 
   /// @param part the 1-based part number, or 0 for the whole object
-  private S3ClientRequest target(int part) throws DriverException {
-    boolean whole = part == 0 || isWhole(place.settings());
-    if (whole) {
-      return conditional(S3ClientRequest.of(HttpMethod.PUT, key));
+  private S3ClientRequest putRequest(int part) throws DriverException {
+    boolean singlePut = part == 0 || isSinglePut(bucket.settings());
+    if (singlePut) {
+      return withPrecondition(S3ClientRequest.of(HttpMethod.PUT, key));
     }
-    if (part > PARTS_MAX) {
-      throw new DriverException(new DriverError.Io(name, "the object exceeds the S3 limit of 10,000 parts"));
+    if (part > MAX_PARTS) {
+      throw new DriverException(
+          new DriverError.Io(name, "the object exceeds the S3 limit of 10,000 parts"));
     }
     if (uploadId == null) {
-      var begun = S3ClientRequest.of(HttpMethod.POST, key).with("uploads", "");
-      if (place.settings().checksums() == S3DriverSettings.Checksums.ALWAYS) {
-        begun = begun.header("x-amz-checksum-algorithm", "SHA256");
+      var createRequest = S3ClientRequest.of(HttpMethod.POST, key).withQuery("uploads", "");
+      if (bucket.settings().checksums() == S3DriverSettings.ChecksumMode.ALWAYS) {
+        createRequest = createRequest.withHeader("x-amz-checksum-algorithm", "SHA256");
       }
-      uploadId = place.text(name, place.ask(name, begun), "UploadId");
+      uploadId = bucket.parseElement(name, bucket.execute(name, createRequest), "UploadId");
     }
     return S3ClientRequest.of(HttpMethod.PUT, key)
-        .with("partNumber", Integer.toString(part))
-        .with("uploadId", uploadId);
+        .withQuery("partNumber", Integer.toString(part))
+        .withQuery("uploadId", uploadId);
   }
 
-  private S3ClientRequest conditional(S3ClientRequest request) {
-    return manner == Manner.IF_NEW ? request.header("if-none-match", "*") : request;
+  private S3ClientRequest withPrecondition(S3ClientRequest request) {
+    return mode == WriteMode.CREATE_ONLY ? request.withHeader("if-none-match", "*") : request;
   }
 
   /// Checks the response's ETag against the MD5 of the bytes sent since the previous call.
-  private S3ClientResponse sent(S3ClientResponse response) throws DriverException {
+  private S3ClientResponse verifyStored(S3ClientResponse response) throws DriverException {
     var digest = md5.digest();
-    place.stored(name, response);
-    if (S3BucketOperations.differs(response, digest)) {
+    bucket.requireStored(name, response);
+    if (S3BucketOperations.isEtagMismatch(response, digest)) {
       throw new DriverException(
           new DriverError.Io(name, "the ETag does not match the uploaded data"));
     }
@@ -208,17 +212,17 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
   /// Has no effect when replacing, because S3 cannot make an unpublished object durable.
   @Override
   public void flush() throws DriverException {
-    if (manner != Manner.PUBLISHED) {
+    if (mode != WriteMode.ON_PUBLISH) {
       publish();
     }
   }
 
   @Override
   public void publish() throws DriverException {
-    if (flushed) {
+    if (committed) {
       return;
     }
-    if (over) {
+    if (finished) {
       throw new DriverException(new DriverError.Io(name, "the upload was aborted"));
     }
     if (sizeBytes >= 0 && writtenBytes != sizeBytes) {
@@ -226,67 +230,67 @@ final class S3ObjectWriter implements StorageDriver.Publishing {
       throw new DriverException(new DriverError.Io(name, "fewer bytes written than declared"));
     }
     try {
-      end();
-      over = true;
-      flushed = true;
-      landed.accept(writtenBytes);
+      commit();
+      finished = true;
+      committed = true;
+      onStored.accept(writtenBytes);
     } catch (DriverException e) {
       abort();
       throw e;
     }
   }
 
-  private void end() throws DriverException {
+  private void commit() throws DriverException {
     if (upload != null) {
-      tag = sent(finish()).etag();
+      etag = verifyStored(finishStream()).etag();
     } else if (uploadId == null) {
-      tag = sendKept(0).etag();
+      etag = sendBuffered(0).etag();
     } else {
-      if (kept.size() > 0) {
-        parts.add(sendKept(parts.size() + 1).etag());
+      if (buffer.size() > 0) {
+        partEtags.add(sendBuffered(partEtags.size() + 1).etag());
       }
-      complete(uploadId);
+      completeMultipart(uploadId);
     }
   }
 
-  private void complete(String id) throws DriverException {
+  private void completeMultipart(String id) throws DriverException {
     var request =
         S3ClientRequest.of(HttpMethod.POST, key)
-            .with("uploadId", id)
-            .header("content-type", "application/xml")
-            .body(S3ResponseParser.parts(parts));
-    var response = place.answer(name, conditional(request), writtenBytes);
-    if (manner == Manner.IF_NEW && response.status() == 501) {
-      response = place.answer(name, request, writtenBytes);
+            .withQuery("uploadId", id)
+            .withHeader("content-type", "application/xml")
+            .withBody(S3ResponseParser.completeUploadXml(partEtags));
+    var response = bucket.sendLongRunning(name, withPrecondition(request), writtenBytes);
+    if (mode == WriteMode.CREATE_ONLY && response.status() == 501) {
+      response = bucket.sendLongRunning(name, request, writtenBytes);
     }
-    tag = place.joined(name, response);
+    etag = bucket.parseCompletedEtag(name, response);
     uploadId = null;
   }
 
   /// Returns the committed object's ETag, or an empty string.
-  String tag() {
-    return tag;
+  String etag() {
+    return etag;
   }
 
   @Override
   public void close() {
-    if (!over) {
+    if (!finished) {
       abort();
     }
   }
 
   /// Aborts the upload on a best-effort basis.
   private void abort() {
-    over = true;
+    finished = true;
     if (upload != null) {
       upload.abort();
       upload = null;
     }
-    kept.reset();
+    buffer.reset();
     var id = uploadId;
     if (id != null) {
       uploadId = null;
-      place.abort(name, id);
+      bucket.abortUpload(name, id);
     }
   }
 }

@@ -15,62 +15,66 @@ import org.slf4j.LoggerFactory;
 /// Aborts abandoned multipart uploads, which are invisible in listings but still billed.
 final class S3StaleUploadCleaner {
   private static final Logger LOG = LoggerFactory.getLogger(S3StaleUploadCleaner.class);
-  private static final int PAGES_MAX = 1000;
+  private static final int MAX_PAGES = 1000;
 
-  private final S3BucketOperations place;
+  private final S3BucketOperations bucket;
 
-  S3StaleUploadCleaner(S3BucketOperations place) {
-    this.place = place;
+  S3StaleUploadCleaner(S3BucketOperations bucket) {
+    this.bucket = bucket;
   }
 
   /// Retries this process's failed aborts, then aborts owned uploads that started before the
   /// cutoff. Returns the total.
-  int giveUp(Instant before, Predicate<String> own) throws DriverException {
-    int left = place.abortLeft();
-    var stale = new ArrayList<S3ResponseParser.Begun>();
-    S3ResponseParser.@Nullable Uploads page = null;
-    for (int i = 0; i < PAGES_MAX && (page == null || page.isTruncated()); i++) {
-      var response = place.send("", question(page));
+  int abortStale(Instant before, Predicate<String> isOwned) throws DriverException {
+    int retried = bucket.retryPendingAborts();
+    var stale = new ArrayList<S3ResponseParser.PendingUpload>();
+    S3ResponseParser.@Nullable UploadListing page = null;
+    for (int i = 0; i < MAX_PAGES && (page == null || page.isTruncated()); i++) {
+      var response = bucket.send("", listRequest(page));
       if (response.status() == 501 || response.status() == 405) {
-        return left;
+        return retried;
       }
-      page = place.uploads("", place.done("", response));
-      page.begun().stream().filter(one -> isStale(one, before, own)).forEach(stale::add);
+      page = bucket.parseUploads("", bucket.requireSuccess("", response));
+      page.uploads().stream()
+          .filter(upload -> isStale(upload, before, isOwned))
+          .forEach(stale::add);
     }
-    return left + abort(stale);
+    return retried + abort(stale);
   }
 
-  private S3ClientRequest question(S3ResponseParser.@Nullable Uploads before) {
-    var first =
+  private S3ClientRequest listRequest(S3ResponseParser.@Nullable UploadListing previous) {
+    var request =
         S3ClientRequest.of(HttpMethod.GET, "")
-            .with("uploads", "")
-            .with("prefix", place.settings().prefix());
-    return before == null
-        ? first
-        : first
-            .with("key-marker", before.nextKey())
-            .with("upload-id-marker", before.nextUploadId());
+            .withQuery("uploads", "")
+            .withQuery("prefix", bucket.settings().prefix());
+    return previous == null
+        ? request
+        : request
+            .withQuery("key-marker", previous.nextKey())
+            .withQuery("upload-id-marker", previous.nextUploadId());
   }
 
   /// An upload without an initiation time is never considered stale.
-  private boolean isStale(S3ResponseParser.Begun one, Instant before, Predicate<String> own) {
-    var prefix = place.settings().prefix();
-    return one.key().startsWith(prefix)
-        && own.test(one.key().substring(prefix.length()))
-        && one.initiated().isAfter(Instant.EPOCH)
-        && one.initiated().isBefore(before);
+  private boolean isStale(
+      S3ResponseParser.PendingUpload upload, Instant before, Predicate<String> isOwned) {
+    var prefix = bucket.settings().prefix();
+    return upload.key().startsWith(prefix)
+        && isOwned.test(upload.key().substring(prefix.length()))
+        && upload.initiated().isAfter(Instant.EPOCH)
+        && upload.initiated().isBefore(before);
   }
 
-  private int abort(List<S3ResponseParser.Begun> stale) throws DriverException {
-    for (var one : stale) {
-      var name = one.key().substring(place.settings().prefix().length());
+  private int abort(List<S3ResponseParser.PendingUpload> stale) throws DriverException {
+    for (var upload : stale) {
+      var name = upload.key().substring(bucket.settings().prefix().length());
       var request =
-          S3ClientRequest.of(HttpMethod.DELETE, one.key()).with("uploadId", one.uploadId());
-      var response = place.send(name, request);
-      if (!response.isMissing()) {
-        place.done(name, response);
+          S3ClientRequest.of(HttpMethod.DELETE, upload.key())
+              .withQuery("uploadId", upload.uploadId());
+      var response = bucket.send(name, request);
+      if (!response.isNotFound()) {
+        bucket.requireSuccess(name, response);
       }
-      LOG.debug("Aborted stale multipart upload name={} initiated={}", name, one.initiated());
+      LOG.debug("Aborted stale multipart upload name={} initiated={}", name, upload.initiated());
     }
     return stale.size();
   }

@@ -18,12 +18,12 @@ import org.slf4j.LoggerFactory;
 /// the total from an hourly listing plus this process's writes since then.
 final class S3UsageTracker {
   private static final Logger LOG = LoggerFactory.getLogger(S3UsageTracker.class);
-  private static final Duration COUNTED_EVERY = Duration.ofHours(1);
+  private static final Duration RECOUNT_INTERVAL = Duration.ofHours(1);
 
   /// The capacity reported for a bucket without a quota: 1 PiB.
   private static final long UNLIMITED_BYTES = 1L << 50;
 
-  private final S3BucketOperations place;
+  private final S3BucketOperations bucket;
   private final AtomicBoolean counting = new AtomicBoolean();
   private final AtomicLong writtenBytes = new AtomicLong();
   private volatile long countedBytes;
@@ -31,64 +31,71 @@ final class S3UsageTracker {
   private volatile boolean counted;
   private volatile boolean closed;
 
-  S3UsageTracker(S3BucketOperations place) {
-    this.place = place;
+  S3UsageTracker(S3BucketOperations bucket) {
+    this.bucket = bucket;
   }
 
   Space space() throws DriverException {
-    place.requireOpen("");
-    long quota = place.settings().quotaBytes();
+    bucket.requireOpen("");
+    long quota = bucket.settings().quotaBytes();
     if (quota == 0) {
       return new Space(UNLIMITED_BYTES, UNLIMITED_BYTES, -1);
     }
-    boolean due = !counted || System.nanoTime() - countedNanos > COUNTED_EVERY.toNanos();
+    boolean due = !counted || System.nanoTime() - countedNanos > RECOUNT_INTERVAL.toNanos();
     if (due && !closed && counting.compareAndSet(false, true)) {
-      count();
+      startRecount();
     }
     return new Space(quota, Math.max(0, quota - countedBytes - writtenBytes.get()), -1);
   }
 
-  private void count() {
+  private void startRecount() {
     long before = writtenBytes.get();
-    count(null, 0)
+    sumObjectSizes(null, 0)
         .onSuccess(bytes -> {
           countedBytes = bytes;
           writtenBytes.addAndGet(-before);
           countedNanos = System.nanoTime();
           counted = true;
         })
-        .onFailure(cause -> LOG.debug("Failed to measure bucket usage bucket={}", place.settings().bucket(), cause))
+        .onFailure(cause ->
+            LOG.debug(
+                "Failed to measure bucket usage bucket={}", bucket.settings().bucket(), cause))
         .onComplete(_ -> counting.set(false));
   }
 
-  private Future<Long> count(@Nullable String token, long bytes) {
+  private Future<Long> sumObjectSizes(@Nullable String token, long bytes) {
     if (closed) {
       return Future.failedFuture("the driver is closed");
     }
-    var first =
+    var request =
         S3ClientRequest.of(HttpMethod.GET, "")
-            .with("list-type", "2")
-            .with("encoding-type", "url")
-            .with("prefix", place.settings().prefix());
-    return place
+            .withQuery("list-type", "2")
+            .withQuery("encoding-type", "url")
+            .withQuery("prefix", bucket.settings().prefix());
+    return bucket
         .client()
-        .send(token == null ? first : first.with("continuation-token", token))
+        .send(token == null ? request : request.withQuery("continuation-token", token))
         .compose(response -> {
-          if (!response.isDone()) {
+          if (!response.isSuccess()) {
             return Future.failedFuture("the server returned HTTP " + response.status());
           }
           try {
-            var found = S3ResponseParser.listing(response.body());
+            var listing = S3ResponseParser.parseListing(response.body());
             long sum =
-                bytes + found.items().stream().mapToLong(S3ResponseParser.Item::sizeBytes).sum();
-            return found.token() == null ? Future.succeededFuture(sum) : count(found.token(), sum);
+                bytes
+                    + listing.items().stream()
+                        .mapToLong(S3ResponseParser.ObjectSummary::sizeBytes)
+                        .sum();
+            return listing.token() == null
+                ? Future.succeededFuture(sum)
+                : sumObjectSizes(listing.token(), sum);
           } catch (IOException e) {
             return Future.failedFuture(e);
           }
         });
   }
 
-  void landed(long bytes) {
+  void recordWrite(long bytes) {
     writtenBytes.addAndGet(bytes);
   }
 

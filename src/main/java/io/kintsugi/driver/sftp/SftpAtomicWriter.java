@@ -6,20 +6,20 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 
 /// Writes a temporary file over SFTP and renames it over the target.
-final class SftpAtomicWriter implements StorageDriver.Publishing {
+final class SftpAtomicWriter implements StorageDriver.ReplaceHandle {
   private final SftpDriver driver;
   private final String name;
-  private final String passing;
+  private final String tempName;
   private final SftpFile.Writer writer;
-  private final StorageDriver.Writing file;
+  private final StorageDriver.WriteHandle file;
   private boolean published;
 
-  SftpAtomicWriter(SftpDriver driver, String name, String passing, SftpFile.Writer writer) {
+  SftpAtomicWriter(SftpDriver driver, String name, String tempName, SftpFile.Writer writer) {
     this.driver = driver;
     this.name = name;
-    this.passing = passing;
+    this.tempName = tempName;
     this.writer = writer;
-    file = new SftpFile.Sequential(writer);
+    file = new SftpFile.SequentialWriter(writer);
   }
 
   @Override
@@ -33,14 +33,14 @@ final class SftpAtomicWriter implements StorageDriver.Publishing {
   }
 
   @Override
-  public void date(Instant modified) throws DriverException {
-    writer.date(modified);
+  public void setModifiedTime(Instant modified) throws DriverException {
+    writer.setModifiedTime(modified);
   }
 
   @Override
   public void publish() throws DriverException {
     file.flush();
-    driver.replace(passing, name);
+    driver.replace(tempName, name);
     published = true;
   }
 
@@ -50,7 +50,7 @@ final class SftpAtomicWriter implements StorageDriver.Publishing {
       file.close();
     } finally {
       if (!published) {
-        driver.remove(passing);
+        driver.remove(tempName);
       }
     }
   }

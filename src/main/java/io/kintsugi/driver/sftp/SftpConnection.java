@@ -19,9 +19,9 @@ record SftpConnection(
     ClientSession session,
     SftpClient sftp,
     RawSftpClient raw,
-    @Nullable OpenSSHPosixRenameExtension rename,
-    @Nullable OpenSSHFsyncExtension sync,
-    @Nullable OpenSSHStatPathExtension room,
+    @Nullable OpenSSHPosixRenameExtension posixRename,
+    @Nullable OpenSSHFsyncExtension fsync,
+    @Nullable OpenSSHStatPathExtension statVfs,
     int chunkBytes)
     implements Closeable {
   static SftpConnection of(ClientSession session, SftpClient sftp) throws IOException {
@@ -32,24 +32,24 @@ record SftpConnection(
         session,
         sftp,
         raw,
-        offered(sftp.getExtension(OpenSSHPosixRenameExtension.class)),
-        offered(sftp.getExtension(OpenSSHFsyncExtension.class)),
-        offered(sftp.getExtension(OpenSSHStatPathExtension.class)),
-        chunkBytes(offered(sftp.getExtension(OpenSSHLimitsExtension.class))));
+        ifSupported(sftp.getExtension(OpenSSHPosixRenameExtension.class)),
+        ifSupported(sftp.getExtension(OpenSSHFsyncExtension.class)),
+        ifSupported(sftp.getExtension(OpenSSHStatPathExtension.class)),
+        chunkBytes(ifSupported(sftp.getExtension(OpenSSHLimitsExtension.class))));
   }
 
   private static int chunkBytes(@Nullable OpenSSHLimitsExtension limits) throws IOException {
     if (limits == null) {
       return SftpRequestPipeline.CHUNK_BYTES;
     }
-    var told = limits.limits();
-    long least = Math.min(told.maxReadLength, told.maxWriteLength);
+    var serverLimits = limits.limits();
+    long maxBytes = Math.min(serverLimits.maxReadLength, serverLimits.maxWriteLength);
     return (int)
         Math.clamp(
-            least, SftpRequestPipeline.CHUNK_BYTES, (long) SftpRequestPipeline.CHUNK_BYTES_MAX);
+            maxBytes, SftpRequestPipeline.CHUNK_BYTES, (long) SftpRequestPipeline.MAX_CHUNK_BYTES);
   }
 
-  private static <E extends SftpClientExtension> @Nullable E offered(@Nullable E extension) {
+  private static <E extends SftpClientExtension> @Nullable E ifSupported(@Nullable E extension) {
     return extension != null && extension.isSupported() ? extension : null;
   }
 

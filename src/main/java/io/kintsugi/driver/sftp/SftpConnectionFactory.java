@@ -38,9 +38,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Opens authenticated SFTP connections using only [SftpSettings]. The SSH configuration, keys and
 /// agent of the operating system user are ignored.
-final class SftpConnectionFactory implements ConnectionPool.Maker<SftpConnection>, AutoCloseable {
+final class SftpConnectionFactory implements ConnectionPool.Factory<SftpConnection>, AutoCloseable {
   private static final Duration HEARTBEAT = Duration.ofSeconds(10);
-  private static final int MISSED_HEARTBEATS = 3;
+  private static final int MAX_MISSED_HEARTBEATS = 3;
   private static final int NETWORK_THREADS = 2;
 
   private static final int NETWORK_READ_BYTES = 128 << 10;
@@ -59,7 +59,7 @@ final class SftpConnectionFactory implements ConnectionPool.Maker<SftpConnection
   /// One client per origin, so that a stalled server cannot delay other origins' heartbeats.
   private final SshClient client;
 
-  private final SftpClientFactory clients;
+  private final SftpClientFactory sftpClientFactory;
 
   SftpConnectionFactory(SftpSettings settings) {
     this.settings = settings;
@@ -68,14 +68,14 @@ final class SftpConnectionFactory implements ConnectionPool.Maker<SftpConnection
     client.setKeyIdentityProvider(KeyIdentityProvider.EMPTY_KEYS_PROVIDER);
     client.setPasswordIdentityProvider(PasswordIdentityProvider.EMPTY_PASSWORDS_PROVIDER);
     client.setFilePasswordProvider(FilePasswordProvider.EMPTY);
-    client.setUserAuthFactories(ways());
+    client.setUserAuthFactories(authMethods());
     client.setCipherFactories(List.<NamedFactory<Cipher>>copyOf(CIPHERS));
-    client.setServerKeyVerifier(verifier(settings.knownHosts()));
-    var timeout = settings.links().timeout();
-    clients = new TimeoutSftpClientFactory(timeout);
+    client.setServerKeyVerifier(hostKeyVerifier(settings.knownHosts()));
+    var timeout = settings.pool().timeout();
+    sftpClientFactory = new TimeoutSftpClientFactory(timeout);
     CoreModuleProperties.NIO_WORKERS.set(client, NETWORK_THREADS);
     CoreModuleProperties.HEARTBEAT_INTERVAL.set(client, HEARTBEAT);
-    CoreModuleProperties.HEARTBEAT_NO_REPLY_MAX.set(client, MISSED_HEARTBEATS);
+    CoreModuleProperties.HEARTBEAT_NO_REPLY_MAX.set(client, MAX_MISSED_HEARTBEATS);
     CoreModuleProperties.CHANNEL_OPEN_TIMEOUT.set(client, timeout);
     CoreModuleProperties.AUTH_TIMEOUT.set(client, timeout);
     CoreModuleProperties.NIO2_READ_BUFFER_SIZE.set(client, NETWORK_READ_BYTES);
@@ -86,69 +86,69 @@ final class SftpConnectionFactory implements ConnectionPool.Maker<SftpConnection
     client.start();
   }
 
-  private List<UserAuthFactory> ways() {
-    var ways = new ArrayList<UserAuthFactory>();
+  private List<UserAuthFactory> authMethods() {
+    var methods = new ArrayList<UserAuthFactory>();
     if (settings.keyFile() != null) {
-      ways.add(UserAuthPublicKeyFactory.INSTANCE);
+      methods.add(UserAuthPublicKeyFactory.INSTANCE);
     }
     if (settings.password() != null) {
-      ways.add(UserAuthPasswordFactory.INSTANCE);
-      ways.add(UserAuthKeyboardInteractiveFactory.INSTANCE);
+      methods.add(UserAuthPasswordFactory.INSTANCE);
+      methods.add(UserAuthKeyboardInteractiveFactory.INSTANCE);
     }
-    return ways;
+    return methods;
   }
 
   /// Rejects unknown hosts (no trust on first use), and all hosts while the file is unreadable.
-  private static ServerKeyVerifier verifier(Path knownHosts) {
-    var known = new KnownHostsServerKeyVerifier(RejectAllServerKeyVerifier.INSTANCE, knownHosts);
+  private static ServerKeyVerifier hostKeyVerifier(Path knownHosts) {
+    var verifier = new KnownHostsServerKeyVerifier(RejectAllServerKeyVerifier.INSTANCE, knownHosts);
     return (session, address, key) ->
-        Files.isReadable(knownHosts) && known.verifyServerKey(session, address, key);
+        Files.isReadable(knownHosts) && verifier.verifyServerKey(session, address, key);
   }
 
   @Override
   public SftpConnection connect(Deadline deadline) throws DriverException {
-    var keys = keys();
+    var keys = loadKeys();
     ClientSession session = null;
     try {
       session =
           client
               .connect(settings.user(), settings.host(), settings.port())
-              .verify(deadline.left())
+              .verify(deadline.remaining())
               .getClientSession();
       keys.forEach(session::addPublicKeyIdentity);
       var password = settings.password();
       if (password != null) {
         session.addPasswordIdentity(password.reveal());
       }
-      session.auth().verify(deadline.left());
-      return SftpConnection.of(session, clients.createSftpClient(session));
+      session.auth().verify(deadline.remaining());
+      return SftpConnection.of(session, sftpClientFactory.createSftpClient(session));
     } catch (IOException | RuntimeException e) {
-      throw refused(session, e);
+      throw connectFailure(session, e);
     } catch (DriverException e) {
-      cut(session);
+      closeSession(session);
       throw e;
     }
   }
 
-  private DriverException refused(@Nullable ClientSession session, Exception cause) {
-    cut(session);
+  private DriverException connectFailure(@Nullable ClientSession session, Exception cause) {
+    closeSession(session);
     if (!(cause instanceof IOException e)) {
       return new DriverException(
           new DriverError.Disconnected("", cause.getClass().getSimpleName()), cause);
     }
-    var why = SftpErrorMapper.refusal(e, settings);
-    return why == null
-        ? SftpErrorMapper.exception("", e)
-        : new DriverException(new DriverError.Misconfigured("", why), e);
+    var reason = SftpErrorMapper.describeMisconfiguration(e, settings);
+    return reason == null
+        ? SftpErrorMapper.toException("", e)
+        : new DriverException(new DriverError.Misconfigured("", reason), e);
   }
 
-  private static void cut(@Nullable ClientSession session) {
+  private static void closeSession(@Nullable ClientSession session) {
     if (session != null) {
       session.close(true);
     }
   }
 
-  private List<KeyPair> keys() throws DriverException {
+  private List<KeyPair> loadKeys() throws DriverException {
     var file = settings.keyFile();
     if (file == null) {
       return List.of();

@@ -23,19 +23,19 @@ import org.slf4j.LoggerFactory;
 final class SftpDirectoryLister {
   private static final Logger LOG = LoggerFactory.getLogger(SftpDirectoryLister.class);
 
-  private static final int RIGHTS = 0777;
+  private static final int PERMISSION_BITS = 0777;
 
   /// Marks a name that is not valid UTF-8. Such a file cannot be addressed and is listed as
   /// unreadable.
-  private static final char UNREADABLE = '\uFFFD';
+  private static final char REPLACEMENT_CHAR = '\uFFFD';
 
   private SftpDirectoryLister() {}
 
-  static @Nullable Attributes lookUp(SftpClient client, String path) throws IOException {
+  static @Nullable Attributes statOrNull(SftpClient client, String path) throws IOException {
     try {
       return client.lstat(path);
     } catch (IOException e) {
-      if (SftpErrorMapper.fault("", e) instanceof DriverError.NotFound) {
+      if (SftpErrorMapper.classify("", e) instanceof DriverError.NotFound) {
         return null;
       }
       throw e;
@@ -43,12 +43,12 @@ final class SftpDirectoryLister {
   }
 
   /// Copies the mode of a file to its replacement on a best-effort basis.
-  static void takeRights(SftpClient client, @Nullable Attributes there, String path) {
-    if (there == null || !there.getFlags().contains(Attribute.Perms)) {
+  static void copyPermissions(SftpClient client, @Nullable Attributes existing, String path) {
+    if (existing == null || !existing.getFlags().contains(Attribute.Perms)) {
       return;
     }
     try {
-      client.setStat(path, new Attributes().perms(there.getPermissions() & RIGHTS));
+      client.setStat(path, new Attributes().perms(existing.getPermissions() & PERMISSION_BITS));
     } catch (IOException e) {
       LOG.debug("Failed to preserve file permissions error={}", e.getMessage());
     }
@@ -58,9 +58,11 @@ final class SftpDirectoryLister {
     try {
       client.mkdir(path);
     } catch (IOException e) {
-      var there =
-          SftpErrorMapper.fault("", e) instanceof DriverError.Io ? lookUp(client, path) : null;
-      if (there == null || !there.isDirectory()) {
+      var existing =
+          SftpErrorMapper.classify("", e) instanceof DriverError.Io
+              ? statOrNull(client, path)
+              : null;
+      if (existing == null || !existing.isDirectory()) {
         throw e;
       }
     }
@@ -74,23 +76,24 @@ final class SftpDirectoryLister {
   /// Creates a directory and its missing ancestors.
   static void createDirectories(SftpClient client, String path) throws IOException {
     var missing = new ArrayList<String>();
-    for (var at = path;
-        !at.isEmpty() && lookUp(client, at) == null;
-        at = PathValidator.directory(at)) {
-      missing.add(at);
+    for (var ancestor = path;
+        !ancestor.isEmpty() && statOrNull(client, ancestor) == null;
+        ancestor = PathValidator.parent(ancestor)) {
+      missing.add(ancestor);
     }
     for (var directory : missing.reversed()) {
       client.mkdir(directory);
     }
   }
 
-  static void each(SftpClient client, String path, Consumer<DirEntry> taking) throws IOException {
+  static void forEachEntry(SftpClient client, String path, Consumer<DirEntry> consumer)
+      throws IOException {
     try (var handle = client.openDir(path)) {
       var entries = client.readDir(handle);
       while (entries != null) {
         for (var entry : entries) {
           if (!entry.getFilename().equals(".") && !entry.getFilename().equals("..")) {
-            taking.accept(entry);
+            consumer.accept(entry);
           }
         }
         entries = client.readDir(handle);
@@ -98,30 +101,30 @@ final class SftpDirectoryLister {
     }
   }
 
-  static Page page(SftpClient client, String path, String after, int limit)
+  static Page listPage(SftpClient client, String path, String after, int limit)
       throws IOException, DriverException {
     var listing =
         new ListingPageBuilder<DirEntry>(
             after, limit, entry -> entry.getAttributes().isDirectory());
-    each(client, path, entry -> listing.add(entry, entry.getFilename()));
-    return listing.page(entry -> entry(entry.getFilename(), entry.getAttributes()));
+    forEachEntry(client, path, entry -> listing.add(entry, entry.getFilename()));
+    return listing.build(entry -> toEntry(entry.getFilename(), entry.getAttributes()));
   }
 
-  static Entry entry(String name, Attributes told) {
-    var kind = name.indexOf(UNREADABLE) >= 0 ? Kind.UNTOLD : kind(told);
-    var time = told.getModifyTime();
+  static Entry toEntry(String name, Attributes attributes) {
+    var kind = name.indexOf(REPLACEMENT_CHAR) >= 0 ? Kind.UNREADABLE : kind(attributes);
+    var time = attributes.getModifyTime();
     return new Entry(
         name,
         kind,
-        kind == Kind.FILE ? told.getSize() : 0,
+        kind == Kind.FILE ? attributes.getSize() : 0,
         time == null ? Instant.EPOCH : time.toInstant(),
         null);
   }
 
-  private static Kind kind(Attributes told) {
-    if (told.isDirectory()) {
-      return Kind.FOLDER;
+  private static Kind kind(Attributes attributes) {
+    if (attributes.isDirectory()) {
+      return Kind.DIRECTORY;
     }
-    return told.isRegularFile() ? Kind.FILE : Kind.OTHER;
+    return attributes.isRegularFile() ? Kind.FILE : Kind.OTHER;
   }
 }

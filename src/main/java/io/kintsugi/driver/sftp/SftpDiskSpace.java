@@ -8,35 +8,37 @@ import org.jspecify.annotations.Nullable;
 /// File system statistics from the `statvfs@openssh.com` extension.
 ///
 /// @param stats null if the server lacks the extension
-record SftpDiskSpace(@Nullable OpenSSHStatExtensionInfo told) {
+record SftpDiskSpace(@Nullable OpenSSHStatExtensionInfo stats) {
   /// A file system with less free space counts as full.
-  private static final long FULL_BYTES = 1L << 20;
+  private static final long MIN_FREE_BYTES = 1L << 20;
 
-  static SftpDiskSpace of(SftpConnection link, String path) throws IOException {
-    var room = link.room();
-    return new SftpDiskSpace(room == null ? null : room.stat(path));
+  static SftpDiskSpace query(SftpConnection connection, String path) throws IOException {
+    var statVfs = connection.statVfs();
+    return new SftpDiskSpace(statVfs == null ? null : statVfs.stat(path));
   }
 
   Space space() {
-    return told == null
-        ? Space.UNTOLD
+    return stats == null
+        ? Space.UNKNOWN
         : new Space(
-            told.f_blocks * told.f_frsize,
-            told.f_bavail * told.f_frsize,
-            told.f_files > 0 ? told.f_favail : -1);
+            stats.f_blocks * stats.f_frsize,
+            stats.f_bavail * stats.f_frsize,
+            stats.f_files > 0 ? stats.f_favail : -1);
   }
 
   boolean isReadOnly() {
-    return told != null && (told.f_flag & OpenSSHStatExtensionInfo.SSH_FXE_STATVFS_ST_RDONLY) != 0;
+    return stats != null
+        && (stats.f_flag & OpenSSHStatExtensionInfo.SSH_FXE_STATVFS_ST_RDONLY) != 0;
   }
 
   boolean isFull() {
-    return told != null
-        && ((told.f_files > 0 && told.f_favail == 0) || told.f_bavail * told.f_frsize < FULL_BYTES);
+    return stats != null
+        && ((stats.f_files > 0 && stats.f_favail == 0)
+            || stats.f_bavail * stats.f_frsize < MIN_FREE_BYTES);
   }
 
   /// Returns an empty string if unknown.
-  String fileSystem() {
-    return told == null ? "" : Long.toHexString(told.f_fsid);
+  String fileSystemId() {
+    return stats == null ? "" : Long.toHexString(stats.f_fsid);
   }
 }

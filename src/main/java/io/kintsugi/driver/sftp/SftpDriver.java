@@ -26,40 +26,41 @@ import org.jspecify.annotations.Nullable;
 /// writes them back. A file lost that way is healed like any other. [#limitations] lists the
 /// missing extensions.
 public final class SftpDriver implements StorageDriver {
-  private static final Set<OpenMode> NEW =
+  private static final Set<OpenMode> CREATE_NEW =
       EnumSet.of(OpenMode.Create, OpenMode.Exclusive, OpenMode.Write);
 
   private final SftpSettings settings;
-  private final SftpConnectionFactory connecting;
-  private final ConnectionPool<SftpConnection> links;
-  private final Semaphore runs = new Semaphore(ReadAheadBuffer.RUNS);
+  private final SftpConnectionFactory connectionFactory;
+  private final ConnectionPool<SftpConnection> pool;
+  private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
 
   public SftpDriver(SftpSettings settings) {
     this.settings = settings;
-    connecting = new SftpConnectionFactory(settings);
-    links = new ConnectionPool<>(settings.links(), connecting);
+    connectionFactory = new SftpConnectionFactory(settings);
+    pool = new ConnectionPool<>(settings.pool(), connectionFactory);
   }
 
-  private interface Work<T> {
-    T call(SftpConnection link) throws IOException, DriverException;
+  private interface Operation<T> {
+    T call(SftpConnection connection) throws IOException, DriverException;
   }
 
   /// Runs an operation that may be retried on a new connection.
-  private <T> T ask(String name, Work<T> work) throws DriverException {
-    return links.run(name, true, link -> translate(name, link, work));
+  private <T> T callIdempotent(String name, Operation<T> operation) throws DriverException {
+    return pool.run(name, true, connection -> callMapped(name, connection, operation));
   }
 
-  private <T> T once(String name, Work<T> work) throws DriverException {
-    return links.run(name, false, link -> translate(name, link, work));
+  private <T> T callOnce(String name, Operation<T> operation) throws DriverException {
+    return pool.run(name, false, connection -> callMapped(name, connection, operation));
   }
 
-  private <T> T translate(String name, SftpConnection link, Work<T> work) throws DriverException {
-    PathValidator.require(name);
+  private <T> T callMapped(String name, SftpConnection connection, Operation<T> operation)
+      throws DriverException {
+    PathValidator.validate(name);
     try {
-      return work.call(link);
+      return operation.call(connection);
     } catch (IOException e) {
-      links.requireOpen(name);
-      throw SftpErrorMapper.exception(name, e);
+      pool.requireOpen(name);
+      throw SftpErrorMapper.toException(name, e);
     } catch (IllegalStateException e) {
       // Apache SSHD throws this while the client is closing.
       throw new DriverException(new DriverError.Disconnected(name, "closed"), e);
@@ -73,104 +74,108 @@ public final class SftpDriver implements StorageDriver {
 
   @Override
   public Identity identity() throws DriverException {
-    return ask(
+    return callIdempotent(
         "",
-        link -> {
-          if (!link.sftp().stat(path("")).isDirectory()) {
+        connection -> {
+          if (!connection.sftp().stat(path("")).isDirectory()) {
             throw new DriverException(new DriverError.Io("", "not a directory"));
           }
           return new Identity(
               settings.host()
                   + ":"
                   + settings.port()
-                  + link.sftp().canonicalPath(path(""))
+                  + connection.sftp().canonicalPath(path(""))
                   + "#"
-                  + room(link).fileSystem());
+                  + diskSpace(connection).fileSystemId());
         });
   }
 
-  private SftpDiskSpace room(SftpConnection link) throws IOException {
-    return SftpDiskSpace.of(link, path(""));
+  private SftpDiskSpace diskSpace(SftpConnection connection) throws IOException {
+    return SftpDiskSpace.query(connection, path(""));
   }
 
   @Override
   public void createRoot() throws DriverException {
-    once(
+    callOnce(
         "",
-        link -> {
-          SftpDirectoryLister.createDirectories(link.sftp(), path(""));
+        connection -> {
+          SftpDirectoryLister.createDirectories(connection.sftp(), path(""));
           return true;
         });
   }
 
   @Override
   public List<String> list(String directory) throws DriverException {
-    return ask(
+    return callIdempotent(
         directory,
-        link -> {
+        connection -> {
           var names = new ArrayList<String>();
-          SftpDirectoryLister.each(
-              link.sftp(), path(directory), entry -> names.add(entry.getFilename()));
+          SftpDirectoryLister.forEachEntry(
+              connection.sftp(), path(directory), entry -> names.add(entry.getFilename()));
           return names;
         });
   }
 
   @Override
   public Entry stat(String name) throws DriverException {
-    return ask(
+    return callIdempotent(
         name,
-        link ->
+        connection ->
             name.isEmpty()
-                ? SftpDirectoryLister.entry("", link.sftp().stat(path("")))
-                : SftpDirectoryLister.entry(
-                    PathValidator.last(name), link.sftp().lstat(path(name))));
+                ? SftpDirectoryLister.toEntry("", connection.sftp().stat(path("")))
+                : SftpDirectoryLister.toEntry(
+                    PathValidator.fileName(name), connection.sftp().lstat(path(name))));
   }
 
   @Override
   public Page list(String directory, String after, int limit) throws DriverException {
-    return ask(
-        directory, link -> SftpDirectoryLister.page(link.sftp(), path(directory), after, limit));
+    return callIdempotent(
+        directory,
+        connection ->
+            SftpDirectoryLister.listPage(connection.sftp(), path(directory), after, limit));
   }
 
   @Override
   public void createDirectory(String directory) throws DriverException {
-    ask(
+    callIdempotent(
         directory,
-        link -> {
-          SftpDirectoryLister.createDirectory(link.sftp(), path(directory));
+        connection -> {
+          SftpDirectoryLister.createDirectory(connection.sftp(), path(directory));
           return true;
         });
   }
 
   @Override
   public void removeDirectory(String directory) throws DriverException {
-    ask(directory, link -> SftpDirectoryLister.removeDirectory(link.sftp(), path(directory)));
+    callIdempotent(
+        directory,
+        connection -> SftpDirectoryLister.removeDirectory(connection.sftp(), path(directory)));
   }
 
   @Override
-  public Writing createNew(String name, long sizeBytes) throws DriverException {
-    return new SftpFile.Sequential(create(name));
+  public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
+    return new SftpFile.SequentialWriter(create(name));
   }
 
   @Override
-  public Publishing createReplacing(String name, long sizeBytes) throws DriverException {
-    var passing = TempFileNames.beside(name);
-    return new SftpAtomicWriter(this, name, passing, create(passing));
+  public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
+    var tempName = TempFileNames.newSibling(name);
+    return new SftpAtomicWriter(this, name, tempName, create(tempName));
   }
 
   @Override
-  public Copying copying() throws DriverException {
-    return ask("", SftpFileAssembler::copying);
+  public RangeCopySupport rangeCopySupport() throws DriverException {
+    return callIdempotent("", SftpFileAssembler::rangeCopySupport);
   }
 
   @Override
-  public Assembling createAssembling(String name, @Nullable String base, long sizeBytes)
+  public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
-    var passing = TempFileNames.beside(name);
-    var file = open(passing, false, link -> openNew(link, passing));
-    var way = new SftpFileAssembler.Way(this, name, passing, settings.links().timeout());
+    var tempName = TempFileNames.newSibling(name);
+    var file = open(tempName, false, connection -> openNew(connection, tempName));
+    var target = new SftpFileAssembler.Target(this, name, tempName, settings.pool().timeout());
     return SftpFileAssembler.begin(
-        way, file, base == null ? null : path(base), new Writer(file, this::diagnose));
+        target, file, base == null ? null : path(base), new Writer(file, this::diagnose));
   }
 
   @Override
@@ -179,91 +184,95 @@ public final class SftpDriver implements StorageDriver {
   }
 
   @Override
-  public Appending createAppending(String name) throws DriverException {
-    return new SftpFile.Random(create(name));
+  public AppendHandle createAppending(String name) throws DriverException {
+    return new SftpFile.PositionalWriter(create(name));
   }
 
   private Writer create(String name) throws DriverException {
-    return new Writer(open(name, false, link -> openNew(link, name)), this::diagnose);
+    return new Writer(open(name, false, connection -> openNew(connection, name)), this::diagnose);
   }
 
-  private CloseableHandle openNew(SftpConnection link, String name)
+  private CloseableHandle openNew(SftpConnection connection, String name)
       throws IOException, DriverException {
     try {
-      return link.sftp().open(path(name), NEW);
+      return connection.sftp().open(path(name), CREATE_NEW);
     } catch (IOException e) {
-      var fault = SftpErrorMapper.fault(name, e);
-      if (fault instanceof DriverError.NotFound && !PathValidator.directory(name).isEmpty()) {
-        SftpDirectoryLister.createDirectory(link.sftp(), path(PathValidator.directory(name)));
-        return link.sftp().open(path(name), NEW);
+      var error = SftpErrorMapper.classify(name, e);
+      if (error instanceof DriverError.NotFound && !PathValidator.parent(name).isEmpty()) {
+        SftpDirectoryLister.createDirectory(connection.sftp(), path(PathValidator.parent(name)));
+        return connection.sftp().open(path(name), CREATE_NEW);
       }
-      if (fault instanceof DriverError.Io
-          && SftpDirectoryLister.lookUp(link.sftp(), path(name)) != null) {
-        throw new DriverException(new DriverError.Exists(name), e);
+      if (error instanceof DriverError.Io
+          && SftpDirectoryLister.statOrNull(connection.sftp(), path(name)) != null) {
+        throw new DriverException(new DriverError.AlreadyExists(name), e);
       }
-      throw new DriverException(diagnose(link, name, fault), e);
+      throw new DriverException(diagnose(connection, name, error), e);
     }
   }
 
   /// Opens a file that holds its connection lease until it is closed.
-  private SftpFile open(String name, boolean repeatable, Work<CloseableHandle> work)
+  private SftpFile open(String name, boolean idempotent, Operation<CloseableHandle> operation)
       throws DriverException {
-    return links.open(
+    return pool.open(
         name,
-        repeatable,
+        idempotent,
         lease ->
             new SftpFile(
                 name,
                 lease,
-                translate(name, lease.connection(), work),
-                settings.links().timeout()));
+                callMapped(name, lease.connection(), operation),
+                settings.pool().timeout()));
   }
 
-  private DriverError diagnose(String name, DriverError told) {
+  private DriverError diagnose(String name, DriverError error) {
     try {
-      return ask(name, link -> diagnose(link, name, told));
+      return callIdempotent(name, connection -> diagnose(connection, name, error));
     } catch (DriverException e) {
-      return told;
+      return error;
     }
   }
 
   /// Refines a generic error: OpenSSH reports both a full and a read-only disk as `Failure`.
-  private DriverError diagnose(SftpConnection link, String name, DriverError told)
+  private DriverError diagnose(SftpConnection connection, String name, DriverError error)
       throws IOException {
-    if (!(told instanceof DriverError.Io)) {
-      return told;
+    if (!(error instanceof DriverError.Io)) {
+      return error;
     }
-    var room = room(link);
-    if (room.isReadOnly()) {
+    var space = diskSpace(connection);
+    if (space.isReadOnly()) {
       return new DriverError.ReadOnly(name);
     }
-    return room.isFull() ? new DriverError.Full(name) : told;
+    return space.isFull() ? new DriverError.NoSpace(name) : error;
   }
 
   @Override
-  public Reading openRead(String name) throws DriverException {
+  public ReadHandle openRead(String name) throws DriverException {
     return new SftpFile.Reader(
-        open(name, true, link -> link.sftp().open(path(name), EnumSet.of(OpenMode.Read))), runs);
+        open(
+            name,
+            true,
+            connection -> connection.sftp().open(path(name), EnumSet.of(OpenMode.Read))),
+        readAheadPermits);
   }
 
   @Override
-  public Reading openUncached(String name) throws DriverException {
+  public ReadHandle openUncached(String name) throws DriverException {
     return openRead(name);
   }
 
   @Override
   public long sizeOf(String name) throws DriverException {
-    return ask(name, link -> link.sftp().stat(path(name)).getSize());
+    return callIdempotent(name, connection -> connection.sftp().stat(path(name)).getSize());
   }
 
   @Override
   public void flushFile(String name) throws DriverException {
-    ask(
+    callIdempotent(
         name,
-        link -> {
-          try (var handle = link.sftp().open(path(name), EnumSet.of(OpenMode.Read))) {
-            if (link.sync() != null) {
-              link.sync().fsync(handle);
+        connection -> {
+          try (var handle = connection.sftp().open(path(name), EnumSet.of(OpenMode.Read))) {
+            if (connection.fsync() != null) {
+              connection.fsync().fsync(handle);
             }
           }
           return true;
@@ -273,7 +282,7 @@ public final class SftpDriver implements StorageDriver {
   /// SFTP has no directory fsync, so this only checks that the directory exists.
   @Override
   public void flushDirectory(String directory) throws DriverException {
-    ask(directory, link -> link.sftp().stat(path(directory)));
+    callIdempotent(directory, connection -> connection.sftp().stat(path(directory)));
   }
 
   @Override
@@ -298,22 +307,22 @@ public final class SftpDriver implements StorageDriver {
   @Override
   public void rewriteSmall(String name, byte[] content) throws DriverException {
     var truncate = EnumSet.of(OpenMode.Write, OpenMode.Truncate);
-    var file = open(name, false, link -> link.sftp().open(path(name), truncate));
-    try (var writing = new SftpFile.Sequential(new Writer(file, this::diagnose))) {
-      writing.write(ByteBuffer.wrap(content));
-      writing.flush();
+    var file = open(name, false, connection -> connection.sftp().open(path(name), truncate));
+    try (var writer = new SftpFile.SequentialWriter(new Writer(file, this::diagnose))) {
+      writer.write(ByteBuffer.wrap(content));
+      writer.flush();
     }
   }
 
   @Override
   public void remove(String name) throws DriverException {
-    ask(
+    callIdempotent(
         name,
-        link -> {
+        connection -> {
           try {
-            link.sftp().remove(path(name));
+            connection.sftp().remove(path(name));
           } catch (IOException e) {
-            if (!(SftpErrorMapper.fault(name, e) instanceof DriverError.NotFound)) {
+            if (!(SftpErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
               throw e;
             }
           }
@@ -324,41 +333,40 @@ public final class SftpDriver implements StorageDriver {
   /// Uses the standard SFTP rename, which never overwrites.
   @Override
   public void move(String from, String to) throws DriverException {
-    PathValidator.require(to);
-    once(
+    PathValidator.validate(to);
+    callOnce(
         from,
-        link -> {
-          if (SftpDirectoryLister.lookUp(link.sftp(), path(to)) != null) {
-            throw new DriverException(new DriverError.Exists(to));
+        connection -> {
+          if (SftpDirectoryLister.statOrNull(connection.sftp(), path(to)) != null) {
+            throw new DriverException(new DriverError.AlreadyExists(to));
           }
-          link.sftp().lstat(path(from));
-          var directory = PathValidator.directory(to);
+          connection.sftp().lstat(path(from));
+          var directory = PathValidator.parent(to);
           if (!directory.isEmpty()) {
-            SftpDirectoryLister.createDirectory(link.sftp(), path(directory));
+            SftpDirectoryLister.createDirectory(connection.sftp(), path(directory));
           }
-          link.sftp().rename(path(from), path(to));
+          connection.sftp().rename(path(from), path(to));
           return true;
         });
   }
 
   /// Atomically renames a temporary file over `name`.
-  void replace(String passing, String name) throws DriverException {
-    once(
+  void replace(String tempName, String name) throws DriverException {
+    callOnce(
         name,
-        link -> {
-          var there = SftpDirectoryLister.lookUp(link.sftp(), path(name));
-          if (there != null && there.isDirectory()) {
-            throw new DriverException(new DriverError.Exists(name));
+        connection -> {
+          var existing = SftpDirectoryLister.statOrNull(connection.sftp(), path(name));
+          if (existing != null && existing.isDirectory()) {
+            throw new DriverException(new DriverError.AlreadyExists(name));
           }
-          SftpDirectoryLister.takeRights(link.sftp(), there, path(passing));
-          if (link.rename() != null) {
-            link.rename().posixRename(path(passing), path(name));
-          } else if (there == null) {
-            link.sftp().rename(path(passing), path(name));
+          SftpDirectoryLister.copyPermissions(connection.sftp(), existing, path(tempName));
+          if (connection.posixRename() != null) {
+            connection.posixRename().posixRename(path(tempName), path(name));
+          } else if (existing == null) {
+            connection.sftp().rename(path(tempName), path(name));
           } else {
             throw new DriverException(
-                new DriverError.Misconfigured(
-                    name, "the server cannot replace files atomically"));
+                new DriverError.Misconfigured(name, "the server cannot replace files atomically"));
           }
           return true;
         });
@@ -366,47 +374,47 @@ public final class SftpDriver implements StorageDriver {
 
   @Override
   public Space space() throws DriverException {
-    return ask("", link -> room(link).space());
+    return callIdempotent("", connection -> diskSpace(connection).space());
   }
 
   @Override
   public boolean isWritable(String directory) throws DriverException {
-    return ask(
+    return callIdempotent(
         directory,
-        link -> {
-          var there = SftpDirectoryLister.lookUp(link.sftp(), path(directory));
-          return there != null && there.isDirectory() && !room(link).isReadOnly();
+        connection -> {
+          var existing = SftpDirectoryLister.statOrNull(connection.sftp(), path(directory));
+          return existing != null && existing.isDirectory() && !diskSpace(connection).isReadOnly();
         });
   }
 
   @Override
-  public List<String> shortcomings() throws DriverException {
-    return ask(
+  public List<String> limitations() throws DriverException {
+    return callIdempotent(
         "",
-        link -> {
-          var lacks = new ArrayList<String>();
-          lacks.add("SFTP cannot flush directories");
-          if (link.sync() == null) {
-            lacks.add("the server does not offer fsync@openssh.com: files cannot be flushed");
+        connection -> {
+          var limitations = new ArrayList<String>();
+          limitations.add("SFTP cannot flush directories");
+          if (connection.fsync() == null) {
+            limitations.add("the server does not offer fsync@openssh.com: files cannot be flushed");
           }
-          if (link.rename() == null) {
-            lacks.add(
+          if (connection.posixRename() == null) {
+            limitations.add(
                 "the server does not offer posix-rename@openssh.com: files cannot be replaced");
           }
-          if (link.room() == null) {
-            lacks.add("the server does not offer statvfs@openssh.com: capacity is unknown");
+          if (connection.statVfs() == null) {
+            limitations.add("the server does not offer statvfs@openssh.com: capacity is unknown");
           }
-          return lacks;
+          return limitations;
         });
   }
 
-  public int connections() {
-    return links.size();
+  public int connectionCount() {
+    return pool.size();
   }
 
   @Override
   public void close() {
-    links.close();
-    connecting.close();
+    pool.close();
+    connectionFactory.close();
   }
 }

@@ -16,34 +16,34 @@ import org.jspecify.annotations.Nullable;
 final class SftpErrorMapper {
   private SftpErrorMapper() {}
 
-  static DriverException exception(String name, IOException cause) {
-    return new DriverException(fault(name, cause), cause);
+  static DriverException toException(String name, IOException cause) {
+    return new DriverException(classify(name, cause), cause);
   }
 
-  static DriverError fault(String name, IOException cause) {
+  static DriverError classify(String name, IOException cause) {
     if (cause instanceof SftpException e) {
-      return byStatus(name, e.getStatus(), String.valueOf(e.getMessage()));
+      return fromStatus(name, e.getStatus(), String.valueOf(e.getMessage()));
     }
     return isTimeout(cause)
         ? new DriverError.Timeout(name)
-        : new DriverError.Disconnected(name, words(cause));
+        : new DriverError.Disconnected(name, describe(cause));
   }
 
-  static DriverError byStatus(String name, int status, String words) {
+  static DriverError fromStatus(String name, int status, String message) {
     return switch (status) {
       case SftpConstants.SSH_FX_NO_SUCH_FILE,
           SftpConstants.SSH_FX_NO_SUCH_PATH,
           SftpConstants.SSH_FX_NOT_A_DIRECTORY ->
           new DriverError.NotFound(name);
-      case SftpConstants.SSH_FX_PERMISSION_DENIED -> new DriverError.Denied(name);
+      case SftpConstants.SSH_FX_PERMISSION_DENIED -> new DriverError.AccessDenied(name);
       case SftpConstants.SSH_FX_FILE_ALREADY_EXISTS, SftpConstants.SSH_FX_FILE_IS_A_DIRECTORY ->
-          new DriverError.Exists(name);
+          new DriverError.AlreadyExists(name);
       case SftpConstants.SSH_FX_WRITE_PROTECT -> new DriverError.ReadOnly(name);
       case SftpConstants.SSH_FX_NO_SPACE_ON_FILESYSTEM, SftpConstants.SSH_FX_QUOTA_EXCEEDED ->
-          new DriverError.Full(name);
+          new DriverError.NoSpace(name);
       case SftpConstants.SSH_FX_NO_CONNECTION, SftpConstants.SSH_FX_CONNECTION_LOST ->
-          new DriverError.Disconnected(name, words);
-      default -> new DriverError.Io(name, words);
+          new DriverError.Disconnected(name, message);
+      default -> new DriverError.Io(name, message);
     };
   }
 
@@ -58,7 +58,7 @@ final class SftpErrorMapper {
   }
 
   /// Explains a connection failure that needs operator action; null for other failures.
-  static @Nullable String refusal(IOException cause, SftpSettings settings) {
+  static @Nullable String describeMisconfiguration(IOException cause, SftpSettings settings) {
     if (!(cause instanceof SshException e)) {
       return null;
     }
@@ -73,8 +73,8 @@ final class SftpErrorMapper {
     };
   }
 
-  private static String words(IOException cause) {
-    var words = cause.getMessage();
-    return words == null ? cause.getClass().getSimpleName() : words;
+  private static String describe(IOException cause) {
+    var message = cause.getMessage();
+    return message == null ? cause.getClass().getSimpleName() : message;
   }
 }

@@ -19,15 +19,15 @@ import org.apache.sshd.sftp.client.SftpClient.CloseableHandle;
 
 /// An open SFTP file, bound to the connection that opened it. If the connection fails, the caller
 /// must reopen the file.
-final class SftpFile implements StorageDriver.Opened {
-  interface Deed {
+final class SftpFile implements StorageDriver.Handle {
+  interface IoAction {
     void call() throws IOException;
   }
 
   private final String name;
   private final ConnectionPool<SftpConnection>.Lease lease;
   private final CloseableHandle handle;
-  private final SftpRequestPipeline packets;
+  private final SftpRequestPipeline pipeline;
 
   SftpFile(
       String name,
@@ -37,10 +37,10 @@ final class SftpFile implements StorageDriver.Opened {
     this.name = name;
     this.lease = lease;
     this.handle = handle;
-    packets = new SftpRequestPipeline(lease.connection().raw(), handle.getIdentifier(), timeout);
+    pipeline = new SftpRequestPipeline(lease.connection().raw(), handle.getIdentifier(), timeout);
   }
 
-  SftpConnection link() {
+  SftpConnection connection() {
     return lease.connection();
   }
 
@@ -48,22 +48,22 @@ final class SftpFile implements StorageDriver.Opened {
     return handle;
   }
 
-  void perform(Deed deed) throws DriverException {
+  void perform(IoAction action) throws DriverException {
     try {
-      deed.call();
+      action.call();
     } catch (IOException e) {
-      throw fault(e);
+      throw mapFailure(e);
     }
   }
 
-  private DriverException fault(IOException cause) {
-    var exception = SftpErrorMapper.exception(name, cause);
-    if (exception.fault() instanceof DriverError.Timeout && !lease.connection().isUsable()) {
+  private DriverException mapFailure(IOException cause) {
+    var exception = SftpErrorMapper.toException(name, cause);
+    if (exception.error() instanceof DriverError.Timeout && !lease.connection().isUsable()) {
       // Apache SSHD reports a send interrupted by a close as a timeout.
       exception = new DriverException(new DriverError.Disconnected(name, "closed"), cause);
     }
-    if (ConnectionPool.isBroken(exception.fault())) {
-      lease.discard();
+    if (ConnectionPool.isConnectionFailure(exception.error())) {
+      lease.invalidate();
     }
     return exception;
   }
@@ -73,7 +73,7 @@ final class SftpFile implements StorageDriver.Opened {
   }
 
   private void sync() throws DriverException {
-    var sync = lease.connection().sync();
+    var sync = lease.connection().fsync();
     if (sync != null) {
       perform(() -> sync.fsync(handle));
     }
@@ -83,14 +83,14 @@ final class SftpFile implements StorageDriver.Opened {
     try {
       return lease.connection().sftp().stat(handle).getSize();
     } catch (IOException e) {
-      throw fault(e);
+      throw mapFailure(e);
     }
   }
 
   @Override
   public void close() throws DriverException {
     try (lease) {
-      if (lease.isTrusted()) {
+      if (lease.isValid()) {
         perform(handle::close);
       }
     }
@@ -99,25 +99,25 @@ final class SftpFile implements StorageDriver.Opened {
   /// Pipelines positional writes.
   static final class Writer {
     private final SftpFile file;
-    private final SftpFaultWords words;
+    private final ErrorDiagnoser diagnoser;
     private final Deque<Integer> requests = new ArrayDeque<>();
 
-    Writer(SftpFile file, SftpFaultWords words) {
+    Writer(SftpFile file, ErrorDiagnoser diagnoser) {
       this.file = file;
-      this.words = words;
+      this.diagnoser = diagnoser;
     }
 
     void write(ByteBuffer bytes, long position) throws DriverException {
       int chunk = file.chunkBytes();
       try {
-        long at = position;
+        long pos = position;
         while (bytes.hasRemaining()) {
           if (requests.size() >= SftpRequestPipeline.WINDOW_BYTES / chunk) {
-            file.packets.awaitWrite(requests.remove());
+            file.pipeline.awaitWrite(requests.remove());
           }
           int length = Math.min(chunk, bytes.remaining());
-          requests.add(file.packets.sendWrite(at, bytes, length));
-          at += length;
+          requests.add(file.pipeline.sendWrite(pos, bytes, length));
+          pos += length;
         }
       } catch (IOException e) {
         throw fail(e);
@@ -126,22 +126,22 @@ final class SftpFile implements StorageDriver.Opened {
 
     /// Waits for all writes and fsyncs if the server supports it.
     void flush() throws DriverException {
-      settle();
+      awaitWrites();
       file.sync();
     }
 
     /// SFTP version 3 has one-second precision and also requires an access time.
-    void date(Instant modified) throws DriverException {
-      settle();
+    void setModifiedTime(Instant modified) throws DriverException {
+      awaitWrites();
       var time = FileTime.from(modified.truncatedTo(ChronoUnit.SECONDS));
-      var told = new Attributes().accessTime(time).modifyTime(time);
-      file.perform(() -> file.link().sftp().setStat(file.handle, told));
+      var attributes = new Attributes().accessTime(time).modifyTime(time);
+      file.perform(() -> file.connection().sftp().setStat(file.handle, attributes));
     }
 
-    void settle() throws DriverException {
+    void awaitWrites() throws DriverException {
       try {
         while (!requests.isEmpty()) {
-          file.packets.awaitWrite(requests.remove());
+          file.pipeline.awaitWrite(requests.remove());
         }
       } catch (IOException e) {
         throw fail(e);
@@ -149,16 +149,16 @@ final class SftpFile implements StorageDriver.Opened {
     }
 
     private DriverException fail(IOException cause) {
-      var exception = file.fault(cause);
-      return exception.fault() instanceof DriverError.Io
-          ? new DriverException(words.of(file.name, exception.fault()), cause)
+      var exception = file.mapFailure(cause);
+      return exception.error() instanceof DriverError.Io
+          ? new DriverException(diagnoser.diagnose(file.name, exception.error()), cause)
           : exception;
     }
 
     void close() throws DriverException {
       try {
-        if (file.lease.isTrusted()) {
-          settle();
+        if (file.lease.isValid()) {
+          awaitWrites();
         }
       } finally {
         file.close();
@@ -167,15 +167,15 @@ final class SftpFile implements StorageDriver.Opened {
   }
 
   /// Determines the cause of a generic `Failure` status.
-  interface SftpFaultWords {
-    DriverError of(String name, DriverError told);
+  interface ErrorDiagnoser {
+    DriverError diagnose(String name, DriverError error);
   }
 
-  static final class Sequential implements StorageDriver.Writing {
+  static final class SequentialWriter implements StorageDriver.WriteHandle {
     private final Writer writer;
     private long position;
 
-    Sequential(Writer writer) {
+    SequentialWriter(Writer writer) {
       this.writer = writer;
     }
 
@@ -197,7 +197,7 @@ final class SftpFile implements StorageDriver.Opened {
     }
   }
 
-  record Random(Writer writer) implements StorageDriver.Appending {
+  record PositionalWriter(Writer writer) implements StorageDriver.AppendHandle {
     @Override
     public void write(ByteBuffer bytes, long position) throws DriverException {
       writer.write(bytes, position);
@@ -214,15 +214,17 @@ final class SftpFile implements StorageDriver.Opened {
     }
   }
 
-  static final class Reader implements StorageDriver.Reading, ReadAheadBuffer.Server<Integer> {
+  static final class Reader
+      implements StorageDriver.ReadHandle, ReadAheadBuffer.AsyncSource<Integer> {
     private final SftpFile file;
-    private final ReadAheadBuffer<Integer> ahead;
+    private final ReadAheadBuffer<Integer> readAhead;
 
-    Reader(SftpFile file, Semaphore runs) {
+    Reader(SftpFile file, Semaphore readAheadPermits) {
       this.file = file;
-      int piece = file.chunkBytes();
-      var window = new ReadAheadBuffer.Window(piece, SftpRequestPipeline.WINDOW_BYTES / piece);
-      ahead = new ReadAheadBuffer<>(this, window, runs);
+      int chunkBytes = file.chunkBytes();
+      var window =
+          new ReadAheadBuffer.Window(chunkBytes, SftpRequestPipeline.WINDOW_BYTES / chunkBytes);
+      readAhead = new ReadAheadBuffer<>(this, window, readAheadPermits);
     }
 
     @Override
@@ -231,50 +233,50 @@ final class SftpFile implements StorageDriver.Opened {
     }
 
     @Override
-    public void expect(long from, long to) {
-      ahead.expect(from, to);
+    public void adviseSequentialRead(long from, long to) {
+      readAhead.adviseSequentialRead(from, to);
     }
 
     @Override
     public int read(ByteBuffer target, long position) throws DriverException {
-      return ahead.read(target, position);
+      return readAhead.read(target, position);
     }
 
     @Override
-    public Integer ask(long position, int lengthBytes) throws DriverException {
+    public Integer sendRead(long position, int lengthBytes) throws DriverException {
       try {
-        return file.packets.askRead(position, lengthBytes);
+        return file.pipeline.sendRead(position, lengthBytes);
       } catch (IOException e) {
-        throw file.fault(e);
+        throw file.mapFailure(e);
       }
     }
 
     @Override
-    public ByteBuffer answer(Integer request) throws DriverException {
+    public ByteBuffer awaitRead(Integer request) throws DriverException {
       try {
-        return file.packets.awaitRead(request);
+        return file.pipeline.awaitRead(request);
       } catch (IOException e) {
-        throw file.fault(e);
+        throw file.mapFailure(e);
       }
     }
 
     /// Apache SSHD retains every response until it is received, so it must be drained.
     @Override
-    public boolean drop(Integer request) {
-      if (!file.lease.isTrusted()) {
+    public boolean discard(Integer request) {
+      if (!file.lease.isValid()) {
         return false;
       }
       try {
-        file.packets.awaitRead(request);
+        file.pipeline.awaitRead(request);
         return true;
       } catch (IOException e) {
-        return !ConnectionPool.isBroken(file.fault(e).fault());
+        return !ConnectionPool.isConnectionFailure(file.mapFailure(e).error());
       }
     }
 
     @Override
     public void close() throws DriverException {
-      ahead.close();
+      readAhead.close();
       file.close();
     }
   }

@@ -19,19 +19,19 @@ import org.jspecify.annotations.Nullable;
 
 /// Assembles a temporary file on an SSH server and renames it over the target. Ranges are copied
 /// server-side with the `copy-data` extension (OpenSSH 9.0 and later).
-final class SftpFileAssembler implements StorageDriver.Assembling {
+final class SftpFileAssembler implements StorageDriver.AssembleHandle {
   private static final String EXTENSION = "copy-data";
 
   /// Longer ranges are split so that each request completes within the timeout.
-  private static final long COPY_BYTES = 32L << 20;
+  private static final long MAX_COPY_BYTES = 32L << 20;
 
   /// Enough for the packet header, the extension name and two handles.
   private static final int PACKET_BYTES = 1 << 10;
 
   /// @param timeout applies to each response
-  record Way(SftpDriver driver, String name, String passing, Duration timeout) {}
+  record Target(SftpDriver driver, String name, String tempName, Duration timeout) {}
 
-  private final Way way;
+  private final Target target;
   private final SftpFile file;
   private final SftpFile.Writer writer;
   private final @Nullable CloseableHandle base;
@@ -39,34 +39,35 @@ final class SftpFileAssembler implements StorageDriver.Assembling {
   private @Nullable Instant modified;
 
   private SftpFileAssembler(
-      Way way, SftpFile file, SftpFile.Writer writer, @Nullable CloseableHandle base) {
-    this.way = way;
+      Target target, SftpFile file, SftpFile.Writer writer, @Nullable CloseableHandle base) {
+    this.target = target;
     this.file = file;
     this.writer = writer;
     this.base = base;
   }
 
-  static StorageDriver.Copying copying(SftpConnection link) throws IOException {
-    return link.sftp().getServerExtensions().containsKey(EXTENSION)
-        ? new StorageDriver.Copying.Within(1, 1 << 20)
-        : new StorageDriver.Copying.Never("the server does not offer " + EXTENSION);
+  static StorageDriver.RangeCopySupport rangeCopySupport(SftpConnection connection)
+      throws IOException {
+    return connection.sftp().getServerExtensions().containsKey(EXTENSION)
+        ? new StorageDriver.RangeCopySupport.ServerSide(1, 1 << 20)
+        : new StorageDriver.RangeCopySupport.Unsupported("the server does not offer " + EXTENSION);
   }
 
   /// Opens the base on the same connection, because handles are valid only within their session.
   static SftpFileAssembler begin(
-      Way way, SftpFile file, @Nullable String basePath, SftpFile.Writer writer)
+      Target target, SftpFile file, @Nullable String basePath, SftpFile.Writer writer)
       throws DriverException {
     var opened = new CloseableHandle[1];
     try {
       if (basePath != null) {
-        var sftp = file.link().sftp();
+        var sftp = file.connection().sftp();
         file.perform(() -> opened[0] = sftp.open(basePath, EnumSet.of(OpenMode.Read)));
       }
     } catch (DriverException e) {
-      new SftpFileAssembler(way, file, writer, null).close();
+      new SftpFileAssembler(target, file, writer, null).close();
       throw e;
     }
-    return new SftpFileAssembler(way, file, writer, opened[0]);
+    return new SftpFileAssembler(target, file, writer, opened[0]);
   }
 
   @Override
@@ -78,29 +79,29 @@ final class SftpFileAssembler implements StorageDriver.Assembling {
 
   @Override
   public void copy(long position, long lengthBytes) throws DriverException {
-    var from = base;
-    if (from == null) {
-      throw new DriverException(new DriverError.Io(way.name(), "no base file to copy from"));
+    var source = base;
+    if (source == null) {
+      throw new DriverException(new DriverError.Io(target.name(), "no base file to copy from"));
     }
-    for (long done = 0; done < lengthBytes; ) {
-      long at = position + done;
-      long length = Math.min(COPY_BYTES, lengthBytes - done);
-      file.perform(() -> copy(from.getIdentifier(), at, length));
-      done += length;
+    for (long copiedBytes = 0; copiedBytes < lengthBytes; ) {
+      long pos = position + copiedBytes;
+      long length = Math.min(MAX_COPY_BYTES, lengthBytes - copiedBytes);
+      file.perform(() -> copy(source.getIdentifier(), pos, length));
+      copiedBytes += length;
       writtenBytes += length;
     }
   }
 
-  private void copy(byte[] from, long position, long lengthBytes) throws IOException {
+  private void copy(byte[] source, long position, long lengthBytes) throws IOException {
     var request = new ByteArrayBuffer(PACKET_BYTES, false);
     request.putString(EXTENSION);
-    request.putBytes(from);
+    request.putBytes(source);
     request.putLong(position);
     request.putLong(lengthBytes);
     request.putBytes(file.handle().getIdentifier());
     request.putLong(writtenBytes);
-    var raw = file.link().raw();
-    var response = raw.receive(raw.send(SftpConstants.SSH_FXP_EXTENDED, request), way.timeout());
+    var raw = file.connection().raw();
+    var response = raw.receive(raw.send(SftpConstants.SSH_FXP_EXTENDED, request), target.timeout());
     if (response == null) {
       throw new SocketTimeoutException("SFTP request timed out");
     }
@@ -127,39 +128,39 @@ final class SftpFileAssembler implements StorageDriver.Assembling {
   }
 
   @Override
-  public StorageDriver.Reading written() throws DriverException {
-    writer.settle();
-    return way.driver().openRead(way.passing());
+  public StorageDriver.ReadHandle openStaged() throws DriverException {
+    writer.awaitWrites();
+    return target.driver().openRead(target.tempName());
   }
 
   @Override
-  public void date(Instant time) throws DriverException {
-    writer.date(time);
+  public void setModifiedTime(Instant time) throws DriverException {
+    writer.setModifiedTime(time);
   }
 
   @Override
   public void publish() throws DriverException {
     writer.flush();
-    var told = new Attributes[1];
-    file.perform(() -> told[0] = file.link().sftp().stat(file.handle()));
-    way.driver().replace(way.passing(), way.name());
-    var time = told[0].getModifyTime();
+    var attributes = new Attributes[1];
+    file.perform(() -> attributes[0] = file.connection().sftp().stat(file.handle()));
+    target.driver().replace(target.tempName(), target.name());
+    var time = attributes[0].getModifyTime();
     modified = time == null ? Instant.EPOCH : time.toInstant();
   }
 
   /// The rename preserves the modification time, so a different time means a later write.
   @Override
-  public StorageDriver.@Nullable Entry published() throws DriverException {
-    var told = modified == null ? null : way.driver().stat(way.name());
-    return told != null && told.sizeBytes() == writtenBytes && told.modified().equals(modified)
-        ? told
+  public StorageDriver.@Nullable Entry publishedEntry() throws DriverException {
+    var entry = modified == null ? null : target.driver().stat(target.name());
+    return entry != null && entry.sizeBytes() == writtenBytes && entry.modified().equals(modified)
+        ? entry
         : null;
   }
 
   @Override
   public void close() throws DriverException {
     try {
-      if (base != null && file.link().isUsable()) {
+      if (base != null && file.connection().isUsable()) {
         file.perform(base::close);
       }
     } finally {
@@ -172,7 +173,7 @@ final class SftpFileAssembler implements StorageDriver.Assembling {
       writer.close();
     } finally {
       if (modified == null) {
-        way.driver().remove(way.passing());
+        target.driver().remove(target.tempName());
       }
     }
   }

@@ -17,16 +17,16 @@ final class SftpRequestPipeline {
   static final int CHUNK_BYTES = 32 << 10;
 
   /// The payload limit when the server advertises larger requests.
-  static final int CHUNK_BYTES_MAX = 128 << 10;
+  static final int MAX_CHUNK_BYTES = 128 << 10;
 
   /// The maximum bytes in flight per file.
   static final int WINDOW_BYTES = 2 << 20;
 
   /// Space for the offset and length fields.
-  private static final int HEAD_BYTES = 32;
+  private static final int FIELD_BYTES = 32;
 
   /// Space for the SSH and SFTP headers.
-  private static final int ROOM_BYTES = 32;
+  private static final int HEADER_RESERVE_BYTES = 32;
 
   private final RawSftpClient client;
   private final byte[] handle;
@@ -40,8 +40,8 @@ final class SftpRequestPipeline {
   }
 
   /// Sends a read and returns its request id.
-  int askRead(long position, int lengthBytes) throws IOException {
-    var request = question(0);
+  int sendRead(long position, int lengthBytes) throws IOException {
+    var request = newRequest(0);
     request.putLong(position);
     request.putUInt(lengthBytes);
     return send(SftpConstants.SSH_FXP_READ, request);
@@ -49,7 +49,7 @@ final class SftpRequestPipeline {
 
   /// Sends `lengthBytes` from the buffer and returns the request id.
   int sendWrite(long position, ByteBuffer bytes, int lengthBytes) throws IOException {
-    var request = question(lengthBytes);
+    var request = newRequest(lengthBytes);
     request.putLong(position);
     request.putUInt(lengthBytes);
     request.ensureCapacity(lengthBytes);
@@ -59,15 +59,16 @@ final class SftpRequestPipeline {
   }
 
   /// Blocks only until the previous request has been sent.
-  private int send(int kind, Buffer request) throws IOException {
-    return client.write(kind, request).getId();
+  private int send(int type, Buffer request) throws IOException {
+    return client.write(type, request).getId();
   }
 
   /// Reserves leading space so that the library can prepend its headers without copying.
-  private Buffer question(int extraBytes) {
-    var buffer = new ByteArrayBuffer(ROOM_BYTES + handle.length + HEAD_BYTES + extraBytes, false);
-    buffer.wpos(ROOM_BYTES);
-    buffer.rpos(ROOM_BYTES);
+  private Buffer newRequest(int extraBytes) {
+    var buffer =
+        new ByteArrayBuffer(HEADER_RESERVE_BYTES + handle.length + FIELD_BYTES + extraBytes, false);
+    buffer.wpos(HEADER_RESERVE_BYTES);
+    buffer.rpos(HEADER_RESERVE_BYTES);
     buffer.putBytes(handle);
     return buffer;
   }
@@ -75,29 +76,29 @@ final class SftpRequestPipeline {
   /// Returns the data of a read. Short reads can occur anywhere; empty means end of file.
   ByteBuffer awaitRead(int request) throws IOException {
     var response = await(request);
-    int kind = response.getUByte();
+    int type = response.getUByte();
     response.getInt();
-    if (kind == SftpConstants.SSH_FXP_DATA) {
+    if (type == SftpConstants.SSH_FXP_DATA) {
       int length = response.getInt();
       if (length < 0 || length > response.available()) {
         throw new IOException("truncated SFTP data packet");
       }
       return ByteBuffer.wrap(response.array(), response.rpos(), length).slice();
     }
-    int status = status(kind, response);
+    int status = readStatus(type, response);
     if (status == SftpConstants.SSH_FX_EOF) {
       return ByteBuffer.allocate(0);
     }
-    throw refusal(status, response);
+    throw statusException(status, response);
   }
 
   void awaitWrite(int request) throws IOException {
     var response = await(request);
-    int kind = response.getUByte();
+    int type = response.getUByte();
     response.getInt();
-    int status = status(kind, response);
+    int status = readStatus(type, response);
     if (status != SftpConstants.SSH_FX_OK) {
-      throw refusal(status, response);
+      throw statusException(status, response);
     }
   }
 
@@ -111,14 +112,14 @@ final class SftpRequestPipeline {
     return response;
   }
 
-  private static int status(int kind, Buffer response) throws IOException {
-    if (kind != SftpConstants.SSH_FXP_STATUS) {
-      throw new IOException("unexpected SFTP packet type " + kind);
+  private static int readStatus(int type, Buffer response) throws IOException {
+    if (type != SftpConstants.SSH_FXP_STATUS) {
+      throw new IOException("unexpected SFTP packet type " + type);
     }
     return response.getInt();
   }
 
-  private static SftpException refusal(int status, Buffer response) {
+  private static SftpException statusException(int status, Buffer response) {
     return new SftpException(status, response.getString());
   }
 }

@@ -21,8 +21,8 @@ public record SftpSettings(
     @Nullable Path keyFile,
     @Nullable Secret passphrase,
     Path knownHosts,
-    ConnectionPoolSettings links) {
-  public static final int USUAL_PORT = 22;
+    ConnectionPoolSettings pool) {
+  public static final int DEFAULT_PORT = 22;
 
   public SftpSettings {
     if (password == null && keyFile == null) {

@@ -12,7 +12,7 @@ import javax.crypto.spec.SecretKeySpec;
 /// AES-CMAC (RFC 4493) for SMB 3 message signing, built on the JDK's hardware-accelerated AES. The
 /// pure-Java implementation that SMBJ uses is several times slower than a disk.
 final class AesCmac implements Mac {
-  private static final int BLOCK = 16;
+  private static final int BLOCK_BYTES = 16;
 
   /// Size of the scratch buffer for discarded intermediate CBC output.
   private static final int SINK_BYTES = 16 << 10;
@@ -26,11 +26,11 @@ final class AesCmac implements Mac {
   private final byte[] sink = new byte[SINK_BYTES];
 
   /// Holds back the latest block, because the final one is processed differently.
-  private final byte[] last = new byte[BLOCK];
+  private final byte[] lastBlock = new byte[BLOCK_BYTES];
 
   private int lastBytes;
-  private byte[] wholeKey = new byte[BLOCK];
-  private byte[] partKey = new byte[BLOCK];
+  private byte[] fullBlockKey = new byte[BLOCK_BYTES];
+  private byte[] paddedBlockKey = new byte[BLOCK_BYTES];
 
   AesCmac() throws SecurityException {
     try {
@@ -43,26 +43,26 @@ final class AesCmac implements Mac {
   @Override
   public void init(byte[] key) throws SecurityException {
     try {
-      var zeros = new byte[BLOCK];
+      var zeros = new byte[BLOCK_BYTES];
       cipher.init(Cipher.ENCRYPT_MODE, new SecretKeySpec(key, "AES"), new IvParameterSpec(zeros));
-      wholeKey = doubled(cipher.doFinal(zeros));
-      partKey = doubled(wholeKey);
+      fullBlockKey = nextSubkey(cipher.doFinal(zeros));
+      paddedBlockKey = nextSubkey(fullBlockKey);
       lastBytes = 0;
     } catch (GeneralSecurityException e) {
       throw new SecurityException(e);
     }
   }
 
-  private static byte[] doubled(byte[] value) {
-    var result = new byte[BLOCK];
+  private static byte[] nextSubkey(byte[] value) {
+    var result = new byte[BLOCK_BYTES];
     int carry = 0;
-    for (int i = BLOCK - 1; i >= 0; i--) {
+    for (int i = BLOCK_BYTES - 1; i >= 0; i--) {
       int shifted = (value[i] & 0xFF) << 1 | carry;
       result[i] = (byte) shifted;
       carry = shifted >> 8;
     }
     if (carry != 0) {
-      result[BLOCK - 1] ^= (byte) POLYNOMIAL;
+      result[BLOCK_BYTES - 1] ^= (byte) POLYNOMIAL;
     }
     return result;
   }
@@ -79,25 +79,25 @@ final class AesCmac implements Mac {
 
   @Override
   public void update(byte[] array, int offset, int length) {
-    int taken = Math.min(BLOCK - lastBytes, length);
-    System.arraycopy(array, offset, last, lastBytes, taken);
-    lastBytes += taken;
-    int left = length - taken;
-    if (left == 0) {
+    int copied = Math.min(BLOCK_BYTES - lastBytes, length);
+    System.arraycopy(array, offset, lastBlock, lastBytes, copied);
+    lastBytes += copied;
+    int remaining = length - copied;
+    if (remaining == 0) {
       return;
     }
-    chain(last, 0, BLOCK);
+    chain(lastBlock, 0, BLOCK_BYTES);
     // Keep at least one byte for the final block.
-    int whole = (left - 1) / BLOCK * BLOCK;
-    chain(array, offset + taken, whole);
-    lastBytes = left - whole;
-    System.arraycopy(array, offset + taken + whole, last, 0, lastBytes);
+    int alignedBytes = (remaining - 1) / BLOCK_BYTES * BLOCK_BYTES;
+    chain(array, offset + copied, alignedBytes);
+    lastBytes = remaining - alignedBytes;
+    System.arraycopy(array, offset + copied + alignedBytes, lastBlock, 0, lastBytes);
   }
 
   private void chain(byte[] array, int offset, int length) {
     try {
-      for (int at = 0; at < length; at += SINK_BYTES) {
-        cipher.update(array, offset + at, Math.min(SINK_BYTES, length - at), sink, 0);
+      for (int pos = 0; pos < length; pos += SINK_BYTES) {
+        cipher.update(array, offset + pos, Math.min(SINK_BYTES, length - pos), sink, 0);
       }
     } catch (ShortBufferException e) {
       throw new IllegalStateException(e);
@@ -106,19 +106,19 @@ final class AesCmac implements Mac {
 
   @Override
   public byte[] doFinal() {
-    var key = wholeKey;
-    if (lastBytes < BLOCK) {
-      key = partKey;
-      last[lastBytes] = (byte) PADDING;
-      Arrays.fill(last, lastBytes + 1, BLOCK, (byte) 0);
+    var key = fullBlockKey;
+    if (lastBytes < BLOCK_BYTES) {
+      key = paddedBlockKey;
+      lastBlock[lastBytes] = (byte) PADDING;
+      Arrays.fill(lastBlock, lastBytes + 1, BLOCK_BYTES, (byte) 0);
     }
-    for (int i = 0; i < BLOCK; i++) {
-      last[i] ^= key[i];
+    for (int i = 0; i < BLOCK_BYTES; i++) {
+      lastBlock[i] ^= key[i];
     }
     lastBytes = 0;
     try {
       // doFinal also resets the cipher.
-      return cipher.doFinal(last);
+      return cipher.doFinal(lastBlock);
     } catch (GeneralSecurityException e) {
       throw new IllegalStateException(e);
     }

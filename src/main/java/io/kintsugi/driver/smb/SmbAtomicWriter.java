@@ -8,22 +8,22 @@ import java.nio.ByteBuffer;
 import java.time.Instant;
 
 /// Writes a temporary file over SMB and renames it over the target.
-final class SmbAtomicWriter implements StorageDriver.Publishing {
+final class SmbAtomicWriter implements StorageDriver.ReplaceHandle {
   private final SmbDriver driver;
   private final String name;
-  private final String passing;
+  private final String tempName;
   private final SmbFile file;
   private final SmbFile.Writer writer;
-  private final StorageDriver.Writing writing;
+  private final StorageDriver.WriteHandle writing;
   private boolean published;
 
-  SmbAtomicWriter(SmbDriver driver, String name, String passing, SmbFile.Writer writer) {
+  SmbAtomicWriter(SmbDriver driver, String name, String tempName, SmbFile.Writer writer) {
     this.driver = driver;
     this.name = name;
-    this.passing = passing;
+    this.tempName = tempName;
     this.writer = writer;
     file = writer.file();
-    writing = new SmbFile.Sequential(writer);
+    writing = new SmbFile.SequentialWriter(writer);
   }
 
   @Override
@@ -37,8 +37,8 @@ final class SmbAtomicWriter implements StorageDriver.Publishing {
   }
 
   @Override
-  public void date(Instant modified) throws DriverException {
-    writer.date(modified);
+  public void setModifiedTime(Instant modified) throws DriverException {
+    writer.setModifiedTime(modified);
   }
 
   @Override
@@ -51,8 +51,8 @@ final class SmbAtomicWriter implements StorageDriver.Publishing {
   /// Atomically renames an open file over `name`, retrying while the target is open elsewhere.
   static void replace(SmbDriver driver, SmbFile file, String name) throws DriverException {
     var target = driver.path(name);
-    driver.requireDistinct(name);
-    var timeout = new BlockingBackoff(name, driver.timeout());
+    driver.requireNoConflict(name);
+    var backoff = new BlockingBackoff(name, driver.timeout());
     while (true) {
       try {
         file.perform(open -> {
@@ -61,14 +61,14 @@ final class SmbAtomicWriter implements StorageDriver.Publishing {
         });
         return;
       } catch (DriverException e) {
-        if (!(e.fault() instanceof DriverError.Denied)
-            && !(e.fault() instanceof DriverError.Exists)) {
+        if (!(e.error() instanceof DriverError.AccessDenied)
+            && !(e.error() instanceof DriverError.AlreadyExists)) {
           throw e;
         }
         if (isDirectory(driver, name)) {
-          throw new DriverException(new DriverError.Exists(name), e);
+          throw new DriverException(new DriverError.AlreadyExists(name), e);
         }
-        if (!timeout.pause()) {
+        if (!backoff.pause()) {
           throw e;
         }
       }
@@ -77,9 +77,9 @@ final class SmbAtomicWriter implements StorageDriver.Publishing {
 
   private static boolean isDirectory(SmbDriver driver, String name) throws DriverException {
     try {
-      return driver.stat(name).kind() == StorageDriver.Kind.FOLDER;
+      return driver.stat(name).kind() == StorageDriver.Kind.DIRECTORY;
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return false;
       }
       throw e;
@@ -92,7 +92,7 @@ final class SmbAtomicWriter implements StorageDriver.Publishing {
       writing.close();
     } finally {
       if (!published) {
-        driver.remove(passing);
+        driver.remove(tempName);
       }
     }
   }

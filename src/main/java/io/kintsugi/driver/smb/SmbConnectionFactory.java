@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Opens authenticated connections to one share. Only SMB 3 is offered, because it protects the
 /// negotiation of signing and encryption against downgrades.
-final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> {
+final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection> {
   private final SmbSettings settings;
 
   SmbConnectionFactory(SmbSettings settings) {
@@ -33,7 +33,7 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
   }
 
   /// Creates one client per connection, because an SMBJ client shares a single connection per host.
-  private SMBClient client(ConnectingWithin sockets) {
+  private SMBClient newClient(TimeoutSocketFactory sockets) {
     return new SMBClient(
         SmbConfig.builder()
             .withDialects(SMB2Dialect.SMB_3_1_1, SMB2Dialect.SMB_3_0_2, SMB2Dialect.SMB_3_0)
@@ -43,7 +43,7 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
             .withEncryptData(settings.encrypt())
             .withSecurityProvider(new SmbSecurityProvider())
             .withNegotiatedBufferSize()
-            .withTimeout(settings.links().timeout().toMillis(), TimeUnit.MILLISECONDS)
+            .withTimeout(settings.pool().timeout().toMillis(), TimeUnit.MILLISECONDS)
             .withSoTimeout(0)
             .withSocketFactory(sockets)
             .build());
@@ -51,8 +51,8 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
 
   @Override
   public SmbConnection connect(Deadline deadline) throws DriverException {
-    var sockets = new ConnectingWithin(deadline.left(), settings.links().timeout());
-    var client = client(sockets);
+    var sockets = new TimeoutSocketFactory(deadline.remaining(), settings.pool().timeout());
+    var client = newClient(sockets);
     try {
       var connection = client.connect(settings.host(), settings.port());
       var session =
@@ -63,32 +63,33 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
                   settings.domain() == null ? "" : settings.domain()));
       if (session.isGuest() || session.isAnonymous()) {
         throw new DriverException(
-            new DriverError.Misconfigured("", "the server granted only guest access; check the user name"));
+            new DriverError.Misconfigured(
+                "", "the server granted only guest access; check the user name"));
       }
       if (session.connectShare(settings.share()) instanceof DiskShare share) {
-        return new SmbConnection(sockets.made(), client, connection, share);
+        return new SmbConnection(sockets.socket(), client, connection, share);
       }
       throw new DriverException(new DriverError.Misconfigured("", "the share is not a disk share"));
     } catch (IOException | RuntimeException e) {
-      sockets.cut();
-      throw refused(e);
+      sockets.closeSocket();
+      throw connectFailure(e);
     } catch (DriverException e) {
-      sockets.cut();
+      sockets.closeSocket();
       throw e;
     }
   }
 
   /// Treats access denied during setup as misconfiguration, since a retry cannot succeed.
-  private static DriverException refused(Exception cause) {
+  private static DriverException connectFailure(Exception cause) {
     if (cause instanceof SMBApiException e && e.getStatus() == NtStatus.STATUS_NOT_SUPPORTED) {
       return new DriverException(
           new DriverError.Misconfigured("", "the server does not support SMB 3"), cause);
     }
-    var fault = SmbErrorMapper.fault("", cause);
+    var error = SmbErrorMapper.classify("", cause);
     return new DriverException(
-        fault instanceof DriverError.Denied
+        error instanceof DriverError.AccessDenied
             ? new DriverError.Misconfigured("", "the user is denied access to the share")
-            : fault,
+            : error,
         cause);
   }
 
@@ -98,24 +99,24 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
   }
 
   /// Creates the connection's socket with connect and write timeouts.
-  private static final class ConnectingWithin extends SocketFactory {
-    private final Duration timeout;
-    private final Duration sending;
-    private @Nullable Socket made;
+  private static final class TimeoutSocketFactory extends SocketFactory {
+    private final Duration connectTimeout;
+    private final Duration writeTimeout;
+    private @Nullable Socket createdSocket;
 
-    ConnectingWithin(Duration timeout, Duration sending) {
-      this.timeout = timeout;
-      this.sending = sending;
+    TimeoutSocketFactory(Duration connectTimeout, Duration writeTimeout) {
+      this.connectTimeout = connectTimeout;
+      this.writeTimeout = writeTimeout;
     }
 
-    Socket made() {
-      return Objects.requireNonNull(made);
+    Socket socket() {
+      return Objects.requireNonNull(createdSocket);
     }
 
     /// SMBJ does not close the socket after every failure. Closing it also ends the reader thread.
-    void cut() {
-      if (made != null) {
-        Closeables.quietly(made);
+    void closeSocket() {
+      if (createdSocket != null) {
+        Closeables.closeQuietly(createdSocket);
       }
     }
 
@@ -148,14 +149,14 @@ final class SmbConnectionFactory implements ConnectionPool.Maker<SmbConnection> 
       if (address.isUnresolved()) {
         throw new UnknownHostException(address.getHostString());
       }
-      var socket = new WriteTimeoutSocket(sending);
+      var socket = new WriteTimeoutSocket(writeTimeout);
       try {
         if (local != null) {
           socket.bind(local);
         }
         socket.setTcpNoDelay(true);
-        socket.connect(address, Math.clamp(timeout.toMillis(), 1, Integer.MAX_VALUE));
-        made = socket;
+        socket.connect(address, Math.clamp(connectTimeout.toMillis(), 1, Integer.MAX_VALUE));
+        createdSocket = socket;
         return socket;
       } catch (IOException e) {
         socket.close();

@@ -21,7 +21,7 @@ import java.util.function.Consumer;
 /// SMB directory and metadata operations. Paths are relative to the share.
 final class SmbDirectoryLister {
   private static final long DIRECTORY = FileAttributes.FILE_ATTRIBUTE_DIRECTORY.getValue();
-  private static final long LINK = FileAttributes.FILE_ATTRIBUTE_REPARSE_POINT.getValue();
+  private static final long REPARSE_POINT = FileAttributes.FILE_ATTRIBUTE_REPARSE_POINT.getValue();
 
   private SmbDirectoryLister() {}
 
@@ -42,62 +42,62 @@ final class SmbDirectoryLister {
   }
 
   /// @param name the directory's path relative to the origin root
-  static void each(
-      DiskShare share, String path, String name, Consumer<FileIdBothDirectoryInformation> taking)
+  static void forEachEntry(
+      DiskShare share, String path, String name, Consumer<FileIdBothDirectoryInformation> consumer)
       throws DriverException {
     var access = EnumSet.of(AccessMask.FILE_LIST_DIRECTORY, AccessMask.FILE_READ_ATTRIBUTES);
     try (var directory = open(share, path, access)) {
-      SmbEntryLookup.requireListed(name, directory.getFileInformation());
+      SmbEntryLookup.requireExactCase(name, directory.getFileInformation());
       for (var entry : directory) {
         if (!entry.getFileName().equals(".") && !entry.getFileName().equals("..")) {
-          taking.accept(entry);
+          consumer.accept(entry);
         }
       }
     }
   }
 
-  static Page page(DiskShare share, String path, String name, String after, int limit)
+  static Page listPage(DiskShare share, String path, String name, String after, int limit)
       throws DriverException {
     var listing =
         new ListingPageBuilder<FileIdBothDirectoryInformation>(
-            after, limit, entry -> kind(entry.getFileAttributes()) == Kind.FOLDER);
-    each(share, path, name, entry -> listing.add(entry, entry.getFileName()));
-    return listing.page(SmbDirectoryLister::entry);
+            after, limit, entry -> kind(entry.getFileAttributes()) == Kind.DIRECTORY);
+    forEachEntry(share, path, name, entry -> listing.add(entry, entry.getFileName()));
+    return listing.build(SmbDirectoryLister::toEntry);
   }
 
-  private static Entry entry(FileIdBothDirectoryInformation told) {
-    boolean sayable = SmbPaths.isSayable(told.getFileName());
-    var kind = sayable ? kind(told.getFileAttributes()) : Kind.UNTOLD;
+  private static Entry toEntry(FileIdBothDirectoryInformation info) {
+    boolean validName = SmbPaths.isValidSegment(info.getFileName());
+    var kind = validName ? kind(info.getFileAttributes()) : Kind.UNREADABLE;
     return new Entry(
-        told.getFileName(),
+        info.getFileName(),
         kind,
-        kind == Kind.FILE ? told.getEndOfFile() : 0,
-        told.getLastWriteTime().toInstant(),
+        kind == Kind.FILE ? info.getEndOfFile() : 0,
+        info.getLastWriteTime().toInstant(),
         kind == Kind.FILE
-            ? tag(told.getFileId(), told.getChangeTime().getWindowsTimeStamp())
+            ? tag(info.getFileId(), info.getChangeTime().getWindowsTimeStamp())
             : null);
   }
 
-  static Entry entry(String name, FileAllInformation told) {
-    var times = told.getBasicInformation();
+  static Entry toEntry(String name, FileAllInformation info) {
+    var times = info.getBasicInformation();
     var kind = kind(times.getFileAttributes());
     return new Entry(
         name,
         kind,
-        kind == Kind.FILE ? told.getStandardInformation().getEndOfFile() : 0,
+        kind == Kind.FILE ? info.getStandardInformation().getEndOfFile() : 0,
         times.getLastWriteTime().toInstant(),
         kind == Kind.FILE
             ? tag(
-                told.getInternalInformation().getIndexNumber(),
+                info.getInternalInformation().getIndexNumber(),
                 times.getChangeTime().getWindowsTimeStamp())
             : null);
   }
 
   private static Kind kind(long attributes) {
-    if ((attributes & LINK) != 0) {
+    if ((attributes & REPARSE_POINT) != 0) {
       return Kind.OTHER;
     }
-    return (attributes & DIRECTORY) != 0 ? Kind.FOLDER : Kind.FILE;
+    return (attributes & DIRECTORY) != 0 ? Kind.DIRECTORY : Kind.FILE;
   }
 
   private static String tag(long fileId, long changed) {

@@ -31,47 +31,48 @@ import org.jspecify.annotations.Nullable;
 /// only under its listed spelling, and conflicting names are rejected.
 public final class SmbDriver implements StorageDriver {
   private final SmbSettings settings;
-  private final ConnectionPool<SmbConnection> links;
-  private final Semaphore runs = new Semaphore(ReadAheadBuffer.RUNS);
+  private final ConnectionPool<SmbConnection> pool;
+  private final Semaphore readAheadPermits = new Semaphore(ReadAheadBuffer.MAX_STREAMS);
 
   public SmbDriver(SmbSettings settings) {
     this.settings = settings;
-    links = new ConnectionPool<>(settings.links(), new SmbConnectionFactory(settings));
+    pool = new ConnectionPool<>(settings.pool(), new SmbConnectionFactory(settings));
   }
 
-  private interface Work<T> {
+  private interface Operation<T> {
     T call(DiskShare share) throws DriverException;
   }
 
   /// Runs an operation that may be retried on a new connection.
-  private <T> T ask(String name, Work<T> work) throws DriverException {
-    return links.run(name, true, link -> translate(name, link, work));
+  private <T> T callIdempotent(String name, Operation<T> operation) throws DriverException {
+    return pool.run(name, true, connection -> callMapped(name, connection, operation));
   }
 
-  private <T> T once(String name, Work<T> work) throws DriverException {
-    return links.run(name, false, link -> translate(name, link, work));
+  private <T> T callOnce(String name, Operation<T> operation) throws DriverException {
+    return pool.run(name, false, connection -> callMapped(name, connection, operation));
   }
 
-  private <T> T translate(String name, SmbConnection link, Work<T> work) throws DriverException {
+  private <T> T callMapped(String name, SmbConnection connection, Operation<T> operation)
+      throws DriverException {
     try {
-      return work.call(link.share());
+      return operation.call(connection.share());
     } catch (RuntimeException e) {
-      links.requireOpen(name);
-      throw SmbErrorMapper.exception(name, e);
+      pool.requireOpen(name);
+      throw SmbErrorMapper.toException(name, e);
     }
   }
 
   String path(String name) throws DriverException {
-    return SmbPaths.path(settings.root(), name);
+    return SmbPaths.toSharePath(settings.root(), name);
   }
 
   @Override
   public Identity identity() throws DriverException {
-    return ask(
+    return callIdempotent(
         "",
         share -> {
-          var told = share.getFileInformation(path(""));
-          if (!told.getStandardInformation().isDirectory()) {
+          var info = share.getFileInformation(path(""));
+          if (!info.getStandardInformation().isDirectory()) {
             throw new DriverException(new DriverError.Io("", "not a directory"));
           }
           return new Identity(
@@ -83,20 +84,20 @@ public final class SmbDriver implements StorageDriver {
                   + "#"
                   + share.getVolumeInfo().getVolumeSerialNumber()
                   + "#"
-                  + told.getInternalInformation().getIndexNumber());
+                  + info.getInternalInformation().getIndexNumber());
         });
   }
 
   @Override
   public void createRoot() throws DriverException {
-    once(
+    callOnce(
         "",
         share -> {
-          var at = new StringBuilder();
+          var prefix = new StringBuilder();
           for (var segment : settings.root().split("/", -1)) {
-            at.append(at.isEmpty() ? "" : "\\").append(segment);
+            prefix.append(prefix.isEmpty() ? "" : "\\").append(segment);
             if (!segment.isEmpty()) {
-              SmbDirectoryLister.createDirectory(share, at.toString());
+              SmbDirectoryLister.createDirectory(share, prefix.toString());
             }
           }
           return true;
@@ -105,11 +106,11 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public List<String> list(String directory) throws DriverException {
-    return ask(
+    return callIdempotent(
         directory,
         share -> {
           var names = new ArrayList<String>();
-          SmbDirectoryLister.each(
+          SmbDirectoryLister.forEachEntry(
               share, path(directory), directory, entry -> names.add(entry.getFileName()));
           return names;
         });
@@ -117,33 +118,33 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public Page list(String directory, String after, int limit) throws DriverException {
-    return ask(
+    return callIdempotent(
         directory,
-        share -> SmbDirectoryLister.page(share, path(directory), directory, after, limit));
+        share -> SmbDirectoryLister.listPage(share, path(directory), directory, after, limit));
   }
 
   @Override
   public Entry stat(String name) throws DriverException {
-    return ask(
+    return callIdempotent(
         name,
         share ->
-            SmbDirectoryLister.entry(
-                PathValidator.last(name), SmbEntryLookup.look(share, path(name), name)));
+            SmbDirectoryLister.toEntry(
+                PathValidator.fileName(name), SmbEntryLookup.stat(share, path(name), name)));
   }
 
   /// Fails with [DriverError.CaseConflict] if the name differs from an existing one only in case.
-  void requireDistinct(String name) throws DriverException {
-    ask(
+  void requireNoConflict(String name) throws DriverException {
+    callIdempotent(
         name,
         share -> {
-          SmbEntryLookup.requireDistinct(share, path(name), name);
+          SmbEntryLookup.requireNoConflict(share, path(name), name);
           return true;
         });
   }
 
   @Override
   public void createDirectory(String directory) throws DriverException {
-    ask(
+    callIdempotent(
         directory,
         share -> {
           SmbEntryLookup.createDirectory(share, path(directory), directory);
@@ -153,7 +154,7 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public void removeDirectory(String directory) throws DriverException {
-    ask(
+    callIdempotent(
         directory,
         share -> {
           share.rmdir(path(directory), false);
@@ -162,31 +163,31 @@ public final class SmbDriver implements StorageDriver {
   }
 
   @Override
-  public Writing createNew(String name, long sizeBytes) throws DriverException {
-    return new SmbFile.Sequential(create(name));
+  public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
+    return new SmbFile.SequentialWriter(create(name));
   }
 
   @Override
-  public Publishing createReplacing(String name, long sizeBytes) throws DriverException {
-    requireDistinct(name);
-    var passing = TempFileNames.beside(name);
-    return new SmbAtomicWriter(this, name, passing, create(passing));
+  public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
+    requireNoConflict(name);
+    var tempName = TempFileNames.newSibling(name);
+    return new SmbAtomicWriter(this, name, tempName, create(tempName));
   }
 
   @Override
-  public Copying copying() {
-    return SmbFileAssembler.COPYING;
+  public RangeCopySupport rangeCopySupport() {
+    return SmbFileAssembler.RANGE_COPY;
   }
 
   @Override
-  public Assembling createAssembling(String name, @Nullable String base, long sizeBytes)
+  public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
     return SmbFileAssembler.begin(this, name, base);
   }
 
-  SmbFile open(String name, Set<AccessMask> access, SMB2CreateDisposition how)
+  SmbFile open(String name, Set<AccessMask> access, SMB2CreateDisposition disposition)
       throws DriverException {
-    return open(name, false, share -> openFile(share, name, access, how));
+    return open(name, false, share -> openFile(share, name, access, disposition));
   }
 
   @Override
@@ -195,8 +196,8 @@ public final class SmbDriver implements StorageDriver {
   }
 
   @Override
-  public Appending createAppending(String name) throws DriverException {
-    return new SmbFile.Random(create(name));
+  public AppendHandle createAppending(String name) throws DriverException {
+    return new SmbFile.PositionalWriter(create(name));
   }
 
   private SmbFile.Writer create(String name) throws DriverException {
@@ -212,9 +213,9 @@ public final class SmbDriver implements StorageDriver {
           try {
             return openFile(share, name, access, FILE_CREATE);
           } catch (RuntimeException e) {
-            var directory = PathValidator.directory(name);
+            var directory = PathValidator.parent(name);
             if (directory.isEmpty()
-                || !(SmbErrorMapper.fault(name, e) instanceof DriverError.NotFound)) {
+                || !(SmbErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
               throw e;
             }
             SmbEntryLookup.createDirectory(share, path(directory), directory);
@@ -230,39 +231,40 @@ public final class SmbDriver implements StorageDriver {
   }
 
   /// Opens a file that holds its connection lease until it is closed.
-  private SmbFile open(String name, boolean repeatable, Work<File> work) throws DriverException {
-    return links.open(
+  private SmbFile open(String name, boolean idempotent, Operation<File> operation)
+      throws DriverException {
+    return pool.open(
         name,
-        repeatable,
+        idempotent,
         lease ->
             new SmbFile(
                 name,
                 lease,
-                translate(name, lease.connection(), work),
-                settings.links().timeout()));
+                callMapped(name, lease.connection(), operation),
+                settings.pool().timeout()));
   }
 
   @Override
-  public Reading openRead(String name) throws DriverException {
+  public ReadHandle openRead(String name) throws DriverException {
     return new SmbFile.Reader(
         open(
             name,
             true,
             share -> openFile(share, name, EnumSet.of(AccessMask.GENERIC_READ), FILE_OPEN)),
-        runs);
+        readAheadPermits);
   }
 
   @Override
-  public Reading openUncached(String name) throws DriverException {
+  public ReadHandle openUncached(String name) throws DriverException {
     return openRead(name);
   }
 
   @Override
   public long sizeOf(String name) throws DriverException {
-    return ask(
+    return callIdempotent(
         name,
         share ->
-            SmbEntryLookup.look(share, path(name), name).getStandardInformation().getEndOfFile());
+            SmbEntryLookup.stat(share, path(name), name).getStandardInformation().getEndOfFile());
   }
 
   @Override
@@ -280,16 +282,17 @@ public final class SmbDriver implements StorageDriver {
   /// Samba can flush directories. Other servers reject the request, which is ignored.
   @Override
   public void flushDirectory(String directory) throws DriverException {
-    ask(
+    callIdempotent(
         directory,
         share -> {
-          try (var open =
+          try (var handle =
               SmbDirectoryLister.open(
                   share, path(directory), EnumSet.of(AccessMask.FILE_ADD_FILE))) {
-            open.flush();
+            handle.flush();
           } catch (RuntimeException e) {
-            var fault = SmbErrorMapper.fault(directory, e);
-            if (!(fault instanceof DriverError.Io) && !(fault instanceof DriverError.Denied)) {
+            var error = SmbErrorMapper.classify(directory, e);
+            if (!(error instanceof DriverError.Io)
+                && !(error instanceof DriverError.AccessDenied)) {
               throw e;
             }
           }
@@ -314,16 +317,16 @@ public final class SmbDriver implements StorageDriver {
       file.write(ByteBuffer.wrap(content));
       file.flush();
     }
-    flushDirectory(PathValidator.directory(name));
+    flushDirectory(PathValidator.parent(name));
   }
 
   @Override
   public void rewriteSmall(String name, byte[] content) throws DriverException {
     // Check first, because opening truncates the file.
-    requireDistinct(name);
+    requireNoConflict(name);
     var access = EnumSet.of(AccessMask.GENERIC_WRITE);
     try (var file =
-        new SmbFile.Sequential(
+        new SmbFile.SequentialWriter(
             new SmbFile.Writer(
                 open(name, false, share -> openFile(share, name, access, FILE_OVERWRITE))))) {
       file.write(ByteBuffer.wrap(content));
@@ -333,13 +336,13 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public void remove(String name) throws DriverException {
-    ask(
+    callIdempotent(
         name,
         share -> {
           try (var file = openFile(share, name, EnumSet.of(AccessMask.DELETE), FILE_OPEN)) {
             file.deleteOnClose();
           } catch (RuntimeException | DriverException e) {
-            if (!(SmbErrorMapper.fault(name, e) instanceof DriverError.NotFound)) {
+            if (!(SmbErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
               throw e;
             }
           }
@@ -349,13 +352,13 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public void move(String from, String to) throws DriverException {
-    once(
+    callOnce(
         from,
         share -> {
           var target = path(to);
           var access = EnumSet.of(AccessMask.DELETE);
           try (var file = openFile(share, from, access, FILE_OPEN)) {
-            var directory = PathValidator.directory(to);
+            var directory = PathValidator.parent(to);
             if (!directory.isEmpty()) {
               SmbEntryLookup.createDirectory(share, path(directory), directory);
             }
@@ -366,32 +369,33 @@ public final class SmbDriver implements StorageDriver {
   }
 
   Duration timeout() {
-    return settings.links().timeout();
+    return settings.pool().timeout();
   }
 
   @Override
   public Space space() throws DriverException {
-    return ask(
+    return callIdempotent(
         "",
         share -> {
           share.getFileInformation(path(""));
-          var room = share.getShareInformation();
-          return new Space(room.getTotalSpace(), room.getCallerFreeSpace(), -1);
+          var info = share.getShareInformation();
+          return new Space(info.getTotalSpace(), info.getCallerFreeSpace(), -1);
         });
   }
 
   @Override
   public boolean isWritable(String directory) throws DriverException {
-    return ask(
+    return callIdempotent(
         directory,
         share -> {
-          try (var open =
+          try (var handle =
               SmbDirectoryLister.open(
                   share, path(directory), EnumSet.of(AccessMask.FILE_ADD_FILE))) {
-            return open != null;
+            return handle != null;
           } catch (RuntimeException e) {
-            return switch (SmbErrorMapper.fault(directory, e)) {
-              case DriverError.NotFound _, DriverError.Denied _, DriverError.ReadOnly _ -> false;
+            return switch (SmbErrorMapper.classify(directory, e)) {
+              case DriverError.NotFound _, DriverError.AccessDenied _, DriverError.ReadOnly _ ->
+                  false;
               default -> throw e;
             };
           }
@@ -400,6 +404,6 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public void close() {
-    links.close();
+    pool.close();
   }
 }

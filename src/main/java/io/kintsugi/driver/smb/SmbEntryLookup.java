@@ -24,47 +24,50 @@ final class SmbEntryLookup {
   private SmbEntryLookup() {}
 
   /// Returns the stored spelling if it differs from `name` in case.
-  static Optional<String> listedAs(String name, FileAllInformation told) {
-    var path = told.getNameInformation().replace('\\', '/');
+  static Optional<String> findConflict(String name, FileAllInformation info) {
+    var path = info.getNameInformation().replace('\\', '/');
     int from = path.length() - name.length();
-    boolean alike = from >= 0 && path.regionMatches(true, from, name, 0, name.length());
-    return alike && !path.endsWith(name) ? Optional.of(path.substring(from)) : Optional.empty();
+    boolean matchesIgnoringCase =
+        from >= 0 && path.regionMatches(true, from, name, 0, name.length());
+    return matchesIgnoringCase && !path.endsWith(name)
+        ? Optional.of(path.substring(from))
+        : Optional.empty();
   }
 
   /// Fails with [DriverError.NotFound] unless the stored spelling matches exactly.
-  static FileAllInformation requireListed(String name, FileAllInformation told)
+  static FileAllInformation requireExactCase(String name, FileAllInformation info)
       throws DriverException {
-    if (listedAs(name, told).isPresent()) {
+    if (findConflict(name, info).isPresent()) {
       throw new DriverException(new DriverError.NotFound(name));
     }
-    return told;
+    return info;
   }
 
-  static FileAllInformation look(DiskShare share, String path, String name) throws DriverException {
-    return requireListed(name, share.getFileInformation(path));
+  static FileAllInformation stat(DiskShare share, String path, String name) throws DriverException {
+    return requireExactCase(name, share.getFileInformation(path));
   }
 
   /// Fails with [DriverError.CaseConflict] if the name or an ancestor collides with an existing
   /// entry.
-  static void requireDistinct(DiskShare share, String path, String name) throws DriverException {
+  static void requireNoConflict(DiskShare share, String path, String name) throws DriverException {
     try {
-      var other = listedAs(name, share.getFileInformation(path));
-      if (other.isPresent()) {
-        throw new DriverException(new DriverError.Alike(name, other.get()));
+      var conflict = findConflict(name, share.getFileInformation(path));
+      if (conflict.isPresent()) {
+        throw new DriverException(new DriverError.CaseConflict(name, conflict.get()));
       }
     } catch (RuntimeException e) {
-      if (!(SmbErrorMapper.fault(name, e) instanceof DriverError.NotFound)) {
+      if (!(SmbErrorMapper.classify(name, e) instanceof DriverError.NotFound)) {
         throw e;
       }
-      var directory = PathValidator.directory(name);
+      var directory = PathValidator.parent(name);
       if (!directory.isEmpty()) {
-        requireDistinct(share, path.substring(0, path.lastIndexOf('\\')), directory);
+        requireNoConflict(share, path.substring(0, path.lastIndexOf('\\')), directory);
       }
     }
   }
 
   static void createDirectory(DiskShare share, String path, String name) throws DriverException {
-    requireDistinct(share, path, name);
+    requireNoConflict(share, path, name);
     SmbDirectoryLister.createDirectory(share, path);
   }
 
@@ -76,19 +79,19 @@ final class SmbEntryLookup {
       Set<AccessMask> access,
       SMB2CreateDisposition disposition)
       throws DriverException {
-    var asked = EnumSet.of(AccessMask.FILE_READ_ATTRIBUTES);
-    asked.addAll(access);
+    var requestedAccess = EnumSet.of(AccessMask.FILE_READ_ATTRIBUTES);
+    requestedAccess.addAll(access);
     var file =
         share.openFile(
             path,
-            asked,
+            requestedAccess,
             EnumSet.of(FileAttributes.FILE_ATTRIBUTE_NORMAL),
             SMB2ShareAccess.ALL,
             disposition,
             EnumSet.of(SMB2CreateOptions.FILE_NON_DIRECTORY_FILE));
     if (disposition == FILE_OPEN) {
       try {
-        requireListed(name, file.getFileInformation());
+        requireExactCase(name, file.getFileInformation());
       } catch (DriverException | RuntimeException e) {
         file.closeSilently();
         throw e;

@@ -14,31 +14,31 @@ final class SmbErrorMapper {
 
   private SmbErrorMapper() {}
 
-  static DriverException exception(String name, Exception cause) {
-    return new DriverException(fault(name, cause), cause);
+  static DriverException toException(String name, Exception cause) {
+    return new DriverException(classify(name, cause), cause);
   }
 
-  static DriverError fault(String name, Exception cause) {
+  static DriverError classify(String name, Exception cause) {
     for (Throwable t = cause; t != null; t = t.getCause()) {
       if (t instanceof DriverException e) {
-        return e.fault();
+        return e.error();
       }
       if (t instanceof SMBApiException e) {
-        return byStatus(name, e);
+        return fromStatus(name, e);
       }
       if (t instanceof TimeoutException) {
         return new DriverError.Timeout(name);
       }
     }
-    return new DriverError.Disconnected(name, words(cause));
+    return new DriverError.Disconnected(name, describe(cause));
   }
 
-  private static DriverError byStatus(String name, SMBApiException cause) {
+  private static DriverError fromStatus(String name, SMBApiException cause) {
     if (cause.getStatusCode() == MEDIA_WRITE_PROTECTED) {
       return new DriverError.ReadOnly(name);
     }
     if (cause.getStatusCode() == QUOTA_EXCEEDED) {
-      return new DriverError.Full(name);
+      return new DriverError.NoSpace(name);
     }
     return switch (cause.getStatus()) {
       case STATUS_NO_SUCH_FILE,
@@ -49,18 +49,19 @@ final class SmbErrorMapper {
           STATUS_FILE_DELETED,
           STATUS_NOT_A_DIRECTORY ->
           new DriverError.NotFound(name);
-      case STATUS_OBJECT_NAME_COLLISION, STATUS_FILE_IS_A_DIRECTORY -> new DriverError.Exists(name);
-      case STATUS_DISK_FULL -> new DriverError.Full(name);
+      case STATUS_OBJECT_NAME_COLLISION, STATUS_FILE_IS_A_DIRECTORY ->
+          new DriverError.AlreadyExists(name);
+      case STATUS_DISK_FULL -> new DriverError.NoSpace(name);
       case STATUS_ACCESS_DENIED, STATUS_SHARING_VIOLATION, STATUS_PRIVILEGE_NOT_HELD ->
-          new DriverError.Denied(name);
-      case STATUS_TOO_MANY_OPENED_FILES -> new DriverError.TooManyFiles(name);
+          new DriverError.AccessDenied(name);
+      case STATUS_TOO_MANY_OPENED_FILES -> new DriverError.TooManyOpenFiles(name);
       case STATUS_IO_TIMEOUT, STATUS_TIMEOUT -> new DriverError.Timeout(name);
       case STATUS_LOGON_FAILURE,
           STATUS_PASSWORD_EXPIRED,
           STATUS_ACCOUNT_DISABLED,
           STATUS_LOGON_TYPE_NOT_GRANTED,
           STATUS_BAD_NETWORK_NAME ->
-          new DriverError.Misconfigured(name, words(cause.getStatus()));
+          new DriverError.Misconfigured(name, describe(cause.getStatus()));
       case STATUS_NETWORK_NAME_DELETED,
           STATUS_USER_SESSION_DELETED,
           STATUS_NETWORK_SESSION_EXPIRED,
@@ -68,12 +69,12 @@ final class SmbErrorMapper {
           STATUS_CONNECTION_RESET,
           STATUS_FILE_CLOSED,
           STATUS_VOLUME_DISMOUNTED ->
-          new DriverError.Disconnected(name, words(cause.getStatus()));
-      default -> new DriverError.Io(name, words(cause.getStatus()));
+          new DriverError.Disconnected(name, describe(cause.getStatus()));
+      default -> new DriverError.Io(name, describe(cause.getStatus()));
     };
   }
 
-  private static String words(NtStatus status) {
+  private static String describe(NtStatus status) {
     return switch (status) {
       case STATUS_LOGON_FAILURE -> "authentication failed; check the user name and password";
       case STATUS_BAD_NETWORK_NAME -> "the server has no such share";
@@ -81,8 +82,10 @@ final class SmbErrorMapper {
     };
   }
 
-  private static String words(Exception cause) {
-    var words = cause.getMessage();
-    return words != null && cause instanceof IOException ? words : cause.getClass().getSimpleName();
+  private static String describe(Exception cause) {
+    var message = cause.getMessage();
+    return message != null && cause instanceof IOException
+        ? message
+        : cause.getClass().getSimpleName();
   }
 }

@@ -19,8 +19,8 @@ import java.util.concurrent.Semaphore;
 
 /// An open SMB file, bound to the connection that opened it. If the connection fails, the caller
 /// must reopen the file.
-final class SmbFile implements StorageDriver.Opened {
-  interface Work<T> {
+final class SmbFile implements StorageDriver.Handle {
+  interface Operation<T> {
     T call(File file) throws DriverException;
   }
 
@@ -28,34 +28,34 @@ final class SmbFile implements StorageDriver.Opened {
   private final ConnectionPool<SmbConnection>.Lease lease;
   private final File file;
 
-  private final SmbRequestPipeline packets;
+  private final SmbRequestPipeline pipeline;
 
   SmbFile(String name, ConnectionPool<SmbConnection>.Lease lease, File file, Duration timeout) {
     this.name = name;
     this.lease = lease;
     this.file = file;
-    packets = new SmbRequestPipeline(lease.connection(), file, timeout);
+    pipeline = new SmbRequestPipeline(lease.connection(), file, timeout);
   }
 
   DiskShare share() {
     return lease.connection().share();
   }
 
-  <T> T perform(Work<T> work) throws DriverException {
+  <T> T perform(Operation<T> operation) throws DriverException {
     try {
-      return work.call(file);
+      return operation.call(file);
     } catch (RuntimeException e) {
-      var exception = SmbErrorMapper.exception(name, e);
-      if (ConnectionPool.isBroken(exception.fault())) {
-        lease.discard();
+      var exception = SmbErrorMapper.toException(name, e);
+      if (ConnectionPool.isConnectionFailure(exception.error())) {
+        lease.invalidate();
       }
       throw exception;
     }
   }
 
   void flush() throws DriverException {
-    perform(open -> {
-      open.flush();
+    perform(handle -> {
+      handle.flush();
       return true;
     });
   }
@@ -63,9 +63,9 @@ final class SmbFile implements StorageDriver.Opened {
   @Override
   public void close() throws DriverException {
     try (lease) {
-      if (lease.isTrusted()) {
-        perform(open -> {
-          open.close();
+      if (lease.isValid()) {
+        perform(handle -> {
+          handle.close();
           return true;
         });
       }
@@ -75,7 +75,7 @@ final class SmbFile implements StorageDriver.Opened {
   /// Pipelines positional writes.
   static final class Writer {
     private final SmbFile file;
-    private final Deque<SmbRequestPipeline.Sent> sent = new ArrayDeque<>();
+    private final Deque<SmbRequestPipeline.PendingWrite> pending = new ArrayDeque<>();
 
     Writer(SmbFile file) {
       this.file = file;
@@ -87,39 +87,41 @@ final class SmbFile implements StorageDriver.Opened {
 
     void write(ByteBuffer bytes, long position) throws DriverException {
       file.perform(_ -> {
-        long at = position;
+        long pos = position;
         while (bytes.hasRemaining()) {
-          if (sent.size() >= SmbRequestPipeline.CHUNKS) {
-            file.packets.awaitWrite(sent.remove());
+          if (pending.size() >= SmbRequestPipeline.MAX_IN_FLIGHT) {
+            file.pipeline.awaitWrite(pending.remove());
           }
-          var piece = file.packets.sendWrite(at, bytes);
-          sent.add(piece);
-          at += piece.lengthBytes();
+          var write = file.pipeline.sendWrite(pos, bytes);
+          pending.add(write);
+          pos += write.lengthBytes();
         }
         return true;
       });
     }
 
     void flush() throws DriverException {
-      settle();
+      awaitWrites();
       file.flush();
     }
 
     /// Once the time is set explicitly, the server stops updating it for this handle.
-    void date(Instant modified) throws DriverException {
-      settle();
-      var keep = FileBasicInformation.DONT_SET;
-      var told = new FileBasicInformation(keep, keep, FileTime.fromInstant(modified), keep, 0);
-      file.perform(open -> {
-        open.setFileInformation(told);
+    void setModifiedTime(Instant modified) throws DriverException {
+      awaitWrites();
+      var unchanged = FileBasicInformation.DONT_SET;
+      var info =
+          new FileBasicInformation(
+              unchanged, unchanged, FileTime.fromInstant(modified), unchanged, 0);
+      file.perform(handle -> {
+        handle.setFileInformation(info);
         return true;
       });
     }
 
-    private void settle() throws DriverException {
+    private void awaitWrites() throws DriverException {
       file.perform(_ -> {
-        while (!sent.isEmpty()) {
-          file.packets.awaitWrite(sent.remove());
+        while (!pending.isEmpty()) {
+          file.pipeline.awaitWrite(pending.remove());
         }
         return true;
       });
@@ -127,8 +129,8 @@ final class SmbFile implements StorageDriver.Opened {
 
     void close() throws DriverException {
       try {
-        if (file.lease.isTrusted()) {
-          settle();
+        if (file.lease.isValid()) {
+          awaitWrites();
         }
       } finally {
         file.close();
@@ -136,11 +138,11 @@ final class SmbFile implements StorageDriver.Opened {
     }
   }
 
-  static final class Sequential implements StorageDriver.Writing {
+  static final class SequentialWriter implements StorageDriver.WriteHandle {
     private final Writer writer;
     private long position;
 
-    Sequential(Writer writer) {
+    SequentialWriter(Writer writer) {
       this.writer = writer;
     }
 
@@ -162,7 +164,7 @@ final class SmbFile implements StorageDriver.Opened {
     }
   }
 
-  record Random(Writer writer) implements StorageDriver.Appending {
+  record PositionalWriter(Writer writer) implements StorageDriver.AppendHandle {
     @Override
     public void write(ByteBuffer bytes, long position) throws DriverException {
       writer.write(bytes, position);
@@ -180,51 +182,54 @@ final class SmbFile implements StorageDriver.Opened {
   }
 
   static final class Reader
-      implements StorageDriver.Reading, ReadAheadBuffer.Server<Future<SMB2ReadResponse>> {
+      implements StorageDriver.ReadHandle, ReadAheadBuffer.AsyncSource<Future<SMB2ReadResponse>> {
     private final SmbFile file;
-    private final ReadAheadBuffer<Future<SMB2ReadResponse>> ahead;
+    private final ReadAheadBuffer<Future<SMB2ReadResponse>> readAhead;
 
-    Reader(SmbFile file, Semaphore runs) {
+    Reader(SmbFile file, Semaphore readAheadPermits) {
       this.file = file;
-      var window = new ReadAheadBuffer.Window(file.packets.readBytes(), SmbRequestPipeline.CHUNKS);
-      ahead = new ReadAheadBuffer<>(this, window, runs);
+      var window =
+          new ReadAheadBuffer.Window(
+              file.pipeline.maxReadBytes(), SmbRequestPipeline.MAX_IN_FLIGHT);
+      readAhead = new ReadAheadBuffer<>(this, window, readAheadPermits);
     }
 
     @Override
     public long sizeBytes() throws DriverException {
       return file.perform(
-          open -> open.getFileInformation().getStandardInformation().getEndOfFile());
+          handle -> handle.getFileInformation().getStandardInformation().getEndOfFile());
     }
 
     @Override
-    public void expect(long from, long to) {
-      ahead.expect(from, to);
+    public void adviseSequentialRead(long from, long to) {
+      readAhead.adviseSequentialRead(from, to);
     }
 
     @Override
     public int read(ByteBuffer target, long position) throws DriverException {
-      return ahead.read(target, position);
+      return readAhead.read(target, position);
     }
 
     @Override
-    public Future<SMB2ReadResponse> ask(long position, int lengthBytes) throws DriverException {
-      return file.perform(_ -> file.packets.askRead(position, lengthBytes));
+    public Future<SMB2ReadResponse> sendRead(long position, int lengthBytes)
+        throws DriverException {
+      return file.perform(_ -> file.pipeline.sendRead(position, lengthBytes));
     }
 
     @Override
-    public ByteBuffer answer(Future<SMB2ReadResponse> request) throws DriverException {
-      return file.perform(_ -> file.packets.awaitRead(request));
+    public ByteBuffer awaitRead(Future<SMB2ReadResponse> request) throws DriverException {
+      return file.perform(_ -> file.pipeline.awaitRead(request));
     }
 
     /// SMBJ discards unclaimed responses, so nothing needs draining.
     @Override
-    public boolean drop(Future<SMB2ReadResponse> request) {
+    public boolean discard(Future<SMB2ReadResponse> request) {
       return false;
     }
 
     @Override
     public void close() throws DriverException {
-      ahead.close();
+      readAhead.close();
       file.close();
     }
   }

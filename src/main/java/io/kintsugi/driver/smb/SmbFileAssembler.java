@@ -21,19 +21,20 @@ import org.jspecify.annotations.Nullable;
 
 /// Assembles a temporary file on an SMB server and renames it over the target. Ranges are copied
 /// server-side with FSCTL_SRV_COPYCHUNK.
-final class SmbFileAssembler implements StorageDriver.Assembling {
-  static final StorageDriver.Copying COPYING = new StorageDriver.Copying.Within(1, 1 << 20);
+final class SmbFileAssembler implements StorageDriver.AssembleHandle {
+  static final StorageDriver.RangeCopySupport RANGE_COPY =
+      new StorageDriver.RangeCopySupport.ServerSide(1, 1 << 20);
 
   /// COPYCHUNK needs read and write access to the target; renaming needs delete access.
   private static final Set<AccessMask> ACCESS =
       EnumSet.of(AccessMask.GENERIC_READ, AccessMask.GENERIC_WRITE, AccessMask.DELETE);
 
   /// Longer ranges are split into several requests.
-  private static final long COPY_BYTES = 16L << 20;
+  private static final long MAX_COPY_BYTES = 16L << 20;
 
   private final SmbDriver driver;
   private final String name;
-  private final String passing;
+  private final String tempName;
   private final SmbFile file;
   private final SmbFile.Writer writer;
   private final @Nullable File base;
@@ -42,10 +43,10 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
   private @Nullable Instant modified;
 
   private SmbFileAssembler(
-      SmbDriver driver, String name, String passing, SmbFile file, @Nullable File base) {
+      SmbDriver driver, String name, String tempName, SmbFile file, @Nullable File base) {
     this.driver = driver;
     this.name = name;
-    this.passing = passing;
+    this.tempName = tempName;
     this.file = file;
     writer = new SmbFile.Writer(file);
     this.base = base;
@@ -53,28 +54,28 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
 
   static SmbFileAssembler begin(SmbDriver driver, String name, @Nullable String base)
       throws DriverException {
-    driver.requireDistinct(name);
-    var passing = TempFileNames.beside(name);
-    var file = create(driver, passing);
+    driver.requireNoConflict(name);
+    var tempName = TempFileNames.newSibling(name);
+    var file = create(driver, tempName);
     try {
       return new SmbFileAssembler(
-          driver, name, passing, file, base == null ? null : openBase(driver, file, base));
+          driver, name, tempName, file, base == null ? null : openBase(driver, file, base));
     } catch (DriverException e) {
-      new SmbFileAssembler(driver, name, passing, file, null).close();
+      new SmbFileAssembler(driver, name, tempName, file, null).close();
       throw e;
     }
   }
 
-  private static SmbFile create(SmbDriver driver, String passing) throws DriverException {
+  private static SmbFile create(SmbDriver driver, String tempName) throws DriverException {
     try {
-      return driver.open(passing, ACCESS, FILE_CREATE);
+      return driver.open(tempName, ACCESS, FILE_CREATE);
     } catch (DriverException e) {
-      if (!(e.fault() instanceof DriverError.NotFound)
-          || PathValidator.directory(passing).isEmpty()) {
+      if (!(e.error() instanceof DriverError.NotFound)
+          || PathValidator.parent(tempName).isEmpty()) {
         throw e;
       }
-      driver.createDirectory(PathValidator.directory(passing));
-      return driver.open(passing, ACCESS, FILE_CREATE);
+      driver.createDirectory(PathValidator.parent(tempName));
+      return driver.open(tempName, ACCESS, FILE_CREATE);
     }
   }
 
@@ -94,22 +95,22 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
 
   @Override
   public void copy(long position, long lengthBytes) throws DriverException {
-    var from = base;
-    if (from == null) {
+    var source = base;
+    if (source == null) {
       throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
     }
-    for (long done = 0; done < lengthBytes; ) {
-      long at = position + done;
-      long length = Math.min(COPY_BYTES, lengthBytes - done);
-      file.perform(open -> copy(from, at, open, length));
-      done += length;
+    for (long copiedBytes = 0; copiedBytes < lengthBytes; ) {
+      long pos = position + copiedBytes;
+      long length = Math.min(MAX_COPY_BYTES, lengthBytes - copiedBytes);
+      file.perform(handle -> copy(source, pos, handle, length));
+      copiedBytes += length;
       writtenBytes += length;
     }
   }
 
-  private long copy(File from, long position, File to, long lengthBytes) {
+  private long copy(File source, long position, File target, long lengthBytes) {
     try {
-      from.remoteCopyTo(position, to, writtenBytes, lengthBytes);
+      source.remoteCopyTo(position, target, writtenBytes, lengthBytes);
       return lengthBytes;
     } catch (BufferException | TransportException e) {
       throw new SMBRuntimeException(e);
@@ -122,13 +123,13 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
   }
 
   @Override
-  public StorageDriver.Reading written() throws DriverException {
-    return driver.openRead(passing);
+  public StorageDriver.ReadHandle openStaged() throws DriverException {
+    return driver.openRead(tempName);
   }
 
   @Override
-  public void date(Instant time) throws DriverException {
-    writer.date(time);
+  public void setModifiedTime(Instant time) throws DriverException {
+    writer.setModifiedTime(time);
   }
 
   /// Closes the file first, because some servers finalize the modification time only on close.
@@ -136,19 +137,19 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
   public void publish() throws DriverException {
     flush();
     closeFiles();
-    var told = driver.stat(passing).modified();
-    try (var moving = driver.open(passing, EnumSet.of(AccessMask.DELETE), FILE_OPEN)) {
-      SmbAtomicWriter.replace(driver, moving, name);
-      modified = told;
+    var time = driver.stat(tempName).modified();
+    try (var staged = driver.open(tempName, EnumSet.of(AccessMask.DELETE), FILE_OPEN)) {
+      SmbAtomicWriter.replace(driver, staged, name);
+      modified = time;
     }
   }
 
   /// The rename preserves the modification time, so a different time means a later write.
   @Override
-  public StorageDriver.@Nullable Entry published() throws DriverException {
-    var told = modified == null ? null : driver.stat(name);
-    return told != null && told.sizeBytes() == writtenBytes && told.modified().equals(modified)
-        ? told
+  public StorageDriver.@Nullable Entry publishedEntry() throws DriverException {
+    var entry = modified == null ? null : driver.stat(name);
+    return entry != null && entry.sizeBytes() == writtenBytes && entry.modified().equals(modified)
+        ? entry
         : null;
   }
 
@@ -171,7 +172,7 @@ final class SmbFileAssembler implements StorageDriver.Assembling {
       closeFiles();
     } finally {
       if (modified == null) {
-        driver.remove(passing);
+        driver.remove(tempName);
       }
     }
   }

@@ -12,18 +12,18 @@ final class SmbPaths {
 
   /// Rejects names that the server would reinterpret: wildcards, alternate data streams and
   /// trailing dots or spaces.
-  static String path(String root, String name) throws DriverException {
-    PathValidator.require(name);
+  static String toSharePath(String root, String name) throws DriverException {
+    PathValidator.validate(name);
     for (var segment : name.split("/", -1)) {
-      if (!isSayable(segment)) {
-        throw new DriverException(new DriverError.Unsayable(name, "not allowed by SMB"));
+      if (!isValidSegment(segment)) {
+        throw new DriverException(new DriverError.InvalidName(name, "not allowed by SMB"));
       }
     }
     var path = root.isEmpty() || name.isEmpty() ? root + name : root + "/" + name;
     return path.replace('/', '\\');
   }
 
-  static boolean isSayable(String segment) {
+  static boolean isValidSegment(String segment) {
     return !segment.endsWith(".")
         && !segment.endsWith(" ")
         && segment.chars().noneMatch(c -> c < ' ' || FORBIDDEN.indexOf(c) >= 0);

@@ -27,34 +27,34 @@ final class SmbRequestPipeline {
   private static final int CHUNK_BYTES = 256 << 10;
 
   /// The maximum number of outstanding requests per file.
-  static final int CHUNKS = 4;
+  static final int MAX_IN_FLIGHT = 4;
 
   private final Session session;
   private final SMB2Dialect dialect;
   private final long treeId;
   private final File file;
-  private final int readBytes;
-  private final int writeBytes;
+  private final int maxReadBytes;
+  private final int maxWriteBytes;
   private final long timeoutMillis;
 
   /// @param timeout applies to each response
-  SmbRequestPipeline(SmbConnection link, File file, Duration timeout) {
-    var tree = link.share().getTreeConnect();
-    var agreed = tree.getNegotiatedProtocol();
+  SmbRequestPipeline(SmbConnection connection, File file, Duration timeout) {
+    var tree = connection.share().getTreeConnect();
+    var negotiated = tree.getNegotiatedProtocol();
     session = tree.getSession();
-    dialect = agreed.getDialect();
+    dialect = negotiated.getDialect();
     treeId = tree.getTreeId();
     this.file = file;
-    readBytes = Math.min(CHUNK_BYTES, agreed.getMaxReadSize());
-    writeBytes = Math.min(CHUNK_BYTES, agreed.getMaxWriteSize());
+    maxReadBytes = Math.min(CHUNK_BYTES, negotiated.getMaxReadSize());
+    maxWriteBytes = Math.min(CHUNK_BYTES, negotiated.getMaxWriteSize());
     timeoutMillis = timeout.toMillis();
   }
 
-  int readBytes() {
-    return readBytes;
+  int maxReadBytes() {
+    return maxReadBytes;
   }
 
-  Future<SMB2ReadResponse> askRead(long position, int lengthBytes) {
+  Future<SMB2ReadResponse> sendRead(long position, int lengthBytes) {
     return send(
         new SMB2ReadRequest(
             dialect, file.getFileId(), session.getSessionId(), treeId, position, lengthBytes));
@@ -67,29 +67,34 @@ final class SmbRequestPipeline {
     if (status == NtStatus.STATUS_END_OF_FILE.getValue()) {
       return ByteBuffer.allocate(0);
     }
-    requireDone(response, status);
+    requireSuccess(response, status);
     return ByteBuffer.wrap(response.getData());
   }
 
-  record Sent(Future<SMB2WriteResponse> response, int lengthBytes) {}
+  record PendingWrite(Future<SMB2WriteResponse> response, int lengthBytes) {}
 
   /// Sends as much of the buffer as fits in one request.
-  Sent sendWrite(long position, ByteBuffer bytes) {
-    int length = Math.min(writeBytes, bytes.remaining());
-    var piece = new Piece(bytes.slice(bytes.position(), length), position);
+  PendingWrite sendWrite(long position, ByteBuffer bytes) {
+    int length = Math.min(maxWriteBytes, bytes.remaining());
+    var provider = new BufferChunkProvider(bytes.slice(bytes.position(), length), position);
     Future<SMB2WriteResponse> response =
         send(
             new SMB2WriteRequest(
-                dialect, file.getFileId(), session.getSessionId(), treeId, piece, writeBytes));
-    int sent = length - piece.bytesLeft();
+                dialect,
+                file.getFileId(),
+                session.getSessionId(),
+                treeId,
+                provider,
+                maxWriteBytes));
+    int sent = length - provider.bytesLeft();
     bytes.position(bytes.position() + sent);
-    return new Sent(response, sent);
+    return new PendingWrite(response, sent);
   }
 
-  void awaitWrite(Sent sent) {
-    var response = await(sent.response());
-    requireDone(response, response.getHeader().getStatusCode());
-    if (response.getBytesWritten() != sent.lengthBytes()) {
+  void awaitWrite(PendingWrite write) {
+    var response = await(write.response());
+    requireSuccess(response, response.getHeader().getStatusCode());
+    if (response.getBytesWritten() != write.lengthBytes()) {
       throw new SMBRuntimeException("the server wrote fewer bytes than were sent");
     }
   }
@@ -106,17 +111,17 @@ final class SmbRequestPipeline {
     return Futures.get(request, timeoutMillis, TimeUnit.MILLISECONDS, SMBRuntimeException.Wrapper);
   }
 
-  private static void requireDone(SMB2Packet response, long status) {
+  private static void requireSuccess(SMB2Packet response, long status) {
     if (status != NtStatus.STATUS_SUCCESS.getValue()) {
       throw new SMBApiException(response.getHeader(), "refused");
     }
   }
 
   /// Copies a buffer directly into a write request.
-  private static final class Piece extends ByteChunkProvider {
+  private static final class BufferChunkProvider extends ByteChunkProvider {
     private final ByteBuffer bytes;
 
-    Piece(ByteBuffer bytes, long position) {
+    BufferChunkProvider(ByteBuffer bytes, long position) {
       this.bytes = bytes;
       offset = position;
     }

@@ -16,31 +16,31 @@ final class SmbSecurityProvider implements SecurityProvider {
   private static final String SIGNING = "AesCmac";
   private static final String GCM = "AES/GCM/NoPadding";
 
-  private final SecurityProvider rest = new BCSecurityProvider();
-  private final SecurityProvider processor = new JceSecurityProvider();
+  private final SecurityProvider bouncyCastle = new BCSecurityProvider();
+  private final SecurityProvider jdk = new JceSecurityProvider();
 
   @Override
   public MessageDigest getDigest(String name) throws SecurityException {
-    return rest.getDigest(name);
+    return bouncyCastle.getDigest(name);
   }
 
   @Override
   public Mac getMac(String name) throws SecurityException {
-    return name.equals(SIGNING) ? new AesCmac() : rest.getMac(name);
+    return name.equals(SIGNING) ? new AesCmac() : bouncyCastle.getMac(name);
   }
 
   @Override
   public Cipher getCipher(String name) throws SecurityException {
-    return rest.getCipher(name);
+    return bouncyCastle.getCipher(name);
   }
 
   @Override
   public AEADBlockCipher getAEADBlockCipher(String name) throws SecurityException {
-    return (name.equals(GCM) ? processor : rest).getAEADBlockCipher(name);
+    return (name.equals(GCM) ? jdk : bouncyCastle).getAEADBlockCipher(name);
   }
 
   @Override
   public DerivationFunction getDerivationFunction(String name) throws SecurityException {
-    return rest.getDerivationFunction(name);
+    return bouncyCastle.getDerivationFunction(name);
   }
 }

@@ -18,6 +18,6 @@ public record SmbSettings(
     @Nullable String domain,
     Secret password,
     boolean encrypt,
-    ConnectionPoolSettings links) {
-  public static final int USUAL_PORT = 445;
+    ConnectionPoolSettings pool) {
+  public static final int DEFAULT_PORT = 445;
 }

@@ -28,7 +28,7 @@ final class WriteTimeoutSocket extends Socket {
         var _ =
             sent.orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
                 .exceptionally(_ -> {
-                  Closeables.quietly(WriteTimeoutSocket.this);
+                  Closeables.closeQuietly(WriteTimeoutSocket.this);
                   return null;
                 });
         try {

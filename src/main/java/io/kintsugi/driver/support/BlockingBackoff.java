@@ -6,30 +6,30 @@ import java.time.Duration;
 
 /// Sleeps between retries with exponentially growing delays, up to an overall timeout.
 public final class BlockingBackoff {
-  private static final long FIRST_MILLIS = 5;
-  private static final long LONGEST_MILLIS = 200;
+  private static final long INITIAL_DELAY_MILLIS = 5;
+  private static final long MAX_DELAY_MILLIS = 200;
 
   private final String name;
-  private final long endNanos;
-  private long millis = FIRST_MILLIS;
+  private final long deadlineNanos;
+  private long delayMillis = INITIAL_DELAY_MILLIS;
 
-  public BlockingBackoff(String name, Duration whole) {
+  public BlockingBackoff(String name, Duration timeout) {
     this.name = name;
-    endNanos = System.nanoTime() + whole.toNanos();
+    deadlineNanos = System.nanoTime() + timeout.toNanos();
   }
 
   /// Sleeps for the next delay, or returns false if the timeout has expired.
   public boolean pause() throws DriverException {
-    if (System.nanoTime() >= endNanos) {
+    if (System.nanoTime() >= deadlineNanos) {
       return false;
     }
     try {
-      Thread.sleep(millis);
+      Thread.sleep(delayMillis);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new DriverException(new DriverError.Disconnected(name, "interrupted"), e);
     }
-    millis = Math.min(LONGEST_MILLIS, millis * 2);
+    delayMillis = Math.min(MAX_DELAY_MILLIS, delayMillis * 2);
     return true;
   }
 }

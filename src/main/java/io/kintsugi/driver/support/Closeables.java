@@ -11,9 +11,9 @@ public final class Closeables {
 
   private Closeables() {}
 
-  public static void quietly(Closeable thing) {
+  public static void closeQuietly(Closeable resource) {
     try {
-      thing.close();
+      resource.close();
     } catch (IOException | RuntimeException e) {
       LOG.debug("Failed to close resource error={}", e.getClass().getSimpleName());
     }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param <C> a connection whose `close` aborts pending requests without blocking
 public final class ConnectionPool<C extends Closeable> {
-  public interface Maker<C> {
+  public interface Factory<C> {
     /// Connects within the deadline, or throws.
     C connect(Deadline deadline) throws DriverException;
 
@@ -23,34 +23,34 @@ public final class ConnectionPool<C extends Closeable> {
     boolean isUsable(C connection);
   }
 
-  public interface Work<C, T> {
+  public interface Operation<C, T> {
     T call(C connection) throws DriverException;
   }
 
   /// A borrowed connection. Closing the lease returns it to the pool.
   public final class Lease implements AutoCloseable {
-    private final Link link;
+    private final PoolEntry entry;
     private boolean returned;
 
-    private Lease(Link link) {
-      this.link = link;
+    private Lease(PoolEntry entry) {
+      this.entry = entry;
     }
 
     public C connection() {
-      return link.connection;
+      return entry.connection;
     }
 
     /// Returns whether the connection has been leased more than once.
-    boolean isUsed() {
-      return link.leases > 1;
+    boolean isReused() {
+      return entry.totalLeases > 1;
     }
 
     /// Returns false if the connection is retired or dead. Callers then skip closing remote
     /// handles, which would time out and which the disconnect releases anyway.
-    public boolean isTrusted() {
+    public boolean isValid() {
       lock.lock();
       try {
-        return links.contains(link) && maker.isUsable(link.connection);
+        return active.contains(entry) && factory.isUsable(entry.connection);
       } finally {
         lock.unlock();
       }
@@ -58,10 +58,10 @@ public final class ConnectionPool<C extends Closeable> {
 
     /// Retires the connection after a transport failure. It is closed when its last borrower
     /// returns it.
-    public void discard() {
+    public void invalidate() {
       lock.lock();
       try {
-        forget(link);
+        retire(entry);
       } finally {
         lock.unlock();
       }
@@ -69,98 +69,99 @@ public final class ConnectionPool<C extends Closeable> {
 
     @Override
     public void close() {
-      boolean last = false;
+      boolean lastBorrower = false;
       lock.lock();
       try {
         if (!returned) {
           returned = true;
-          link.users--;
-          link.lastUseNanos = System.nanoTime();
-          last = link.users == 0 && leaving.remove(link);
-          if (isOld(link)) {
-            forget(link);
+          entry.borrowers--;
+          entry.lastUseNanos = System.nanoTime();
+          lastBorrower = entry.borrowers == 0 && retired.remove(entry);
+          if (isExpired(entry)) {
+            retire(entry);
           }
         }
       } finally {
         lock.unlock();
       }
-      if (last) {
-        Closeables.quietly(link.connection);
+      if (lastBorrower) {
+        Closeables.closeQuietly(entry.connection);
       }
     }
   }
 
-  private final class Link {
+  private final class PoolEntry {
     private final C connection;
-    private final long bornNanos = System.nanoTime();
-    private long lastUseNanos = bornNanos;
-    private long leases;
-    private int users;
+    private final long createdNanos = System.nanoTime();
+    private long lastUseNanos = createdNanos;
+    private long totalLeases;
+    private int borrowers;
 
-    Link(C connection) {
+    PoolEntry(C connection) {
       this.connection = connection;
     }
   }
 
   private final ConnectionPoolSettings settings;
-  private final Maker<C> maker;
+  private final Factory<C> factory;
   private final ReentrantLock lock = new ReentrantLock();
   private final Condition changed = lock.newCondition();
-  private final List<Link> links = new ArrayList<>();
+  private final List<PoolEntry> active = new ArrayList<>();
 
   /// Connections that get no new leases but still have borrowers.
-  private final List<Link> leaving = new ArrayList<>();
+  private final List<PoolEntry> retired = new ArrayList<>();
 
   private int connecting;
   private boolean closed;
 
   /// After a failed connection attempt, the pool does not grow until this time.
-  private long crowdedUntilNanos = System.nanoTime();
+  private long growthPausedUntilNanos = System.nanoTime();
 
-  public ConnectionPool(ConnectionPoolSettings settings, Maker<C> maker) {
+  public ConnectionPool(ConnectionPoolSettings settings, Factory<C> factory) {
     this.settings = settings;
-    this.maker = maker;
+    this.factory = factory;
   }
 
   /// Runs an operation on a pooled connection. An idempotent operation is retried once if a reused
   /// connection turns out to be dead.
-  public <T> T run(String name, boolean repeatable, Work<C, T> work) throws DriverException {
+  public <T> T run(String name, boolean idempotent, Operation<C, T> operation)
+      throws DriverException {
     return open(
         name,
-        repeatable,
+        idempotent,
         lease -> {
-          T value = work.call(lease.connection());
+          T value = operation.call(lease.connection());
           lease.close();
           return value;
         });
   }
 
-  public interface Opening<C extends Closeable, T> {
+  public interface Opener<C extends Closeable, T> {
     T open(ConnectionPool<C>.Lease lease) throws DriverException;
   }
 
   /// Opens a resource that takes ownership of the lease. Retries like [#run].
-  public <T> T open(String name, boolean repeatable, Opening<C, T> opening) throws DriverException {
-    var lease = lease(name);
+  public <T> T open(String name, boolean idempotent, Opener<C, T> opener) throws DriverException {
+    var lease = acquire(name);
     try {
-      return attempt(lease, opening);
+      return attempt(lease, opener);
     } catch (DriverException e) {
-      if (!repeatable || !lease.isUsed() || !(e.fault() instanceof DriverError.Disconnected)) {
+      if (!idempotent || !lease.isReused() || !(e.error() instanceof DriverError.Disconnected)) {
         throw e;
       }
     }
-    return attempt(fresh(name), opening);
+    return attempt(acquireFresh(name), opener);
   }
 
-  private <T> T attempt(Lease lease, Opening<C, T> opening) throws DriverException {
+  private <T> T attempt(Lease lease, Opener<C, T> opener) throws DriverException {
     boolean opened = false;
     try {
-      T value = opening.open(lease);
+      T value = opener.open(lease);
       opened = true;
       return value;
     } catch (DriverException e) {
-      if (isBroken(e.fault())) {
-        lease.discard();
+      if (isConnectionFailure(e.error())) {
+        lease.invalidate();
       }
       throw e;
     } finally {
@@ -170,45 +171,46 @@ public final class ConnectionPool<C extends Closeable> {
     }
   }
 
-  public static boolean isBroken(DriverError fault) {
-    return fault instanceof DriverError.Timeout || fault instanceof DriverError.Disconnected;
+  public static boolean isConnectionFailure(DriverError error) {
+    return error instanceof DriverError.Timeout || error instanceof DriverError.Disconnected;
   }
 
   /// Retires idle connections, which are probably dead too, and acquires another. Busy ones are
   /// kept: they may be healthy, and replacing them would exceed the limit.
-  private Lease fresh(String name) throws DriverException {
+  private Lease acquireFresh(String name) throws DriverException {
     lock.lock();
     try {
-      links.stream().filter(link -> link.users == 0).toList().forEach(this::forget);
+      active.stream().filter(entry -> entry.borrowers == 0).toList().forEach(this::retire);
     } finally {
       lock.unlock();
     }
-    return lease(name);
+    return acquire(name);
   }
 
-  Lease lease(String name) throws DriverException {
-    var deadline = Deadline.in(name, settings.timeout());
-    var found = find(deadline);
-    return found != null ? found : connect(deadline);
+  Lease acquire(String name) throws DriverException {
+    var deadline = Deadline.after(name, settings.timeout());
+    var existing = acquireExisting(deadline);
+    return existing != null ? existing : connect(deadline);
   }
 
   /// Returns null after reserving a slot in which the caller must open a connection.
-  private @Nullable Lease find(Deadline deadline) throws DriverException {
+  private @Nullable Lease acquireExisting(Deadline deadline) throws DriverException {
     lock.lock();
     try {
       while (true) {
         requireOpen(deadline.name());
         prune();
-        var least = leastUsed();
-        boolean room = links.size() + connecting < settings.connections() && !isCrowded();
-        if (least != null && (least.users == 0 || !room)) {
-          return use(least);
+        var candidate = leastUsed();
+        boolean canGrow =
+            active.size() + connecting < settings.maxConnections() && !isGrowthPaused();
+        if (candidate != null && (candidate.borrowers == 0 || !canGrow)) {
+          return newLease(candidate);
         }
-        if (room) {
+        if (canGrow) {
           connecting++;
           return null;
         }
-        if (!changed.await(deadline.left().toNanos(), TimeUnit.NANOSECONDS)) {
+        if (!changed.await(deadline.remaining().toNanos(), TimeUnit.NANOSECONDS)) {
           throw new DriverException(new DriverError.Timeout(deadline.name()));
         }
       }
@@ -220,22 +222,22 @@ public final class ConnectionPool<C extends Closeable> {
     }
   }
 
-  private boolean isCrowded() {
-    return !links.isEmpty() && System.nanoTime() - crowdedUntilNanos < 0;
+  private boolean isGrowthPaused() {
+    return !active.isEmpty() && System.nanoTime() - growthPausedUntilNanos < 0;
   }
 
   /// Falls back to an existing connection, or returns null. The server may have reached its
   /// connection limit, which some signal by not responding.
-  private @Nullable Lease share() {
+  private @Nullable Lease shareAfterConnectFailure() {
     lock.lock();
     try {
       prune();
-      var least = leastUsed();
-      if (least == null) {
+      var candidate = leastUsed();
+      if (candidate == null) {
         return null;
       }
-      crowdedUntilNanos = System.nanoTime() + settings.idle().toNanos();
-      return use(least);
+      growthPausedUntilNanos = System.nanoTime() + settings.idleTimeout().toNanos();
+      return newLease(candidate);
     } finally {
       lock.unlock();
     }
@@ -244,13 +246,14 @@ public final class ConnectionPool<C extends Closeable> {
   private Lease connect(Deadline deadline) throws DriverException {
     C connection = null;
     try {
-      connection = maker.connect(deadline);
+      connection = factory.connect(deadline);
     } catch (DriverException e) {
-      var shared = e.fault() instanceof DriverError.Misconfigured ? null : share();
+      var shared =
+          e.error() instanceof DriverError.Misconfigured ? null : shareAfterConnectFailure();
       if (shared == null) {
         throw e;
       }
-      if (e.fault() instanceof DriverError.Timeout) {
+      if (e.error() instanceof DriverError.Timeout) {
         // This caller's deadline has passed, but later callers will share immediately.
         shared.close();
         throw e;
@@ -265,71 +268,73 @@ public final class ConnectionPool<C extends Closeable> {
         lock.unlock();
       }
     }
-    return admit(deadline.name(), connection);
+    return register(deadline.name(), connection);
   }
 
-  private Lease admit(String name, C connection) throws DriverException {
+  private Lease register(String name, C connection) throws DriverException {
     lock.lock();
     try {
       if (closed) {
-        Closeables.quietly(connection);
+        Closeables.closeQuietly(connection);
       }
       requireOpen(name);
-      var link = new Link(connection);
-      links.add(link);
-      return use(link);
+      var entry = new PoolEntry(connection);
+      active.add(entry);
+      return newLease(entry);
     } finally {
       lock.unlock();
     }
   }
 
-  private Lease use(Link link) {
-    link.users++;
-    link.leases++;
-    return new Lease(link);
+  private Lease newLease(PoolEntry entry) {
+    entry.borrowers++;
+    entry.totalLeases++;
+    return new Lease(entry);
   }
 
-  private @Nullable Link leastUsed() {
-    Link least = null;
-    for (var link : links) {
-      if (least == null || link.users < least.users) {
-        least = link;
+  private @Nullable PoolEntry leastUsed() {
+    PoolEntry candidate = null;
+    for (var entry : active) {
+      if (candidate == null || entry.borrowers < candidate.borrowers) {
+        candidate = entry;
       }
     }
-    return least;
+    return candidate;
   }
 
   /// Retires dead, idle and expired connections.
   private void prune() {
     long now = System.nanoTime();
-    for (var link : List.copyOf(links)) {
-      boolean idle = link.users == 0 && now - link.lastUseNanos > settings.idle().toNanos();
-      if (isOld(link) || idle || !maker.isUsable(link.connection)) {
-        forget(link);
+    for (var entry : List.copyOf(active)) {
+      boolean idle =
+          entry.borrowers == 0 && now - entry.lastUseNanos > settings.idleTimeout().toNanos();
+      if (isExpired(entry) || idle || !factory.isUsable(entry.connection)) {
+        retire(entry);
       }
     }
   }
 
   /// A busy connection never expires. Files can stay open for days, and replacing their connections
   /// could exceed the server's limit.
-  private boolean isOld(Link link) {
-    return link.users == 0 && System.nanoTime() - link.bornNanos > settings.maxAge().toNanos();
+  private boolean isExpired(PoolEntry entry) {
+    return entry.borrowers == 0
+        && System.nanoTime() - entry.createdNanos > settings.maxAge().toNanos();
   }
 
   /// The caller must hold the lock.
-  private void forget(Link link) {
-    if (!links.remove(link)) {
+  private void retire(PoolEntry entry) {
+    if (!active.remove(entry)) {
       return;
     }
     changed.signalAll();
-    if (link.users > 0) {
-      leaving.add(link);
-      if (leaving.size() > settings.connections()) {
+    if (entry.borrowers > 0) {
+      retired.add(entry);
+      if (retired.size() > settings.maxConnections()) {
         // Bound the retired connections. Their remaining borrowers fail on the next operation.
-        Closeables.quietly(leaving.removeFirst().connection);
+        Closeables.closeQuietly(retired.removeFirst().connection);
       }
     } else {
-      Closeables.quietly(link.connection);
+      Closeables.closeQuietly(entry.connection);
     }
   }
 
@@ -348,25 +353,25 @@ public final class ConnectionPool<C extends Closeable> {
   public int size() {
     lock.lock();
     try {
-      return links.size();
+      return active.size();
     } finally {
       lock.unlock();
     }
   }
 
   public void close() {
-    List<Link> rest;
+    List<PoolEntry> remaining;
     lock.lock();
     try {
       closed = true;
-      rest = new ArrayList<>(links);
-      rest.addAll(leaving);
-      links.clear();
-      leaving.clear();
+      remaining = new ArrayList<>(active);
+      remaining.addAll(retired);
+      active.clear();
+      retired.clear();
       changed.signalAll();
     } finally {
       lock.unlock();
     }
-    rest.forEach(link -> Closeables.quietly(link.connection));
+    remaining.forEach(entry -> Closeables.closeQuietly(entry.connection));
   }
 }

@@ -9,12 +9,12 @@ import java.time.Duration;
 /// @param name the path to report in the error
 /// @param endNanos the expiry time, in terms of [System#nanoTime]
 public record Deadline(String name, long endNanos) {
-  static Deadline in(String name, Duration time) {
-    return new Deadline(name, System.nanoTime() + time.toNanos());
+  static Deadline after(String name, Duration timeout) {
+    return new Deadline(name, System.nanoTime() + timeout.toNanos());
   }
 
   /// Returns the remaining time, or fails with [DriverError.Timeout] if it has expired.
-  public Duration left() throws DriverException {
+  public Duration remaining() throws DriverException {
     long nanos = endNanos - System.nanoTime();
     if (nanos <= 0) {
       throw new DriverException(new DriverError.Timeout(name));

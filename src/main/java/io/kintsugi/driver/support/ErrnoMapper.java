@@ -15,16 +15,16 @@ import org.jspecify.annotations.Nullable;
 /// Maps file system exceptions to [DriverError]. The JDK does not expose errno, so most errors must
 /// be recognized by their `strerror` text.
 public final class ErrnoMapper {
-  public interface Work<T extends @Nullable Object> {
+  public interface IoSupplier<T extends @Nullable Object> {
     T call() throws IOException, DriverException;
   }
 
-  public interface Deed {
+  public interface IoAction {
     void call() throws IOException, DriverException;
   }
 
   /// Reported when a mount's server or FUSE process is gone.
-  private static final List<String> LOST =
+  private static final List<String> LOST_MOUNT_MESSAGES =
       List.of(
           "Transport endpoint is not connected",
           "Software caused connection abort",
@@ -34,70 +34,70 @@ public final class ErrnoMapper {
 
   private ErrnoMapper() {}
 
-  public static <T extends @Nullable Object> T attempt(String name, Work<T> work)
+  public static <T extends @Nullable Object> T callIo(String name, IoSupplier<T> operation)
       throws DriverException {
     try {
-      return work.call();
+      return operation.call();
     } catch (IOException e) {
-      throw exception(name, e);
+      throw toException(name, e);
     }
   }
 
-  public static void perform(String name, Deed deed) throws DriverException {
+  public static void runIo(String name, IoAction action) throws DriverException {
     try {
-      deed.call();
+      action.call();
     } catch (IOException e) {
-      throw exception(name, e);
+      throw toException(name, e);
     }
   }
 
-  public static DriverException exception(String name, IOException cause) {
-    return new DriverException(fault(name, cause), cause);
+  public static DriverException toException(String name, IOException cause) {
+    return new DriverException(classify(name, cause), cause);
   }
 
-  private static DriverError fault(String name, IOException cause) {
+  private static DriverError classify(String name, IOException cause) {
     return switch (cause) {
       case NoSuchFileException _, NotDirectoryException _ -> new DriverError.NotFound(name);
-      case FileAlreadyExistsException _ -> new DriverError.Exists(name);
-      case AccessDeniedException _ -> new DriverError.Denied(name);
+      case FileAlreadyExistsException _ -> new DriverError.AlreadyExists(name);
+      case AccessDeniedException _ -> new DriverError.AccessDenied(name);
       case ClosedChannelException _ -> new DriverError.Disconnected(name, "closed");
-      default -> byWords(name, words(cause));
+      default -> fromMessage(name, describe(cause));
     };
   }
 
-  private static String words(IOException cause) {
-    var words = cause instanceof FileSystemException e ? e.getReason() : cause.getMessage();
-    return words == null ? cause.getClass().getSimpleName() : words;
+  private static String describe(IOException cause) {
+    var message = cause instanceof FileSystemException e ? e.getReason() : cause.getMessage();
+    return message == null ? cause.getClass().getSimpleName() : message;
   }
 
-  public static DriverError byWords(String name, String words) {
-    if (words.contains("No space left") || words.contains("quota exceeded")) {
-      return new DriverError.Full(name);
+  public static DriverError fromMessage(String name, String message) {
+    if (message.contains("No space left") || message.contains("quota exceeded")) {
+      return new DriverError.NoSpace(name);
     }
-    if (words.contains("Read-only file system")) {
+    if (message.contains("Read-only file system")) {
       return new DriverError.ReadOnly(name);
     }
-    if (words.contains("Too many open files")) {
-      return new DriverError.TooManyFiles(name);
+    if (message.contains("Too many open files")) {
+      return new DriverError.TooManyOpenFiles(name);
     }
-    if (words.contains("Operation not permitted")) {
-      return new DriverError.Denied(name);
+    if (message.contains("Operation not permitted")) {
+      return new DriverError.AccessDenied(name);
     }
-    if (words.contains("File name too long")) {
-      return new DriverError.Unsayable(name, words);
+    if (message.contains("File name too long")) {
+      return new DriverError.InvalidName(name, message);
     }
-    if (words.contains("Not a directory")) {
+    if (message.contains("Not a directory")) {
       return new DriverError.NotFound(name);
     }
-    if (words.contains("Is a directory")) {
-      return new DriverError.Exists(name);
+    if (message.contains("Is a directory")) {
+      return new DriverError.AlreadyExists(name);
     }
-    if (words.contains("Connection timed out")) {
+    if (message.contains("Connection timed out")) {
       return new DriverError.Timeout(name);
     }
-    if (LOST.stream().anyMatch(words::contains)) {
-      return new DriverError.Disconnected(name, words);
+    if (LOST_MOUNT_MESSAGES.stream().anyMatch(message::contains)) {
+      return new DriverError.Disconnected(name, message);
     }
-    return new DriverError.Io(name, words);
+    return new DriverError.Io(name, message);
   }
 }

@@ -19,9 +19,9 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param <T> the backend's representation of an entry
 public final class ListingPageBuilder<T> {
-  public interface Making<T> {
+  public interface EntryMapper<T> {
     /// Returns null if the entry was concurrently deleted.
-    @Nullable Entry of(T item) throws DriverException;
+    @Nullable Entry map(T item) throws DriverException;
   }
 
   private static final char SLASH = '/';
@@ -39,7 +39,7 @@ public final class ListingPageBuilder<T> {
 
     boolean isDirectory() {
       if (directory == null) {
-        directory = item != null && directories.test(item);
+        directory = item != null && directoryTest.test(item);
       }
       return directory;
     }
@@ -64,15 +64,15 @@ public final class ListingPageBuilder<T> {
 
   private final Candidate after;
   private final int limit;
-  private final Predicate<T> directories;
+  private final Predicate<T> directoryTest;
 
   /// A max-heap, so that the greatest name is evicted first.
-  private final PriorityQueue<Candidate> kept = new PriorityQueue<>(Collections.reverseOrder());
+  private final PriorityQueue<Candidate> heap = new PriorityQueue<>(Collections.reverseOrder());
 
-  private boolean more;
+  private boolean truncated;
 
   /// @param after the key to start after
-  public ListingPageBuilder(String after, int limit, Predicate<T> directories) {
+  public ListingPageBuilder(String after, int limit, Predicate<T> directoryTest) {
     if (limit < 1) {
       throw new IllegalArgumentException("Page limit must be positive: " + limit);
     }
@@ -80,31 +80,31 @@ public final class ListingPageBuilder<T> {
     var name = directory ? after.substring(0, after.length() - 1) : after;
     this.after = new Candidate(null, name, directory);
     this.limit = limit;
-    this.directories = directories;
+    this.directoryTest = directoryTest;
   }
 
   public void add(T item, String name) {
     var candidate = new Candidate(item, name, null);
-    if (TempFileNames.is(name) || candidate.compareTo(after) <= 0) {
+    if (TempFileNames.isTemporary(name) || candidate.compareTo(after) <= 0) {
       return;
     }
-    kept.add(candidate);
-    if (kept.size() > limit) {
-      kept.poll();
-      more = true;
+    heap.add(candidate);
+    if (heap.size() > limit) {
+      heap.poll();
+      truncated = true;
     }
   }
 
-  public Page page(Making<T> making) throws DriverException {
-    var sorted = new ArrayList<>(kept);
+  public Page build(EntryMapper<T> mapper) throws DriverException {
+    var sorted = new ArrayList<>(heap);
     Collections.sort(sorted);
     var entries = new ArrayList<Entry>();
     for (var candidate : sorted) {
-      var entry = candidate.item == null ? null : making.of(candidate.item);
+      var entry = candidate.item == null ? null : mapper.map(candidate.item);
       if (entry != null) {
         entries.add(entry);
       }
     }
-    return new Page(entries, more ? sorted.getLast().key() : null);
+    return new Page(entries, truncated ? sorted.getLast().key() : null);
   }
 }

@@ -29,7 +29,7 @@ public final class OpenFileRegistry {
 
   public void close(String name, Closeable file) throws DriverException {
     open.remove(file);
-    ErrnoMapper.perform(name, file::close);
+    ErrnoMapper.runIo(name, file::close);
   }
 
   /// Unregisters a resource without closing it.
@@ -39,8 +39,8 @@ public final class OpenFileRegistry {
 
   public void closeAll() {
     closed = true;
-    var rest = List.copyOf(open);
+    var remaining = List.copyOf(open);
     open.clear();
-    rest.forEach(Closeables::quietly);
+    remaining.forEach(Closeables::closeQuietly);
   }
 }

@@ -8,7 +8,7 @@ public final class PathValidator {
   private PathValidator() {}
 
   /// Rejects paths that could escape the root or alias another path.
-  public static void require(String name) throws DriverException {
+  public static void validate(String name) throws DriverException {
     if (name.isEmpty()) {
       return;
     }
@@ -23,11 +23,11 @@ public final class PathValidator {
   }
 
   /// Returns the parent directory; `""` for a top-level name.
-  public static String directory(String name) {
+  public static String parent(String name) {
     return name.substring(0, Math.max(0, name.lastIndexOf('/')));
   }
 
-  public static String last(String name) {
+  public static String fileName(String name) {
     return name.substring(name.lastIndexOf('/') + 1);
   }
 }

@@ -14,55 +14,55 @@ import org.jspecify.annotations.Nullable;
 /// @param <Q> the handle of a pending read request
 public final class ReadAheadBuffer<Q> {
   /// The maximum number of prefetching readers per driver. Others request only what they read.
-  public static final int RUNS = 16;
+  public static final int MAX_STREAMS = 16;
 
   /// Asynchronous reads of one remote file.
-  public interface Server<Q> {
-    Q ask(long position, int lengthBytes) throws DriverException;
+  public interface AsyncSource<Q> {
+    Q sendRead(long position, int lengthBytes) throws DriverException;
 
     /// Returns the data of a read. Short reads can occur anywhere; empty means end of file.
-    ByteBuffer answer(Q request) throws DriverException;
+    ByteBuffer awaitRead(Q request) throws DriverException;
 
     /// Discards the response to a pending read.
     ///
     /// @return false if the remaining requests need not be discarded
-    boolean drop(Q request);
+    boolean discard(Q request);
   }
 
   /// The size and number of concurrent requests.
-  public record Window(int pieceBytes, int pieces) {}
+  public record Window(int chunkBytes, int maxInFlight) {}
 
-  private record Wish(long from, long to) {}
+  private record RangeHint(long from, long to) {}
 
-  private record Piece<Q>(Q request, long position, int lengthBytes) {}
+  private record PendingRead<Q>(Q request, long position, int lengthBytes) {}
 
-  private final Server<Q> server;
+  private final AsyncSource<Q> source;
   private final Window window;
-  private final Semaphore runs;
+  private final Semaphore permits;
   private final ReentrantLock lock = new ReentrantLock();
-  private @Nullable Run run;
-  private @Nullable Wish request;
+  private @Nullable ReadStream stream;
+  private @Nullable RangeHint pendingHint;
 
   /// @param permits limits the prefetching readers across all files of a driver
-  public ReadAheadBuffer(Server<Q> server, Window window, Semaphore runs) {
-    this.server = server;
+  public ReadAheadBuffer(AsyncSource<Q> source, Window window, Semaphore permits) {
+    this.source = source;
     this.window = window;
-    this.runs = runs;
+    this.permits = permits;
   }
 
   /// Hints that `[from, to)` will be read in order. Does not block; prefetching starts with the
   /// first read.
-  public void expect(long from, long to) {
+  public void adviseSequentialRead(long from, long to) {
     if (!lock.tryLock()) {
       return;
     }
     try {
-      boolean worth = to - from > window.pieceBytes();
-      var old = run;
-      if (old != null) {
-        request = worth ? new Wish(from, to) : null;
-      } else if (worth && runs.tryAcquire()) {
-        run = new Run(from, to);
+      boolean worthPrefetching = to - from > window.chunkBytes();
+      var previous = stream;
+      if (previous != null) {
+        pendingHint = worthPrefetching ? new RangeHint(from, to) : null;
+      } else if (worthPrefetching && permits.tryAcquire()) {
+        stream = new ReadStream(from, to);
       }
     } finally {
       lock.unlock();
@@ -70,50 +70,50 @@ public final class ReadAheadBuffer<Q> {
   }
 
   /// Applies a hint that arrived while another stream was active.
-  private @Nullable Run current() {
-    var next = request;
+  private @Nullable ReadStream currentStream() {
+    var next = pendingHint;
     if (next != null) {
-      request = null;
-      drop();
-      if (runs.tryAcquire()) {
-        run = new Run(next.from(), next.to());
+      pendingHint = null;
+      cancel();
+      if (permits.tryAcquire()) {
+        stream = new ReadStream(next.from(), next.to());
       }
     }
-    return run;
+    return stream;
   }
 
   /// Fills the buffer. A short read means end of file.
   public int read(ByteBuffer target, long position) throws DriverException {
     if (lock.tryLock()) {
       try {
-        var expected = current();
-        if (expected != null && expected.at == position) {
-          return readOn(expected, target);
+        var active = currentStream();
+        if (active != null && active.readPosition == position) {
+          return readAndPrefetch(active, target);
         }
       } finally {
         lock.unlock();
       }
     }
-    var once = new Run(position, position + target.remaining());
+    var oneShot = new ReadStream(position, position + target.remaining());
     try {
-      return once.read(target);
+      return oneShot.read(target);
     } finally {
-      once.drop();
+      oneShot.cancel();
     }
   }
 
-  private int readOn(Run expected, ByteBuffer target) throws DriverException {
-    boolean done = false;
+  private int readAndPrefetch(ReadStream active, ByteBuffer target) throws DriverException {
+    boolean keepStream = false;
     try {
-      int length = expected.read(target);
-      if (expected.at < expected.end) {
-        expected.ask();
-        done = true;
+      int length = active.read(target);
+      if (active.readPosition < active.end) {
+        active.fillWindow();
+        keepStream = true;
       }
       return length;
     } finally {
-      if (!done) {
-        drop();
+      if (!keepStream) {
+        cancel();
       }
     }
   }
@@ -122,92 +122,93 @@ public final class ReadAheadBuffer<Q> {
   public void close() {
     lock.lock();
     try {
-      drop();
+      cancel();
     } finally {
       lock.unlock();
     }
   }
 
-  private void drop() {
-    var old = run;
-    run = null;
-    if (old != null) {
-      runs.release();
-      old.drop();
+  private void cancel() {
+    var previous = stream;
+    stream = null;
+    if (previous != null) {
+      permits.release();
+      previous.cancel();
     }
   }
 
   /// A pipelined sequential read of one range.
-  private final class Run {
-    private final Deque<Piece<Q>> asked = new ArrayDeque<>();
+  private final class ReadStream {
+    private final Deque<PendingRead<Q>> inFlight = new ArrayDeque<>();
 
     /// Data received but not yet returned.
-    private ByteBuffer rest = ByteBuffer.allocate(0);
+    private ByteBuffer buffered = ByteBuffer.allocate(0);
 
-    private long at;
+    private long readPosition;
 
-    private long next;
+    private long requestPosition;
 
     private long end;
 
-    Run(long from, long to) {
-      at = from;
-      next = from;
+    ReadStream(long from, long to) {
+      readPosition = from;
+      requestPosition = from;
       end = to;
     }
 
-    void ask() throws DriverException {
-      while (next < end && asked.size() < window.pieces()) {
-        int length = (int) Math.min(window.pieceBytes(), end - next);
-        asked.add(new Piece<>(server.ask(next, length), next, length));
-        next += length;
+    void fillWindow() throws DriverException {
+      while (requestPosition < end && inFlight.size() < window.maxInFlight()) {
+        int length = (int) Math.min(window.chunkBytes(), end - requestPosition);
+        inFlight.add(
+            new PendingRead<>(source.sendRead(requestPosition, length), requestPosition, length));
+        requestPosition += length;
       }
     }
 
     int read(ByteBuffer target) throws DriverException {
       int start = target.position();
-      while (target.hasRemaining() && at < end) {
-        if (!rest.hasRemaining()) {
-          ask();
-          rest = answer();
-          if (!rest.hasRemaining()) {
-            end = at;
+      while (target.hasRemaining() && readPosition < end) {
+        if (!buffered.hasRemaining()) {
+          fillWindow();
+          buffered = receiveNext();
+          if (!buffered.hasRemaining()) {
+            end = readPosition;
           }
         }
-        int length = Math.min(rest.remaining(), target.remaining());
-        target.put(rest.slice(rest.position(), length));
-        rest.position(rest.position() + length);
-        at += length;
+        int length = Math.min(buffered.remaining(), target.remaining());
+        target.put(buffered.slice(buffered.position(), length));
+        buffered.position(buffered.position() + length);
+        readPosition += length;
       }
       return target.position() - start;
     }
 
-    private ByteBuffer answer() throws DriverException {
-      var piece = asked.remove();
-      var bytes = answer(piece.request());
-      int missing = piece.lengthBytes() - bytes.remaining();
+    private ByteBuffer receiveNext() throws DriverException {
+      var pending = inFlight.remove();
+      var bytes = receive(pending.request());
+      int missing = pending.lengthBytes() - bytes.remaining();
       if (bytes.hasRemaining() && missing > 0) {
-        long from = piece.position() + bytes.remaining();
-        asked.addFirst(new Piece<>(server.ask(from, missing), from, missing));
+        long from = pending.position() + bytes.remaining();
+        inFlight.addFirst(new PendingRead<>(source.sendRead(from, missing), from, missing));
       }
       return bytes;
     }
 
-    private ByteBuffer answer(Q request) throws DriverException {
+    private ByteBuffer receive(Q request) throws DriverException {
       try {
-        return server.answer(request);
+        return source.awaitRead(request);
       } catch (DriverException e) {
-        if (ConnectionPool.isBroken(e.fault())) {
+        if (ConnectionPool.isConnectionFailure(e.error())) {
           // The remaining requests will get no response either.
-          asked.clear();
+          inFlight.clear();
         }
         throw e;
       }
     }
 
-    void drop() {
-      while (!asked.isEmpty() && server.drop(asked.remove().request())) {}
-      asked.clear();
+    void cancel() {
+      while (!inFlight.isEmpty() && source.discard(inFlight.remove().request())) {}
+      inFlight.clear();
     }
   }
 }

@@ -7,7 +7,7 @@ import io.kintsugi.driver.DirectoryWalker;
 import io.kintsugi.driver.StorageDriver.Change;
 import io.kintsugi.driver.StorageDriver.Kind;
 import io.kintsugi.driver.Utf8NameOrder;
-import io.kintsugi.driver.watch.DirectoryWatchers.Told;
+import io.kintsugi.driver.watch.DirectoryWatchers.PollScope;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
 import java.io.DataInputStream;
@@ -27,7 +27,7 @@ final class DirectorySnapshot implements AutoCloseable {
   /// A path and the metadata used to detect its modification.
   ///
   /// @param cursor ends in `/` for a directory
-  private record Seen(String cursor, long sizeBytes, String version) {
+  private record Row(String cursor, long sizeBytes, String version) {
     boolean isDirectory() {
       return cursor.endsWith("/");
     }
@@ -47,7 +47,7 @@ final class DirectorySnapshot implements AutoCloseable {
             new BufferedOutputStream(Channels.newOutputStream(channel), BUFFER_BYTES));
   }
 
-  static DirectorySnapshot begin() throws IOException {
+  static DirectorySnapshot create() throws IOException {
     var path = Files.createTempFile("kintsugi-watch-", ".seen");
     try {
       return new DirectorySnapshot(FileChannel.open(path, READ, WRITE));
@@ -56,16 +56,16 @@ final class DirectorySnapshot implements AutoCloseable {
     }
   }
 
-  void add(DirectoryWalker.Found found) throws IOException {
-    var entry = found.entry();
-    boolean directory = entry.kind() == Kind.FOLDER;
-    out.writeUTF(found.cursor());
+  void add(DirectoryWalker.WalkEntry visited) throws IOException {
+    var entry = visited.entry();
+    boolean directory = entry.kind() == Kind.DIRECTORY;
+    out.writeUTF(visited.cursor());
     out.writeLong(entry.sizeBytes());
     // Ignore a directory's time: it changes with its entries, which are reported individually.
     out.writeUTF(directory ? "" : entry.modified() + "#" + entry.tag());
   }
 
-  void end() throws IOException {
+  void finish() throws IOException {
     out.flush();
   }
 
@@ -75,50 +75,50 @@ final class DirectorySnapshot implements AutoCloseable {
   }
 
   /// Merges two snapshots and reports their differences.
-  static void compare(
-      DirectorySnapshot before, DirectorySnapshot now, Told what, Consumer<Change> listener)
+  static void diff(
+      DirectorySnapshot before, DirectorySnapshot after, PollScope scope, Consumer<Change> listener)
       throws IOException {
-    var olds = new Rows(before.channel);
-    var news = new Rows(now.channel);
-    var old = olds.next();
-    var found = news.next();
-    while (old != null || found != null) {
-      int order = order(old, found);
-      if (order < 0 && old != null) {
-        listener.accept(new Change.Vanished(old.path()));
-      } else if (found != null && (order > 0 ? what == Told.ALL : !found.equals(old))) {
-        listener.accept(new Change.Appeared(found.path(), found.isDirectory()));
+    var oldRows = new RowReader(before.channel);
+    var newRows = new RowReader(after.channel);
+    var oldRow = oldRows.next();
+    var newRow = newRows.next();
+    while (oldRow != null || newRow != null) {
+      int order = compareRows(oldRow, newRow);
+      if (order < 0 && oldRow != null) {
+        listener.accept(new Change.Deleted(oldRow.path()));
+      } else if (newRow != null && (order > 0 ? scope == PollScope.ALL : !newRow.equals(oldRow))) {
+        listener.accept(new Change.Updated(newRow.path(), newRow.isDirectory()));
       }
-      old = order <= 0 ? olds.next() : old;
-      found = order >= 0 ? news.next() : found;
+      oldRow = order <= 0 ? oldRows.next() : oldRow;
+      newRow = order >= 0 ? newRows.next() : newRow;
     }
   }
 
-  private static int order(@Nullable Seen old, @Nullable Seen found) {
-    if (old == null || found == null) {
-      return old == null ? 1 : -1;
+  private static int compareRows(@Nullable Row oldRow, @Nullable Row newRow) {
+    if (oldRow == null || newRow == null) {
+      return oldRow == null ? 1 : -1;
     }
-    return Utf8NameOrder.INSTANCE.compare(old.cursor(), found.cursor());
+    return Utf8NameOrder.INSTANCE.compare(oldRow.cursor(), newRow.cursor());
   }
 
-  private static final class Rows {
+  private static final class RowReader {
     private final DataInputStream in;
 
-    Rows(FileChannel channel) throws IOException {
+    RowReader(FileChannel channel) throws IOException {
       channel.position(0);
       in =
           new DataInputStream(
               new BufferedInputStream(Channels.newInputStream(channel), BUFFER_BYTES));
     }
 
-    @Nullable Seen next() throws IOException {
+    @Nullable Row next() throws IOException {
       String cursor;
       try {
         cursor = in.readUTF();
       } catch (EOFException e) {
         return null;
       }
-      return new Seen(cursor, in.readLong(), in.readUTF());
+      return new Row(cursor, in.readLong(), in.readUTF());
     }
   }
 }

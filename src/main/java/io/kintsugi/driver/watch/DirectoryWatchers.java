@@ -3,7 +3,7 @@ package io.kintsugi.driver.watch;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.StorageDriver.Change;
-import io.kintsugi.driver.StorageDriver.Watching;
+import io.kintsugi.driver.StorageDriver.WatchHandle;
 import java.time.Duration;
 import java.util.function.Consumer;
 
@@ -11,10 +11,10 @@ import java.util.function.Consumer;
 /// otherwise.
 public final class DirectoryWatchers {
   /// Which changes a polling watch reports.
-  public enum Told {
+  public enum PollScope {
     ALL,
     /// Only modifications and deletions of paths seen by the previous poll.
-    OF_KNOWN_NAMES
+    EXISTING_PATHS
   }
 
   private DirectoryWatchers() {}
@@ -23,17 +23,17 @@ public final class DirectoryWatchers {
   /// reports a deleted directory together with all its contents.
   ///
   /// @param interval the pause between polls
-  public static Watching begin(
+  public static WatchHandle start(
       StorageDriver driver,
       String directory,
       Duration interval,
-      Told what,
+      PollScope scope,
       Consumer<Change> listener)
       throws DriverException {
-    var told = driver.watch(directory, listener);
-    return told != null
-        ? told
-        : PollingDirectoryWatcher.begin(
-            driver, directory, new PollingDirectoryWatcher.Manner(interval, what), listener);
+    var nativeWatch = driver.watch(directory, listener);
+    return nativeWatch != null
+        ? nativeWatch
+        : PollingDirectoryWatcher.start(
+            driver, directory, new PollingDirectoryWatcher.PollOptions(interval, scope), listener);
   }
 }

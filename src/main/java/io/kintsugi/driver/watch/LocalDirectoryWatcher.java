@@ -31,11 +31,11 @@ import java.util.function.Consumer;
 ///
 /// A new directory is registered first and then listed, so files created before the registration
 /// are reported too, possibly twice.
-public final class LocalDirectoryWatcher implements StorageDriver.Watching, Closeable {
+public final class LocalDirectoryWatcher implements StorageDriver.WatchHandle, Closeable {
   private static final long JOIN_MILLIS = 5_000;
 
   private final WatchService service;
-  private final Path top;
+  private final Path root;
   private final String name;
   private final Consumer<Change> listener;
   private final OpenFileRegistry files;
@@ -49,27 +49,28 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
 
   private LocalDirectoryWatcher(
       WatchService service,
-      Path top,
+      Path root,
       String name,
       Consumer<Change> listener,
       OpenFileRegistry files) {
     this.service = service;
-    this.top = top;
+    this.root = root;
     this.name = name;
     this.listener = listener;
     this.files = files;
-    thread = Thread.ofPlatform().daemon().name("watch-" + top.getFileName()).unstarted(this::run);
+    thread = Thread.ofPlatform().daemon().name("watch-" + root.getFileName()).unstarted(this::run);
   }
 
   /// Registers the whole tree before returning.
-  public static LocalDirectoryWatcher begin(
-      Path top, String name, Consumer<Change> listener, OpenFileRegistry files) throws IOException {
-    var service = top.getFileSystem().newWatchService();
-    var watch = new LocalDirectoryWatcher(service, top, name, listener, files);
+  public static LocalDirectoryWatcher start(
+      Path root, String name, Consumer<Change> listener, OpenFileRegistry files)
+      throws IOException {
+    var service = root.getFileSystem().newWatchService();
+    var watch = new LocalDirectoryWatcher(service, root, name, listener, files);
     try {
-      watch.register(top, false);
+      watch.register(root, false);
       if (watch.directories.isEmpty()) {
-        throw new NoSuchFileException(top.toString());
+        throw new NoSuchFileException(root.toString());
       }
     } catch (IOException e) {
       service.close();
@@ -79,7 +80,7 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
     return watch;
   }
 
-  private void register(Path directory, boolean tell) throws IOException {
+  private void register(Path directory, boolean emitEvents) throws IOException {
     try {
       directories.put(
           directory.register(service, ENTRY_CREATE, ENTRY_MODIFY, ENTRY_DELETE), directory);
@@ -89,7 +90,7 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
     }
     try (var entries = Files.newDirectoryStream(directory)) {
       for (var entry : entries) {
-        look(entry, tell);
+        visit(entry, emitEvents);
       }
     } catch (NoSuchFileException | NotDirectoryException e) {
       return;
@@ -98,13 +99,13 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
     }
   }
 
-  private void look(Path entry, boolean tell) throws IOException {
+  private void visit(Path entry, boolean emitEvents) throws IOException {
     boolean directory = Files.isDirectory(entry, NOFOLLOW_LINKS);
-    if (tell) {
-      tell(new Change.Appeared(relative(entry), directory));
+    if (emitEvents) {
+      emit(new Change.Updated(toDriverPath(entry), directory));
     }
     if (directory) {
-      register(entry, tell);
+      register(entry, emitEvents);
     }
   }
 
@@ -121,7 +122,7 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
         if (!key.reset()) {
           directories.remove(key);
           if (directories.isEmpty()) {
-            end(new DriverError.NotFound(name));
+            fail(new DriverError.NotFound(name));
             return;
           }
         }
@@ -131,9 +132,9 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
       return;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
-      end(new DriverError.Disconnected(name, "interrupted"));
+      fail(new DriverError.Disconnected(name, "interrupted"));
     } catch (IOException e) {
-      end(ErrnoMapper.exception(name, e).fault());
+      fail(ErrnoMapper.toException(name, e).error());
     }
   }
 
@@ -141,29 +142,29 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
     if (event.kind().equals(OVERFLOW)) {
       // The lost events may include new directories, so register again before reporting.
       register(directory, false);
-      tell(new Change.Overflowed(relative(directory)));
+      emit(new Change.Overflowed(toDriverPath(directory)));
       return;
     }
-    if (!(event.context() instanceof Path child) || TempFileNames.is(child.toString())) {
+    if (!(event.context() instanceof Path child) || TempFileNames.isTemporary(child.toString())) {
       return;
     }
     var path = directory.resolve(child);
     if (event.kind().equals(ENTRY_DELETE)) {
-      forget(path);
-      tell(new Change.Vanished(relative(path)));
+      unregister(path);
+      emit(new Change.Deleted(toDriverPath(path)));
     } else if (event.kind().equals(ENTRY_CREATE)) {
-      look(path, true);
+      visit(path, true);
     } else {
-      tell(new Change.Appeared(relative(path), Files.isDirectory(path, NOFOLLOW_LINKS)));
+      emit(new Change.Updated(toDriverPath(path), Files.isDirectory(path, NOFOLLOW_LINKS)));
     }
   }
 
   /// Stops watching a deleted or moved subtree, unless it was already registered under a new path.
-  private void forget(Path gone) {
+  private void unregister(Path deleted) {
     directories
         .entrySet()
         .removeIf(entry -> {
-          boolean below = entry.getValue().startsWith(gone);
+          boolean below = entry.getValue().startsWith(deleted);
           if (below) {
             entry.getKey().cancel();
           }
@@ -171,22 +172,22 @@ public final class LocalDirectoryWatcher implements StorageDriver.Watching, Clos
         });
   }
 
-  private String relative(Path path) {
-    var below = top.relativize(path).toString();
-    if (below.isEmpty()) {
+  private String toDriverPath(Path path) {
+    var relativePath = root.relativize(path).toString();
+    if (relativePath.isEmpty()) {
       return name;
     }
-    return name.isEmpty() ? below : name + "/" + below;
+    return name.isEmpty() ? relativePath : name + "/" + relativePath;
   }
 
-  private void tell(Change change) {
+  private void emit(Change change) {
     if (!closed) {
       listener.accept(change);
     }
   }
 
-  private void end(DriverError fault) {
-    tell(new Change.Ended(fault));
+  private void fail(DriverError error) {
+    emit(new Change.WatchFailed(error));
     closed = true;
     files.remove(this);
     try {

@@ -6,7 +6,7 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.StorageDriver.Change;
 import io.kintsugi.driver.support.Closeables;
-import io.kintsugi.driver.watch.DirectoryWatchers.Told;
+import io.kintsugi.driver.watch.DirectoryWatchers.PollScope;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.locks.Condition;
@@ -22,42 +22,42 @@ import org.slf4j.LoggerFactory;
 /// Snapshots are stored in unlinked temporary files, so memory use is bounded and nothing outlives
 /// the process. Changes are reported only after a complete walk. A failed walk is resumed or
 /// restarted, so an outage delays events but does not end the watch.
-final class PollingDirectoryWatcher implements StorageDriver.Watching {
+final class PollingDirectoryWatcher implements StorageDriver.WatchHandle {
   private static final Logger LOG = LoggerFactory.getLogger(PollingDirectoryWatcher.class);
-  private static final int BATCH = 4096;
+  private static final int BATCH_SIZE = 4096;
   private static final long JOIN_MILLIS = 5_000;
 
   /// @param interval the pause between walks
-  record Manner(Duration interval, Told told) {}
+  record PollOptions(Duration interval, PollScope scope) {}
 
   private final StorageDriver driver;
   private final String directory;
-  private final Manner manner;
+  private final PollOptions options;
   private final Consumer<Change> listener;
   private final Thread thread;
   private final ReentrantLock lock = new ReentrantLock();
-  private final Condition ended = lock.newCondition();
+  private final Condition closeSignal = lock.newCondition();
   private volatile boolean closed;
 
   /// This and the following fields are confined to the watch thread.
-  private @Nullable DirectorySnapshot before;
+  private @Nullable DirectorySnapshot previous;
 
-  private @Nullable DirectorySnapshot growing;
-  private @Nullable DirectoryWalker walk;
+  private @Nullable DirectorySnapshot inProgress;
+  private @Nullable DirectoryWalker walker;
 
   private PollingDirectoryWatcher(
-      StorageDriver driver, String directory, Manner manner, Consumer<Change> listener) {
+      StorageDriver driver, String directory, PollOptions options, Consumer<Change> listener) {
     this.driver = driver;
     this.directory = directory;
-    this.manner = manner;
+    this.options = options;
     this.listener = listener;
     thread = Thread.ofPlatform().daemon().name("watch-" + directory).unstarted(this::run);
   }
 
   /// Starts polling. The first walk only records a baseline and reports nothing.
-  static PollingDirectoryWatcher begin(
-      StorageDriver driver, String directory, Manner manner, Consumer<Change> listener) {
-    var watch = new PollingDirectoryWatcher(driver, directory, manner, listener);
+  static PollingDirectoryWatcher start(
+      StorageDriver driver, String directory, PollOptions options, Consumer<Change> listener) {
+    var watch = new PollingDirectoryWatcher(driver, directory, options, listener);
     watch.thread.start();
     return watch;
   }
@@ -66,91 +66,93 @@ final class PollingDirectoryWatcher implements StorageDriver.Watching {
     try {
       while (!closed) {
         try {
-          look();
+          poll();
         } catch (DriverException e) {
-          LOG.debug("Directory poll failed directory={} error={}", directory, e.fault().text());
-          if (!isTemporary(e.fault())) {
-            forget();
+          LOG.debug("Directory poll failed directory={} error={}", directory, e.error().describe());
+          if (!isResumable(e.error())) {
+            discardWalk();
           }
         }
-        rest();
+        awaitNextPoll();
       }
     } catch (IOException e) {
       if (!closed) {
         listener.accept(
-            new Change.Ended(new DriverError.Io(directory, "cannot store the directory snapshot in the temporary directory")));
+            new Change.WatchFailed(
+                new DriverError.Io(
+                    directory, "cannot store the directory snapshot in the temporary directory")));
       }
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     } finally {
-      forget();
-      Closeables.quietly(() -> close(before));
+      discardWalk();
+      Closeables.closeQuietly(() -> close(previous));
     }
   }
 
-  private static boolean isTemporary(DriverError fault) {
-    return fault instanceof DriverError.Timeout
-        || fault instanceof DriverError.Throttled
-        || fault instanceof DriverError.TooManyFiles;
+  private static boolean isResumable(DriverError error) {
+    return error instanceof DriverError.Timeout
+        || error instanceof DriverError.Throttled
+        || error instanceof DriverError.TooManyOpenFiles;
   }
 
-  private void forget() {
-    walk = null;
-    var old = growing;
-    growing = null;
-    Closeables.quietly(() -> close(old));
+  private void discardWalk() {
+    walker = null;
+    var old = inProgress;
+    inProgress = null;
+    Closeables.closeQuietly(() -> close(old));
   }
 
-  private static void close(@Nullable DirectorySnapshot sighting) throws IOException {
-    if (sighting != null) {
-      sighting.close();
+  private static void close(@Nullable DirectorySnapshot snapshot) throws IOException {
+    if (snapshot != null) {
+      snapshot.close();
     }
   }
 
-  private void look() throws DriverException, IOException {
-    var on = walk;
-    var seen = growing;
-    if (on == null || seen == null) {
-      on = new DirectoryWalker(driver, directory, "");
-      seen = DirectorySnapshot.begin();
-      walk = on;
-      growing = seen;
+  private void poll() throws DriverException, IOException {
+    var activeWalker = walker;
+    var snapshot = inProgress;
+    if (activeWalker == null || snapshot == null) {
+      activeWalker = new DirectoryWalker(driver, directory, "");
+      snapshot = DirectorySnapshot.create();
+      walker = activeWalker;
+      inProgress = snapshot;
     }
     boolean end = false;
     while (!end && !closed) {
-      var batch = on.next(BATCH);
-      for (var found : batch.found()) {
-        seen.add(found);
+      var batch = activeWalker.next(BATCH_SIZE);
+      for (var visited : batch.entries()) {
+        snapshot.add(visited);
       }
       end = batch.end();
     }
     if (!end) {
       return;
     }
-    walk = null;
-    growing = null;
-    seen.end();
-    var old = before;
-    before = seen;
+    walker = null;
+    inProgress = null;
+    snapshot.finish();
+    var old = previous;
+    previous = snapshot;
     if (old != null) {
       try (old) {
-        DirectorySnapshot.compare(old, seen, manner.told(), this::tell);
+        DirectorySnapshot.diff(old, snapshot, options.scope(), this::emit);
       }
     }
   }
 
-  private void tell(Change change) {
+  private void emit(Change change) {
     if (!closed) {
       listener.accept(change);
     }
   }
 
-  private void rest() throws InterruptedException {
-    long nanos = manner.interval().toNanos();
+  private void awaitNextPoll() throws InterruptedException {
+    long nanos = options.interval().toNanos();
     lock.lock();
     try {
       while (!closed && nanos > 0) {
-        nanos = ended.awaitNanos(nanos);
+        nanos = closeSignal.awaitNanos(nanos);
       }
     } finally {
       lock.unlock();
@@ -162,7 +164,7 @@ final class PollingDirectoryWatcher implements StorageDriver.Watching {
     lock.lock();
     try {
       closed = true;
-      ended.signalAll();
+      closeSignal.signalAll();
     } finally {
       lock.unlock();
     }

@@ -12,12 +12,12 @@ public final class ConflictAliases {
   private static final String FROM = " (from ";
   private static final String END = ")";
 
-  private static final int STEMS_MAX = 8;
+  private static final int MAX_CANDIDATES = 8;
 
   private ConflictAliases() {}
 
   /// @param taken tests whether a file or another alias already uses a key
-  static String of(String key, String originId, Predicate<String> taken) {
+  static String aliasFor(String key, String originId, Predicate<String> taken) {
     var alias = key;
     do {
       alias += FROM + originId + END;
@@ -26,28 +26,28 @@ public final class ConflictAliases {
   }
 
   /// Returns the keys that `alias` could have been derived from, longest first.
-  public static List<String> stems(String alias) {
-    var stems = new ArrayList<String>();
+  public static List<String> possibleOriginalKeys(String alias) {
+    var keys = new ArrayList<String>();
     var rest = alias;
-    while (rest.endsWith(END) && stems.size() < STEMS_MAX) {
-      int at = rest.lastIndexOf(FROM);
-      if (at <= 0) {
+    while (rest.endsWith(END) && keys.size() < MAX_CANDIDATES) {
+      int index = rest.lastIndexOf(FROM);
+      if (index <= 0) {
         break;
       }
-      rest = rest.substring(0, at);
-      stems.add(rest);
+      rest = rest.substring(0, index);
+      keys.add(rest);
     }
-    return stems;
+    return keys;
   }
 
   /// Returns the keys up to a listing position whose aliases may sort after it. The alias suffix
   /// starts with a space, so only prefixes followed by a space or a lower character qualify.
-  static List<String> before(String place) {
+  static List<String> keysWithAliasesAfter(String position) {
     var keys = new ArrayList<String>();
-    keys.add(place);
-    for (int i = place.length() - 1; i > 0 && keys.size() < STEMS_MAX; i--) {
-      if (place.charAt(i) <= ' ') {
-        keys.add(place.substring(0, i));
+    keys.add(position);
+    for (int i = position.length() - 1; i > 0 && keys.size() < MAX_CANDIDATES; i--) {
+      if (position.charAt(i) <= ' ') {
+        keys.add(position.substring(0, i));
       }
     }
     return keys;

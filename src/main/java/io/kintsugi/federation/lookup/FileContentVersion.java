@@ -2,7 +2,7 @@ package io.kintsugi.federation.lookup;
 
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// @param primary the replica that defines the content
 /// @param copies all replicas, starting with the primary
 @Pure
-public record FileContentVersion(FileReplica lead, List<Related> copies) {
+public record FileContentVersion(FileReplica primary, List<ComparedReplica> copies) {
   public static final String PRIORITY = "priority";
   public static final String NEWEST = "newest";
   public static final String KEEP_BOTH = "keep_both";
@@ -25,11 +25,11 @@ public record FileContentVersion(FileReplica lead, List<Related> copies) {
   private static final int ETAG_DIGITS = 40;
 
   private static final Comparator<FileReplica> PREFERRED =
-      Comparator.<FileReplica>comparingInt(seen -> seen.source().priority())
-          .thenComparingInt(FileReplica::order);
+      Comparator.<FileReplica>comparingInt(replica -> replica.source().priority())
+          .thenComparingInt(FileReplica::sourceIndex);
 
   /// A replica and its [Copy#relation] to the primary.
-  public record Related(FileReplica seen, String relation) {}
+  public record ComparedReplica(FileReplica replica, String relation) {}
 
   public FileContentVersion {
     copies = List.copyOf(copies);
@@ -37,29 +37,29 @@ public record FileContentVersion(FileReplica lead, List<Related> copies) {
 
   /// Applies the conflict policy. Returns the winning version first, followed by the conflicting
   /// versions if the policy is `keep_both`. Returns an empty list if there are no replicas.
-  public static List<FileContentVersion> of(List<FileReplica> seen, String conflicts) {
+  public static List<FileContentVersion> of(List<FileReplica> replicas, String conflicts) {
     var versions = new ArrayList<FileContentVersion>();
-    var rest = new ArrayList<>(seen);
-    rest.sort(order(conflicts));
-    var first = first(rest);
+    var remaining = new ArrayList<>(replicas);
+    remaining.sort(primaryOrder(conflicts));
+    var first = choosePrimary(remaining);
     if (first == null) {
       return List.of();
     }
-    versions.add(of(first, seen));
+    versions.add(of(first, replicas));
     if (conflicts.equals(KEEP_BOTH)) {
-      rest.removeIf(copy -> !relation(first, copy).equals(Copy.DIFFERS));
-      while (!rest.isEmpty()) {
-        var next = rest.getFirst();
-        versions.add(of(next, seen));
-        rest.removeIf(copy -> !relation(next, copy).equals(Copy.DIFFERS));
+      remaining.removeIf(copy -> !relation(first, copy).equals(Copy.DIFFERS));
+      while (!remaining.isEmpty()) {
+        var next = remaining.getFirst();
+        versions.add(of(next, replicas));
+        remaining.removeIf(copy -> !relation(next, copy).equals(Copy.DIFFERS));
       }
     }
     return versions;
   }
 
-  private static Comparator<FileReplica> order(String conflicts) {
+  private static Comparator<FileReplica> primaryOrder(String conflicts) {
     return conflicts.equals(NEWEST)
-        ? Comparator.<FileReplica, Instant>comparing(seen -> seen.stamp().modified())
+        ? Comparator.<FileReplica, Instant>comparing(replica -> replica.stamp().modified())
             .reversed()
             .thenComparing(PREFERRED)
         : PREFERRED;
@@ -67,66 +67,72 @@ public record FileContentVersion(FileReplica lead, List<Related> copies) {
 
   /// Picks the first intact replica, or a corrupt one if there is no other. A replica whose tag
   /// changed since it was hashed loses to one that is known to have its expected content.
-  private static @Nullable FileReplica first(List<FileReplica> ordered) {
+  private static @Nullable FileReplica choosePrimary(List<FileReplica> ordered) {
     if (ordered.isEmpty()) {
       return null;
     }
     var first =
-        ordered.stream().filter(seen -> !seen.isRotten()).findFirst().orElse(ordered.getFirst());
-    var expected = first.doubtful();
+        ordered.stream()
+            .filter(replica -> !replica.isCorrupt())
+            .findFirst()
+            .orElse(ordered.getFirst());
+    var expected = first.unconfirmedSha256();
     return expected == null
         ? first
-        : ordered.stream().filter(seen -> expected.equals(seen.sha256())).findFirst().orElse(first);
+        : ordered.stream()
+            .filter(replica -> expected.equals(replica.sha256()))
+            .findFirst()
+            .orElse(first);
   }
 
-  private static FileContentVersion of(FileReplica lead, List<FileReplica> seen) {
-    var copies = new ArrayList<Related>();
-    copies.add(new Related(lead, lead.isRotten() ? Copy.ROTTEN : Copy.CHOSEN));
-    seen.stream()
-        .filter(copy -> !copy.equals(lead))
+  private static FileContentVersion of(FileReplica primary, List<FileReplica> replicas) {
+    var copies = new ArrayList<ComparedReplica>();
+    copies.add(new ComparedReplica(primary, primary.isCorrupt() ? Copy.CORRUPT : Copy.CHOSEN));
+    replicas.stream()
+        .filter(copy -> !copy.equals(primary))
         .sorted(PREFERRED)
-        .forEach(copy -> copies.add(new Related(copy, relation(lead, copy))));
-    return new FileContentVersion(lead, copies);
+        .forEach(copy -> copies.add(new ComparedReplica(copy, relation(primary, copy))));
+    return new FileContentVersion(primary, copies);
   }
 
-  private static String relation(FileReplica lead, FileReplica copy) {
-    if (copy.isRotten()) {
-      return Copy.ROTTEN;
+  private static String relation(FileReplica primary, FileReplica copy) {
+    if (copy.isCorrupt()) {
+      return Copy.CORRUPT;
     }
-    if (copy.stamp().sizeBytes() != lead.stamp().sizeBytes()) {
+    if (copy.stamp().sizeBytes() != primary.stamp().sizeBytes()) {
       return Copy.DIFFERS;
     }
-    var one = lead.sha256();
-    var other = copy.sha256();
-    if (one == null || other == null) {
+    var primaryHash = primary.sha256();
+    var copyHash = copy.sha256();
+    if (primaryHash == null || copyHash == null) {
       return Copy.UNVERIFIED;
     }
-    return one.equals(other) ? Copy.SAME : Copy.DIFFERS;
+    return primaryHash.equals(copyHash) ? Copy.SAME : Copy.DIFFERS;
   }
 
-  public FileContentVersion ledBy(FileReplica other) {
-    return of(other, copies.stream().map(Related::seen).toList());
+  public FileContentVersion withPrimary(FileReplica other) {
+    return of(other, copies.stream().map(ComparedReplica::replica).toList());
   }
 
   /// Returns the replicas known to have this content if `verified`, otherwise those that match only
   /// by size.
-  public List<FileReplica> copies(boolean certain) {
+  public List<FileReplica> matchingReplicas(boolean verified) {
     return copies.stream()
         .filter(copy ->
             switch (copy.relation()) {
-              case Copy.CHOSEN, Copy.SAME -> certain;
-              case Copy.UNVERIFIED -> !certain;
+              case Copy.CHOSEN, Copy.SAME -> verified;
+              case Copy.UNVERIFIED -> !verified;
               default -> false;
             })
-        .map(Related::seen)
+        .map(ComparedReplica::replica)
         .toList();
   }
 
-  public FileStamp stamp() {
-    return lead.stamp();
+  public Fingerprint stamp() {
+    return primary.stamp();
   }
 
-  private static String etag(@Nullable String sha256, FileStamp stamp) {
+  private static String etag(@Nullable String sha256, Fingerprint stamp) {
     if (sha256 != null) {
       return sha256.substring(0, ETAG_DIGITS);
     }
@@ -136,7 +142,7 @@ public record FileContentVersion(FileReplica lead, List<Related> copies) {
 
   /// Returns the entry to report when `copy` is served. An unverified replica gets its own
   /// fingerprint and ETag, because its content may differ.
-  static Entry ledBy(Entry entry, Copy copy) {
+  static Entry withPrimary(Entry entry, Copy copy) {
     return copy.relation().equals(Copy.UNVERIFIED)
         ? new Entry(
             entry.key(),
@@ -148,21 +154,26 @@ public record FileContentVersion(FileReplica lead, List<Related> copies) {
         : entry;
   }
 
-  public Entry entry(String key, @Nullable String conflictOf) {
-    var told = new ArrayList<Copy>();
+  public Entry toEntry(String key, @Nullable String conflictOf) {
+    var entryCopies = new ArrayList<Copy>();
     for (var copy : copies) {
-      var seen = copy.seen();
-      var sha256 = seen.sha256();
-      told.add(
+      var replica = copy.replica();
+      var sha256 = replica.sha256();
+      entryCopies.add(
           new Copy(
-              seen.source().originId(),
-              seen.path(),
-              seen.stamp(),
+              replica.source().originId(),
+              replica.path(),
+              replica.stamp(),
               copy.relation(),
               sha256,
-              sha256 == null ? null : Objects.requireNonNull(seen.record()).verified()));
+              sha256 == null ? null : Objects.requireNonNull(replica.record()).verified()));
     }
     return new Entry(
-        key, stamp(), etag(lead.sha256(), stamp()), lead.source().originId(), conflictOf, told);
+        key,
+        stamp(),
+        etag(primary.sha256(), stamp()),
+        primary.source().originId(),
+        conflictOf,
+        entryCopies);
   }
 }

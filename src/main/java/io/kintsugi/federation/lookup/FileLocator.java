@@ -2,10 +2,10 @@ package io.kintsugi.federation.lookup;
 
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.FoundEntry;
-import io.kintsugi.contract.TreeContract.Silent;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.core.FailureCode;
@@ -34,171 +34,195 @@ public final class FileLocator {
   ///
   /// @param unreachable the failure reason of each origin that did not respond, by origin id
   /// @param intent the latest write or delete if it has not reached every origin, otherwise null
-  public record Copies(List<FileReplica> seen, Map<String, String> silent, @Nullable Deed deed) {
-    public WriteIntentOverlay covering() {
-      return WriteIntentOverlay.of(deed, seen, silent.keySet());
+  public record ReplicaSet(
+      List<FileReplica> replicas, Map<String, String> unreachable, @Nullable WriteIntent intent) {
+    public WriteIntentOverlay overlay() {
+      return WriteIntentOverlay.of(intent, replicas, unreachable.keySet());
     }
   }
 
   /// The version that a key or conflict alias resolves to.
-  public record Found(
-      String key, FileContentVersion version, Entry entry, Map<String, String> silent) {
-    FoundEntry told() {
-      return new FoundEntry(entry, silent.isEmpty(), FileLocator.told(silent));
+  public record LocatedFile(
+      String key, FileContentVersion version, Entry entry, Map<String, String> unreachable) {
+    FoundEntry toResponse() {
+      return new FoundEntry(
+          entry, unreachable.isEmpty(), FileLocator.toUnreachableOrigins(unreachable));
     }
   }
 
   private final RuntimeEnvironment env;
   private final FileOriginStateCache origins;
-  private final FileMetadataLoader records;
+  private final FileMetadataLoader metadataLoader;
   private final BackgroundFileHasher hasher;
-  private final WriteIntentClient deeds;
+  private final WriteIntentClient intents;
 
   public FileLocator(
       RuntimeEnvironment env,
       FileOriginStateCache origins,
-      FileMetadataLoader records,
+      FileMetadataLoader metadataLoader,
       BackgroundFileHasher hasher,
-      WriteIntentClient deeds) {
+      WriteIntentClient intents) {
     this.env = env;
     this.origins = origins;
-    this.records = records;
+    this.metadataLoader = metadataLoader;
     this.hasher = hasher;
-    this.deeds = deeds;
+    this.intents = intents;
   }
 
-  public static List<Silent> told(Map<String, String> silent) {
-    return silent.entrySet().stream().map(one -> new Silent(one.getKey(), one.getValue())).toList();
+  public static List<UnreachableOrigin> toUnreachableOrigins(Map<String, String> unreachable) {
+    return unreachable.entrySet().stream()
+        .map(entry -> new UnreachableOrigin(entry.getKey(), entry.getValue()))
+        .toList();
   }
 
   /// Fails with NOT_FOUND if the key is known to be absent from every origin, and with UNAVAILABLE
   /// if an unreachable origin might have it.
-  public Future<Found> find(Tree tree, String key) {
-    return versions(tree, key)
-        .compose(shown -> {
-          if (!shown.versions().isEmpty()) {
-            var version = shown.versions().getFirst();
+  public Future<LocatedFile> find(Tree tree, String key) {
+    return findVersions(tree, key)
+        .compose(visible -> {
+          if (!visible.versions().isEmpty()) {
+            var version = visible.versions().getFirst();
             return Future.succeededFuture(
-                new Found(key, version, version.entry(key, null), shown.silent()));
+                new LocatedFile(key, version, version.toEntry(key, null), visible.unreachable()));
           }
           return tree.conflicts().equals(FileContentVersion.KEEP_BOTH)
-              ? alias(tree, key, ConflictAliases.stems(key), shown.silent())
-              : Future.failedFuture(absent(tree, key, shown.silent()));
+              ? findAlias(
+                  tree, key, ConflictAliases.possibleOriginalKeys(key), visible.unreachable())
+              : Future.failedFuture(notFoundOrUnavailable(tree, key, visible.unreachable()));
         });
   }
 
-  public record Shown(List<FileContentVersion> versions, Map<String, String> silent) {}
+  public record VisibleVersions(
+      List<FileContentVersion> versions, Map<String, String> unreachable) {}
 
-  Future<Shown> versions(Tree tree, String key) {
-    if (!TreePathMapper.isPossible(key)) {
-      return Future.succeededFuture(new Shown(List.of(), Map.of()));
+  Future<VisibleVersions> findVersions(Tree tree, String key) {
+    if (!TreePathMapper.isValidKey(key)) {
+      return Future.succeededFuture(new VisibleVersions(List.of(), Map.of()));
     }
-    return copies(tree, key)
-        .map(copies -> {
-          var covering = copies.covering();
-          if (covering.inDoubt()) {
-            throw unknown(tree, "Cannot determine whether the last write of " + key + " completed", copies.silent());
+    return findReplicas(tree, key)
+        .map(replicaSet -> {
+          var overlay = replicaSet.overlay();
+          if (overlay.inDoubt()) {
+            throw originsUnavailable(
+                tree,
+                "Cannot determine whether the last write of " + key + " completed",
+                replicaSet.unreachable());
           }
-          hasher.want(covering.shown());
-          return shown(tree, copies, covering);
+          hasher.submit(overlay.visible());
+          return visibleVersions(tree, replicaSet, overlay);
         });
   }
 
-  public static Shown shown(Tree tree, Copies copies, WriteIntentOverlay covering) {
-    var silent = new LinkedHashMap<>(copies.silent());
-    if (covering.shown().isEmpty()) {
-      silent.keySet().removeAll(covering.excused());
+  public static VisibleVersions visibleVersions(
+      Tree tree, ReplicaSet replicaSet, WriteIntentOverlay overlay) {
+    var unreachable = new LinkedHashMap<>(replicaSet.unreachable());
+    if (overlay.visible().isEmpty()) {
+      unreachable.keySet().removeAll(overlay.staleOrigins());
     }
-    return new Shown(FileContentVersion.of(covering.shown(), tree.conflicts()), silent);
+    return new VisibleVersions(
+        FileContentVersion.of(overlay.visible(), tree.conflicts()), unreachable);
   }
 
   /// Resolves a conflict alias by trying each key it could have been derived from.
-  private Future<Found> alias(
-      Tree tree, String alias, List<String> stems, Map<String, String> silent) {
-    if (stems.isEmpty()) {
-      return Future.failedFuture(absent(tree, alias, silent));
+  private Future<LocatedFile> findAlias(
+      Tree tree, String alias, List<String> candidateKeys, Map<String, String> unreachable) {
+    if (candidateKeys.isEmpty()) {
+      return Future.failedFuture(notFoundOrUnavailable(tree, alias, unreachable));
     }
-    var key = stems.getFirst();
-    return versions(tree, key)
-        .compose(shown -> {
-          var all = new TreeMap<>(silent);
-          all.putAll(shown.silent());
-          for (int i = 1; i < shown.versions().size(); i++) {
-            var version = shown.versions().get(i);
+    var key = candidateKeys.getFirst();
+    return findVersions(tree, key)
+        .compose(visible -> {
+          var allUnreachable = new TreeMap<>(unreachable);
+          allUnreachable.putAll(visible.unreachable());
+          for (int i = 1; i < visible.versions().size(); i++) {
+            var version = visible.versions().get(i);
             if (alias.startsWith(
-                ConflictAliases.of(key, version.lead().source().originId(), _ -> false))) {
+                ConflictAliases.aliasFor(key, version.primary().source().originId(), _ -> false))) {
               return Future.succeededFuture(
-                  new Found(alias, version, version.entry(alias, key), all));
+                  new LocatedFile(alias, version, version.toEntry(alias, key), allUnreachable));
             }
           }
-          return alias(tree, alias, stems.subList(1, stems.size()), all);
+          return findAlias(
+              tree, alias, candidateKeys.subList(1, candidateKeys.size()), allUnreachable);
         });
   }
 
-  Future<Map<String, Deed>> deeds(Tree tree, List<String> keys) {
-    return deeds.of(tree, keys);
+  Future<Map<String, WriteIntent>> findIntents(Tree tree, List<String> keys) {
+    return intents.find(tree, keys);
   }
 
   /// Returns all replicas, including stale ones that a write intent hides.
-  public Future<Copies> copies(Tree tree, String key) {
+  public Future<ReplicaSet> findReplicas(Tree tree, String key) {
     // Read the intent first, so that any later change is observed on the origins.
-    return deeds.of(tree, key).compose(deed -> copies(tree, key, deed));
+    return intents.find(tree, key).compose(intent -> findReplicas(tree, key, intent));
   }
 
-  private Future<Copies> copies(Tree tree, String key, @Nullable Deed deed) {
-    var silent = new LinkedHashMap<String, String>();
-    var asked = new ArrayList<Future<SourceListEntry>>();
+  private Future<ReplicaSet> findReplicas(Tree tree, String key, @Nullable WriteIntent intent) {
+    var unreachable = new LinkedHashMap<String, String>();
+    var lookups = new ArrayList<Future<SourceListEntry>>();
     for (var source : tree.sources()) {
-      var why = origins.silence(source.originId());
-      asked.add(why == null ? ask(source, key) : Future.failedFuture(unavailable(why)));
+      var reason = origins.unreachableReason(source.originId());
+      lookups.add(
+          reason == null ? statFile(source, key) : Future.failedFuture(unavailable(reason)));
     }
-    return Future.join(asked)
+    return Future.join(lookups)
         .transform(_ -> {
           var items = new ArrayList<SourceListEntry>();
-          for (int i = 0; i < asked.size(); i++) {
-            var response = asked.get(i);
+          for (int i = 0; i < lookups.size(); i++) {
+            var response = lookups.get(i);
             if (response.succeeded()) {
               items.add(response.result());
             } else {
-              note(silent, tree.sources().get(i), KintsugiException.from(response.cause()));
+              recordFailure(
+                  unreachable, tree.sources().get(i), KintsugiException.from(response.cause()));
             }
           }
-          return records
-              .of(tree, List.of(items))
+          return metadataLoader
+              .load(tree, List.of(items))
               .map(found ->
-                  new Copies(found.isEmpty() ? List.of() : found.getFirst(), silent, deed));
+                  new ReplicaSet(
+                      found.isEmpty() ? List.of() : found.getFirst(), unreachable, intent));
         });
   }
 
-  private static KintsugiException unavailable(String why) {
-    return KintsugiException.of(FailureCode.UNAVAILABLE, why);
+  private static KintsugiException unavailable(String reason) {
+    return KintsugiException.of(FailureCode.UNAVAILABLE, reason);
   }
 
-  private Future<SourceListEntry> ask(Source source, String key) {
+  private Future<SourceListEntry> statFile(Source source, String key) {
     return env.bus()
         .request(
             OriginFileReadContract.FIND_FILE.at(source.originId()),
-            new FindFile(TreePathMapper.of(source, key), source.path()),
+            new FindFile(TreePathMapper.toPath(source, key), source.path()),
             TIMEOUT_MILLIS)
-        .map(found -> new SourceListEntry(source, key, found.stamp()));
+        .map(found -> new SourceListEntry(source, key, found.fingerprint()));
   }
 
-  private static void note(Map<String, String> silent, Source source, KintsugiException failure) {
-    boolean knows = failure.is(FailureCode.NOT_FOUND) && "file".equals(failure.detail("what"));
-    if (!knows) {
-      silent.putIfAbsent(source.originId(), failure.text());
+  private static void recordFailure(
+      Map<String, String> unreachable, Source source, KintsugiException failure) {
+    boolean confirmedAbsent =
+        failure.is(FailureCode.NOT_FOUND) && "file".equals(failure.detail("what"));
+    if (!confirmedAbsent) {
+      unreachable.putIfAbsent(source.originId(), failure.text());
     }
   }
 
-  private static KintsugiException absent(Tree tree, String key, Map<String, String> silent) {
-    return silent.isEmpty()
+  private static KintsugiException notFoundOrUnavailable(
+      Tree tree, String key, Map<String, String> unreachable) {
+    return unreachable.isEmpty()
         ? KintsugiException.of(
-            FailureCode.NOT_FOUND, "Key " + key + " not found in bucket " + tree.name(), "what", "key")
-        : unknown(tree, "Cannot determine whether " + key + " exists in bucket " + tree.name(), silent);
+            FailureCode.NOT_FOUND,
+            "Key " + key + " not found in bucket " + tree.name(),
+            "what",
+            "key")
+        : originsUnavailable(
+            tree,
+            "Cannot determine whether " + key + " exists in bucket " + tree.name(),
+            unreachable);
   }
 
   /// Extracts the origins from an [#originsUnavailable] failure. Empty for other failures.
-  static List<Silent> silent(Tree tree, KintsugiException failure) {
+  static List<UnreachableOrigin> unreachableOrigins(Tree tree, KintsugiException failure) {
     if (!failure.is(FailureCode.UNAVAILABLE) || !ORIGINS.equals(failure.detail("what"))) {
       return List.of();
     }
@@ -206,18 +230,19 @@ public final class FileLocator {
         .map(Source::originId)
         .distinct()
         .filter(failure.details()::containsKey)
-        .map(id -> new Silent(id, failure.details().getOrDefault(id, "")))
+        .map(id -> new UnreachableOrigin(id, failure.details().getOrDefault(id, "")))
         .toList();
   }
 
   /// Builds an UNAVAILABLE failure with one detail per unreachable origin.
-  public static KintsugiException unknown(Tree tree, String what, Map<String, String> silent) {
+  public static KintsugiException originsUnavailable(
+      Tree tree, String message, Map<String, String> unreachable) {
     var reasons = new ArrayList<String>();
-    silent.forEach((origin, reason) -> reasons.add(origin + ": " + reason));
-    var details = new LinkedHashMap<>(silent);
+    unreachable.forEach((origin, reason) -> reasons.add(origin + ": " + reason));
+    var details = new LinkedHashMap<>(unreachable);
     details.put("what", ORIGINS);
     details.put("bucket", tree.name());
     return new KintsugiException(
-        FailureCode.UNAVAILABLE, what + "; " + String.join("; ", reasons), details);
+        FailureCode.UNAVAILABLE, message + "; " + String.join("; ", reasons), details);
   }
 }

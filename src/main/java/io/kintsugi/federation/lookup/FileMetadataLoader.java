@@ -22,19 +22,19 @@ public final class FileMetadataLoader {
   private static final Logger LOG = LoggerFactory.getLogger(FileMetadataLoader.class);
 
   private final RuntimeEnvironment env;
-  private final CorruptReplicaRegistry rots;
+  private final CorruptReplicaRegistry corruptReplicas;
 
-  public FileMetadataLoader(RuntimeEnvironment env, CorruptReplicaRegistry rots) {
+  public FileMetadataLoader(RuntimeEnvironment env, CorruptReplicaRegistry corruptReplicas) {
     this.env = env;
-    this.rots = rots;
+    this.corruptReplicas = corruptReplicas;
   }
 
   /// Returns the replicas of each group, preserving order. If the catalog is unavailable, replicas
   /// have no hash but stay readable, except those that this node knows to be corrupt.
-  public Future<List<List<FileReplica>>> of(Tree tree, List<List<SourceListEntry>> groups) {
+  public Future<List<List<FileReplica>>> load(Tree tree, List<List<SourceListEntry>> groups) {
     var names = new ArrayList<FileName>();
     for (var group : groups) {
-      group.forEach(item -> names.add(name(item)));
+      group.forEach(item -> names.add(fileName(item)));
     }
     if (names.isEmpty()) {
       return Future.succeededFuture(List.of());
@@ -42,49 +42,48 @@ public final class FileMetadataLoader {
     return env.bus()
         .request(CatalogTreeContract.FIND_FILE_RECORDS, new FindFileRecords(names))
         .map(found -> {
-          var known = new HashMap<FileName, FileRecord>();
-          found.records().forEach(r -> known.put(new FileName(r.originId(), r.path()), r));
-          return withRot(known, names, true);
+          var records = new HashMap<FileName, FileRecord>();
+          found.records().forEach(r -> records.put(new FileName(r.originId(), r.path()), r));
+          return addKnownCorruption(records, names, true);
         })
         .recover(cause -> {
-          LOG.debug(
-              "Failed to load file records: error={}", KintsugiException.from(cause).text());
-          return Future.succeededFuture(withRot(new HashMap<>(), names, false));
+          LOG.debug("Failed to load file records: error={}", KintsugiException.from(cause).text());
+          return Future.succeededFuture(addKnownCorruption(new HashMap<>(), names, false));
         })
-        .map(known -> groups.stream().map(group -> seen(tree, group, known)).toList());
+        .map(records -> groups.stream().map(group -> toReplicas(tree, group, records)).toList());
   }
 
-  private Map<FileName, FileRecord> withRot(
-      Map<FileName, FileRecord> known, List<FileName> names, boolean answered) {
+  private Map<FileName, FileRecord> addKnownCorruption(
+      Map<FileName, FileRecord> records, List<FileName> names, boolean catalogAvailable) {
     for (var name : names) {
-      var rot = rots.record(name, answered);
-      if (rot != null) {
-        known.put(name, rot);
+      var corruptRecord = corruptReplicas.findRecord(name, catalogAvailable);
+      if (corruptRecord != null) {
+        records.put(name, corruptRecord);
       }
     }
-    return known;
+    return records;
   }
 
-  private static FileName name(SourceListEntry item) {
-    return new FileName(item.source().originId(), TreePathMapper.of(item.source(), item.key()));
+  private static FileName fileName(SourceListEntry item) {
+    return new FileName(item.source().originId(), TreePathMapper.toPath(item.source(), item.key()));
   }
 
-  private static List<FileReplica> seen(
-      Tree tree, List<SourceListEntry> group, Map<FileName, FileRecord> known) {
-    var seen = new ArrayList<FileReplica>();
+  private static List<FileReplica> toReplicas(
+      Tree tree, List<SourceListEntry> group, Map<FileName, FileRecord> records) {
+    var replicas = new ArrayList<FileReplica>();
     for (var item : group) {
       var stamp = item.stamp();
       if (stamp != null) {
-        var name = name(item);
-        seen.add(
+        var name = fileName(item);
+        replicas.add(
             new FileReplica(
                 item.source(),
                 tree.sources().indexOf(item.source()),
                 name.path(),
                 stamp,
-                known.get(name)));
+                records.get(name)));
       }
     }
-    return seen;
+    return replicas;
   }
 }

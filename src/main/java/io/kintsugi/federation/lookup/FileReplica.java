@@ -2,7 +2,7 @@ package io.kintsugi.federation.lookup;
 
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.Objects;
@@ -14,30 +14,30 @@ import org.jspecify.annotations.Nullable;
 /// @param record the result of the last hashing, which may describe an older file; null if none
 @Pure
 public record FileReplica(
-    Source source, int order, String path, FileStamp stamp, @Nullable FileRecord record) {
-  private boolean isRecorded() {
+    Source source, int sourceIndex, String path, Fingerprint stamp, @Nullable FileRecord record) {
+  private boolean matchesRecord() {
     return record != null
-        && record.stamp().sizeBytes() == stamp.sizeBytes()
-        && record.stamp().modified().equals(stamp.modified());
+        && record.fingerprint().sizeBytes() == stamp.sizeBytes()
+        && record.fingerprint().modified().equals(stamp.modified());
   }
 
   /// Returns whether the content changed while size and modification time did not.
-  public boolean isRotten() {
-    return isRecorded() && record != null && record.rotSha256() != null;
+  public boolean isCorrupt() {
+    return matchesRecord() && record != null && record.corruptSha256() != null;
   }
 
   /// Returns the recorded hash if size and modification time still match, otherwise null.
-  public @Nullable String expected() {
-    return record != null && isRecorded() ? record.sha256() : null;
+  public @Nullable String expectedSha256() {
+    return record != null && matchesRecord() ? record.sha256() : null;
   }
 
   /// Returns the recorded hash if only the tag changed, which suggests a write that preserved size
   /// and modification time. Otherwise returns null.
-  @Nullable String doubtful() {
+  @Nullable String unconfirmedSha256() {
     return record != null
-            && isRecorded()
-            && !isRotten()
-            && !Objects.equals(record.stamp().tag(), stamp.tag())
+            && matchesRecord()
+            && !isCorrupt()
+            && !Objects.equals(record.fingerprint().tag(), stamp.tag())
         ? record.sha256()
         : null;
   }
@@ -45,9 +45,9 @@ public record FileReplica(
   /// Returns the content hash, or null if the file is corrupt or may have changed since hashing.
   public @Nullable String sha256() {
     return record != null
-            && isRecorded()
-            && !isRotten()
-            && Objects.equals(record.stamp().tag(), stamp.tag())
+            && matchesRecord()
+            && !isCorrupt()
+            && Objects.equals(record.fingerprint().tag(), stamp.tag())
         ? record.sha256()
         : null;
   }
@@ -57,14 +57,16 @@ public record FileReplica(
   /// The donor's time is used so that a late copy does not appear newer than its source. Returns
   /// null (use the current time) if the donor has none, or if the new content would have the old
   /// size and time and therefore be mistaken for corruption.
-  public @Nullable Instant timeBy(FileReplica donor) {
+  public @Nullable Instant replacementModifiedTime(FileReplica donor) {
     var time = donor.stamp().modified();
     boolean same = stamp.sizeBytes() == donor.stamp().sizeBytes() && stamp.modified().equals(time);
-    return (same && !isRotten()) || !time.isAfter(Instant.EPOCH) ? null : time;
+    return (same && !isCorrupt()) || !time.isAfter(Instant.EPOCH) ? null : time;
   }
 
-  public boolean wantsReading() {
+  public boolean needsHashing() {
     return sha256() == null
-        && !(isRotten() && record != null && Objects.equals(record.stamp().tag(), stamp.tag()));
+        && !(isCorrupt()
+            && record != null
+            && Objects.equals(record.fingerprint().tag(), stamp.tag()));
   }
 }

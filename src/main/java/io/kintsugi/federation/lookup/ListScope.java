@@ -16,7 +16,7 @@ public record ListScope(
     String prefix,
     @Nullable String delimiter,
     @Nullable String after,
-    boolean deep) {
+    boolean recursive) {
   public static ListScope of(ListEntries request) {
     var prefix = request.prefix();
     var delimiter = request.delimiter();
@@ -24,49 +24,56 @@ public record ListScope(
     return new ListScope(directory, prefix, delimiter, request.after(), !"/".equals(delimiter));
   }
 
-  boolean isPossible() {
+  boolean isValid() {
     return directory.isEmpty()
-        || TreePathMapper.isPossible(directory.substring(0, directory.length() - 1));
+        || TreePathMapper.isValidKey(directory.substring(0, directory.length() - 1));
   }
 
   /// Returns the directory's path on the source's origin, without a trailing slash.
   String directoryOn(Source source) {
-    var path = TreePathMapper.of(source, directory);
+    var path = TreePathMapper.toPath(source, directory);
     return path.endsWith("/") ? path.substring(0, path.length() - 1) : path;
   }
 
   /// Returns the relative name after which to start listing, or null if no key can match. The
   /// position may be slightly too early.
-  @Nullable String start() {
-    var rest = prefix.substring(directory.length());
-    var low = rest.isEmpty() ? "" : rest.substring(0, rest.offsetByCodePoints(rest.length(), -1));
+  @Nullable String startAfter() {
+    var namePrefix = prefix.substring(directory.length());
+    var lowerBound =
+        namePrefix.isEmpty()
+            ? ""
+            : namePrefix.substring(0, namePrefix.offsetByCodePoints(namePrefix.length(), -1));
     if (after == null || TreeKeyOrder.isBefore(after, directory)) {
-      return low;
+      return lowerBound;
     }
     if (!after.startsWith(directory)) {
       return null;
     }
-    var within = level(after.substring(directory.length()));
-    return TreeKeyOrder.isBefore(within, low) ? low : within;
+    var relativePath = topLevelName(after.substring(directory.length()));
+    return TreeKeyOrder.isBefore(relativePath, lowerBound) ? lowerBound : relativePath;
   }
 
   /// In a non-recursive listing, shortens a nested path so that its directory is still listed.
-  private String level(String within) {
-    int slash = within.indexOf('/');
-    return deep || slash < 0 || slash == within.length() - 1 ? within : within.substring(0, slash);
+  private String topLevelName(String relativePath) {
+    int slash = relativePath.indexOf('/');
+    return recursive || slash < 0 || slash == relativePath.length() - 1
+        ? relativePath
+        : relativePath.substring(0, slash);
   }
 
-  enum Side {
+  enum Position {
     BEFORE,
     WITHIN,
-    BEHIND
+    AFTER
   }
 
-  Side side(String key) {
+  Position positionOf(String key) {
     if (!key.startsWith(prefix)) {
-      return TreeKeyOrder.isBefore(key, prefix) ? Side.BEFORE : Side.BEHIND;
+      return TreeKeyOrder.isBefore(key, prefix) ? Position.BEFORE : Position.AFTER;
     }
-    return after != null && TreeKeyOrder.compare(key, after) <= 0 ? Side.BEFORE : Side.WITHIN;
+    return after != null && TreeKeyOrder.compare(key, after) <= 0
+        ? Position.BEFORE
+        : Position.WITHIN;
   }
 
   /// Returns the common prefix that the key is grouped under, or null if it is listed itself.
@@ -74,7 +81,7 @@ public record ListScope(
     if (delimiter == null || delimiter.isEmpty()) {
       return null;
     }
-    int at = key.indexOf(delimiter, prefix.length());
-    return at < 0 ? null : key.substring(0, at + delimiter.length());
+    int index = key.indexOf(delimiter, prefix.length());
+    return index < 0 ? null : key.substring(0, index + delimiter.length());
   }
 }

@@ -11,46 +11,46 @@ import org.jspecify.annotations.Nullable;
 /// buffers: every unfinished source needs a buffered entry before the next key can be determined.
 @Pure
 final class SortedListMerger {
-  private static final class Line {
+  private static final class SourceBuffer {
     private final Deque<SourceListEntry> items = new ArrayDeque<>();
     private boolean ended;
   }
 
-  private final List<Line> lines = new ArrayList<>();
+  private final List<SourceBuffer> buffers = new ArrayList<>();
 
   SortedListMerger(int sources) {
     for (int i = 0; i < sources; i++) {
-      lines.add(new Line());
+      buffers.add(new SourceBuffer());
     }
   }
 
-  List<Integer> wanting() {
-    var wanting = new ArrayList<Integer>();
-    for (int i = 0; i < lines.size(); i++) {
-      if (lines.get(i).items.isEmpty() && !lines.get(i).ended) {
-        wanting.add(i);
+  List<Integer> sourcesNeedingInput() {
+    var empty = new ArrayList<Integer>();
+    for (int i = 0; i < buffers.size(); i++) {
+      if (buffers.get(i).items.isEmpty() && !buffers.get(i).ended) {
+        empty.add(i);
       }
     }
-    return wanting;
+    return empty;
   }
 
   /// Appends entries, which must sort after all earlier entries of that source.
   void add(int source, List<SourceListEntry> items) {
-    lines.get(source).items.addAll(items);
+    buffers.get(source).items.addAll(items);
   }
 
   void end(int source) {
-    lines.get(source).ended = true;
+    buffers.get(source).ended = true;
   }
 
   /// Removes and returns the entries with the smallest key, or null at the end.
   @Nullable List<SourceListEntry> next() {
-    if (!wanting().isEmpty()) {
+    if (!sourcesNeedingInput().isEmpty()) {
       throw new IllegalStateException("Every unfinished source must have a buffered entry");
     }
     String smallest = null;
-    for (var line : lines) {
-      var item = line.items.peek();
+    for (var buffer : buffers) {
+      var item = buffer.items.peek();
       if (item != null && (smallest == null || TreeKeyOrder.isBefore(item.key(), smallest))) {
         smallest = item.key();
       }
@@ -59,10 +59,10 @@ final class SortedListMerger {
       return null;
     }
     var group = new ArrayList<SourceListEntry>();
-    for (var line : lines) {
+    for (var buffer : buffers) {
       // Tolerate a source that repeats a key.
-      while (!line.items.isEmpty() && line.items.element().key().equals(smallest)) {
-        var item = line.items.remove();
+      while (!buffer.items.isEmpty() && buffer.items.element().key().equals(smallest)) {
+        var item = buffer.items.remove();
         if (group.stream().noneMatch(other -> other.source().equals(item.source()))) {
           group.add(item);
         }

@@ -4,7 +4,7 @@ import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FilePage;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
-import io.kintsugi.contract.origin.OriginFileReadContract.UnreadPath;
+import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -17,72 +17,72 @@ public final class SourceListCursor {
   private final RuntimeEnvironment env;
   private final Source source;
   private final ListScope scope;
-  private final int pageItems;
-  private final List<UnreadPath> unread = new ArrayList<>();
+  private final int pageSize;
+  private final List<UnreadablePath> unreadable = new ArrayList<>();
   private String cursor;
-  private boolean ended;
+  private boolean exhausted;
 
-  public SourceListCursor(RuntimeEnvironment env, Source source, ListScope scope, int pageItems) {
+  public SourceListCursor(RuntimeEnvironment env, Source source, ListScope scope, int pageSize) {
     this.env = env;
     this.source = source;
     this.scope = scope;
-    this.pageItems = pageItems;
-    var start = scope.isPossible() ? scope.start() : null;
+    this.pageSize = pageSize;
+    var start = scope.isValid() ? scope.startAfter() : null;
     cursor = start == null ? "" : start;
-    ended = start == null;
+    exhausted = start == null;
   }
 
   Source source() {
     return source;
   }
 
-  public boolean isEnded() {
-    return ended;
+  public boolean isExhausted() {
+    return exhausted;
   }
 
   /// Returns the unreadable paths skipped since the last call. They may contain matching keys.
-  public List<UnreadPath> takeUnread() {
-    var taken = List.copyOf(unread);
-    unread.clear();
+  public List<UnreadablePath> drainUnreadable() {
+    var taken = List.copyOf(unreadable);
+    unreadable.clear();
     return taken;
   }
 
   /// Fetches the next page, which may be empty even if the cursor is not exhausted.
   public Future<List<SourceListEntry>> next() {
-    if (ended) {
+    if (exhausted) {
       return Future.succeededFuture(List.of());
     }
     return env.bus()
         .request(
             OriginFileReadContract.LIST_FILES.at(source.originId()),
             new ListFiles(
-                scope.directoryOn(source), cursor, pageItems, scope.deep(), source.path()),
+                scope.directoryOn(source), cursor, pageSize, scope.recursive(), source.path()),
             TIMEOUT_MILLIS)
-        .map(this::take);
+        .map(this::acceptPage);
   }
 
-  private List<SourceListEntry> take(FilePage page) {
-    for (var one : page.unread()) {
-      var key = scope.directory() + one.path();
+  private List<SourceListEntry> acceptPage(FilePage page) {
+    for (var skipped : page.unreadable()) {
+      var key = scope.directory() + skipped.path();
       if (key.startsWith(scope.prefix())) {
-        unread.add(new UnreadPath(key, one.reason()));
+        unreadable.add(new UnreadablePath(key, skipped.reason()));
       }
     }
     var items = new ArrayList<SourceListEntry>();
     for (var file : page.files()) {
       var key = scope.directory() + file.path();
-      switch (scope.side(key)) {
+      switch (scope.positionOf(key)) {
         case BEFORE -> {}
-        case WITHIN -> items.add(new SourceListEntry(source, key, file.stamp()));
-        case BEHIND -> {
-          ended = true;
+        case WITHIN -> items.add(new SourceListEntry(source, key, file.fingerprint()));
+        case AFTER -> {
+          exhausted = true;
           return items;
         }
       }
     }
     var next = page.next();
     if (next == null) {
-      ended = true;
+      exhausted = true;
     } else {
       cursor = next;
     }

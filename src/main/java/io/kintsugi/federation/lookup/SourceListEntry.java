@@ -1,10 +1,10 @@
 package io.kintsugi.federation.lookup;
 
 import io.kintsugi.contract.TreeContract.Source;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import org.jspecify.annotations.Nullable;
 
 /// A file or directory listed on one source of a tree.
 ///
 /// @param stamp null for a directory, whose key ends in `/`
-public record SourceListEntry(Source source, String key, @Nullable FileStamp stamp) {}
+public record SourceListEntry(Source source, String key, @Nullable Fingerprint stamp) {}

@@ -4,7 +4,7 @@ import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.maintenance.BackgroundFileHasher;
@@ -24,139 +24,148 @@ import org.jspecify.annotations.Nullable;
 /// A source that fails is dropped from the merge and reported as unreachable. A source with
 /// unreadable directories is reported too, but still contributes its other files.
 public final class TreeLister {
-  private static final int PAGE_MAX = 1000;
+  private static final int MAX_PAGE_SIZE = 1000;
 
   /// A key with its entry on each source, or a common prefix if `items` is null.
-  private record Unit(String key, @Nullable List<SourceListEntry> items) {}
+  private record Row(String key, @Nullable List<SourceListEntry> items) {}
 
-  private final FileLocator finder;
-  private final FileMetadataLoader records;
+  private final FileLocator locator;
+  private final FileMetadataLoader metadataLoader;
   private final BackgroundFileHasher hasher;
   private final Tree tree;
   private final ListScope scope;
   private final int max;
-  private final SortedListMerger merge;
-  private final List<SourceListCursor> feeds = new ArrayList<>();
-  private final Map<String, String> silent = new LinkedHashMap<>();
-  private final List<Unit> units = new ArrayList<>();
-  private int failed;
+  private final SortedListMerger merger;
+  private final List<SourceListCursor> cursors = new ArrayList<>();
+  private final Map<String, String> unreachable = new LinkedHashMap<>();
+  private final List<Row> rows = new ArrayList<>();
+  private int failedSources;
 
   public TreeLister(
       RuntimeEnvironment env,
       FileOriginStateCache origins,
-      FileLocator finder,
-      FileMetadataLoader records,
+      FileLocator locator,
+      FileMetadataLoader metadataLoader,
       BackgroundFileHasher hasher,
       Tree tree,
       ListEntries request) {
-    this.finder = finder;
-    this.records = records;
+    this.locator = locator;
+    this.metadataLoader = metadataLoader;
     this.hasher = hasher;
     this.tree = tree;
     scope = ListScope.of(request);
-    max = Math.clamp(request.max(), 0, PAGE_MAX);
-    merge = new SortedListMerger(tree.sources().size());
+    max = Math.clamp(request.max(), 0, MAX_PAGE_SIZE);
+    merger = new SortedListMerger(tree.sources().size());
     for (int i = 0; i < tree.sources().size(); i++) {
       var source = tree.sources().get(i);
-      feeds.add(new SourceListCursor(env, source, scope, max + 1));
-      var why = origins.silence(source.originId());
-      if (why != null) {
-        drop(i, why);
+      cursors.add(new SourceListCursor(env, source, scope, max + 1));
+      var reason = origins.unreachableReason(source.originId());
+      if (reason != null) {
+        dropSource(i, reason);
       }
     }
   }
 
-  private void drop(int source, String why) {
-    failed++;
-    silent.putIfAbsent(feeds.get(source).source().originId(), why);
-    merge.end(source);
+  private void dropSource(int source, String reason) {
+    failedSources++;
+    unreachable.putIfAbsent(cursors.get(source).source().originId(), reason);
+    merger.end(source);
   }
 
   /// Returns whether a source failed entirely, as opposed to having unreadable directories.
-  public boolean isSourceSilent() {
-    return failed > 0;
+  public boolean hasFailedSource() {
+    return failedSources > 0;
   }
 
-  public Future<EntryPage> page() {
+  public Future<EntryPage> listPage() {
     if (max == 0) {
       return Future.succeededFuture(
-          new EntryPage(List.of(), List.of(), null, silent.isEmpty(), FileLocator.told(silent)));
+          new EntryPage(
+              List.of(),
+              List.of(),
+              null,
+              unreachable.isEmpty(),
+              FileLocator.toUnreachableOrigins(unreachable)));
     }
-    return collect()
+    return collectRows()
         .compose(_ -> {
-          if (failed == feeds.size()) {
+          if (failedSources == cursors.size()) {
             return Future.failedFuture(
-                FileLocator.unknown(tree, "Cannot list bucket " + tree.name(), silent));
+                FileLocator.originsUnavailable(
+                    tree, "Cannot list bucket " + tree.name(), unreachable));
           }
-          return earlier().compose(this::resolve);
+          return findAliasesOfEarlierKeys().compose(this::resolve);
         });
   }
 
   /// Collects one row more than the page size, to detect whether another page follows.
-  private Future<Void> collect() {
-    while (units.size() <= max) {
-      var wanting = merge.wanting();
-      if (!wanting.isEmpty()) {
-        return Future.join(wanting.stream().map(this::fill).toList()).compose(_ -> collect());
+  private Future<Void> collectRows() {
+    while (rows.size() <= max) {
+      var emptySources = merger.sourcesNeedingInput();
+      if (!emptySources.isEmpty()) {
+        return Future.join(emptySources.stream().map(this::fill).toList())
+            .compose(_ -> collectRows());
       }
-      var group = merge.next();
+      var group = merger.next();
       if (group == null) {
         break;
       }
-      add(group);
+      addRow(group);
     }
     return Future.succeededFuture();
   }
 
   private Future<Void> fill(int source) {
-    var feed = feeds.get(source);
-    return feed.next()
+    var cursor = cursors.get(source);
+    return cursor
+        .next()
         .map(items -> {
-          for (var unread : feed.takeUnread()) {
-            silent.putIfAbsent(
-                feed.source().originId(), "Cannot read " + unread.path() + ": " + unread.reason());
+          for (var unreadable : cursor.drainUnreadable()) {
+            unreachable.putIfAbsent(
+                cursor.source().originId(),
+                "Cannot read " + unreadable.path() + ": " + unreadable.reason());
           }
-          merge.add(source, items);
-          if (feed.isEnded()) {
-            merge.end(source);
+          merger.add(source, items);
+          if (cursor.isExhausted()) {
+            merger.end(source);
           }
           return (Void) null;
         })
         .recover(cause -> {
-          drop(source, KintsugiException.from(cause).text());
+          dropSource(source, KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
 
-  private void add(List<SourceListEntry> group) {
+  private void addRow(List<SourceListEntry> group) {
     var key = group.getFirst().key();
     var common = scope.commonPrefix(key);
     if (common == null) {
-      units.add(new Unit(key, group));
+      rows.add(new Row(key, group));
       return;
     }
-    boolean told = !units.isEmpty() && units.getLast().key().equals(common);
-    if (!told && !common.equals(scope.after())) {
-      units.add(new Unit(common, null));
+    boolean alreadyListed = !rows.isEmpty() && rows.getLast().key().equals(common);
+    if (!alreadyListed && !common.equals(scope.after())) {
+      rows.add(new Row(common, null));
     }
   }
 
   /// Finds conflict aliases that may belong on this page although their keys sort before it.
-  private Future<NavigableMap<String, Entry>> earlier() {
+  private Future<NavigableMap<String, Entry>> findAliasesOfEarlierKeys() {
     NavigableMap<String, Entry> aliases = new TreeMap<>(TreeKeyOrder.INSTANCE);
-    var places = new ArrayList<String>();
+    var candidateKeys = new ArrayList<String>();
     if (tree.conflicts().equals(FileContentVersion.KEEP_BOTH)) {
       if (scope.after() != null) {
-        places.addAll(ConflictAliases.before(scope.after()));
+        candidateKeys.addAll(ConflictAliases.keysWithAliasesAfter(scope.after()));
       }
-      places.addAll(ConflictAliases.before(scope.prefix()));
+      candidateKeys.addAll(ConflictAliases.keysWithAliasesAfter(scope.prefix()));
     }
     Future<Void> done = Future.succeededFuture();
-    for (var key : places.stream().distinct().toList()) {
+    for (var key : candidateKeys.stream().distinct().toList()) {
       done =
-          done.compose(_ -> finder.versions(tree, key))
-              .map(shown -> {
-                alias(aliases, key, shown.versions());
+          done.compose(_ -> locator.findVersions(tree, key))
+              .map(visible -> {
+                addAliases(aliases, key, visible.versions());
                 return null;
               });
     }
@@ -164,52 +173,57 @@ public final class TreeLister {
   }
 
   private Future<EntryPage> resolve(NavigableMap<String, Entry> aliases) {
-    var files = units.stream().filter(unit -> unit.items() != null).toList();
-    return records
-        .of(tree, files.stream().map(Unit::items).toList())
+    var files = rows.stream().filter(row -> row.items() != null).toList();
+    return metadataLoader
+        .load(tree, files.stream().map(Row::items).toList())
         .compose(found ->
-            finder
-                .deeds(tree, files.stream().map(Unit::key).toList())
-                .map(deeds -> page(found, deeds, aliases)));
+            locator
+                .findIntents(tree, files.stream().map(Row::key).toList())
+                .map(intents -> buildPage(found, intents, aliases)));
   }
 
-  private EntryPage page(
-      List<List<FileReplica>> found, Map<String, Deed> deeds, NavigableMap<String, Entry> aliases) {
-    var shown = new TreeMap<String, Entry>(TreeKeyOrder.INSTANCE);
+  private EntryPage buildPage(
+      List<List<FileReplica>> found,
+      Map<String, WriteIntent> intents,
+      NavigableMap<String, Entry> aliases) {
+    var visible = new TreeMap<String, Entry>(TreeKeyOrder.INSTANCE);
     var prefixes = new TreeMap<String, Boolean>(TreeKeyOrder.INSTANCE);
-    int at = 0;
-    for (var unit : units) {
-      if (unit.items() == null) {
-        prefixes.put(unit.key(), true);
+    int index = 0;
+    for (var row : rows) {
+      if (row.items() == null) {
+        prefixes.put(row.key(), true);
         continue;
       }
-      var seen =
-          WriteIntentOverlay.of(deeds.get(unit.key()), found.get(at++), silent.keySet()).shown();
-      hasher.want(seen);
-      var versions = FileContentVersion.of(seen, tree.conflicts());
+      var replicas =
+          WriteIntentOverlay.of(intents.get(row.key()), found.get(index++), unreachable.keySet())
+              .visible();
+      hasher.submit(replicas);
+      var versions = FileContentVersion.of(replicas, tree.conflicts());
       if (!versions.isEmpty()) {
-        shown.put(unit.key(), versions.getFirst().entry(unit.key(), null));
-        alias(aliases, unit.key(), versions);
+        visible.put(row.key(), versions.getFirst().toEntry(row.key(), null));
+        addAliases(aliases, row.key(), versions);
       }
     }
-    boolean more = units.size() > max;
-    place(aliases, shown, more ? units.getLast().key() : null);
-    return cut(shown, prefixes, more);
+    boolean hasMore = rows.size() > max;
+    mergeAliases(aliases, visible, hasMore ? rows.getLast().key() : null);
+    return truncate(visible, prefixes, hasMore);
   }
 
-  private void alias(
+  private void addAliases(
       NavigableMap<String, Entry> aliases, String key, List<FileContentVersion> versions) {
     for (int i = 1; i < versions.size(); i++) {
       var version = versions.get(i);
-      var alias = ConflictAliases.of(key, version.lead().source().originId(), aliases::containsKey);
-      aliases.put(alias, version.entry(alias, key));
+      var alias =
+          ConflictAliases.aliasFor(
+              key, version.primary().source().originId(), aliases::containsKey);
+      aliases.put(alias, version.toEntry(alias, key));
     }
   }
 
   /// Adds the aliases that sort before `bound`. Later ones are found again by the next page.
-  private void place(
+  private void mergeAliases(
       NavigableMap<String, Entry> aliases,
-      NavigableMap<String, Entry> shown,
+      NavigableMap<String, Entry> visible,
       @Nullable String bound) {
     for (var alias : List.copyOf(aliases.values())) {
       var conflictOf = alias.conflictOf();
@@ -217,12 +231,14 @@ public final class TreeLister {
         continue;
       }
       var key =
-          shown.containsKey(alias.key())
-              ? ConflictAliases.of(alias.key(), alias.originId(), shown::containsKey)
+          visible.containsKey(alias.key())
+              ? ConflictAliases.aliasFor(alias.key(), alias.originId(), visible::containsKey)
               : alias.key();
-      boolean known = bound == null || TreeKeyOrder.isBefore(key, bound);
-      if (known && scope.side(key) == ListScope.Side.WITHIN && scope.commonPrefix(key) == null) {
-        shown.put(
+      boolean withinBound = bound == null || TreeKeyOrder.isBefore(key, bound);
+      if (withinBound
+          && scope.positionOf(key) == ListScope.Position.WITHIN
+          && scope.commonPrefix(key) == null) {
+        visible.put(
             key,
             new Entry(
                 key, alias.stamp(), alias.etag(), alias.originId(), conflictOf, alias.copies()));
@@ -230,17 +246,19 @@ public final class TreeLister {
     }
   }
 
-  private EntryPage cut(
-      NavigableMap<String, Entry> shown, NavigableMap<String, Boolean> prefixes, boolean more) {
-    var keys = new ArrayList<String>(shown.keySet());
+  private EntryPage truncate(
+      NavigableMap<String, Entry> visible,
+      NavigableMap<String, Boolean> prefixes,
+      boolean hasMore) {
+    var keys = new ArrayList<String>(visible.keySet());
     keys.addAll(prefixes.keySet());
     keys.sort(TreeKeyOrder.INSTANCE);
-    boolean cut = more || keys.size() > max;
-    var kept = keys.size() > max ? keys.subList(0, max) : keys;
+    boolean truncated = hasMore || keys.size() > max;
+    var pageKeys = keys.size() > max ? keys.subList(0, max) : keys;
     var entries = new ArrayList<Entry>();
     var common = new ArrayList<String>();
-    for (var key : kept) {
-      var entry = shown.get(key);
+    for (var key : pageKeys) {
+      var entry = visible.get(key);
       if (entry == null) {
         common.add(key);
       } else {
@@ -250,16 +268,16 @@ public final class TreeLister {
     return new EntryPage(
         entries,
         common,
-        cut ? next(kept, keys.size() > max) : null,
-        silent.isEmpty(),
-        FileLocator.told(silent));
+        truncated ? nextMarker(pageKeys, keys.size() > max) : null,
+        unreachable.isEmpty(),
+        FileLocator.toUnreachableOrigins(unreachable));
   }
 
   /// Returns the continuation key, skipping keys that were examined but are hidden.
-  private String next(List<String> kept, boolean full) {
-    var looked = units.size() > max ? units.get(max - 1).key() : units.getLast().key();
-    return full || (!kept.isEmpty() && TreeKeyOrder.isBefore(looked, kept.getLast()))
-        ? kept.getLast()
-        : looked;
+  private String nextMarker(List<String> pageKeys, boolean full) {
+    var lastExamined = rows.size() > max ? rows.get(max - 1).key() : rows.getLast().key();
+    return full || (!pageKeys.isEmpty() && TreeKeyOrder.isBefore(lastExamined, pageKeys.getLast()))
+        ? pageKeys.getLast()
+        : lastExamined;
   }
 }

@@ -7,8 +7,8 @@ import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FoundEntry;
 import io.kintsugi.contract.TreeContract.ListEntries;
-import io.kintsugi.contract.TreeContract.Silent;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 /// invalidated are discarded, so a slow lookup cannot resurrect a deleted or overwritten file.
 public final class TreeMetadataCache {
   /// The results of a request that overlaps more invalidations than this are not cached.
-  private static final int CHANGES_MAX = 10_000;
+  private static final int MAX_TRACKED_CHANGES = 10_000;
 
   /// Appended to a prefix to skip the keys that start with it.
   private static final String LAST_CHARACTER = Character.toString(Character.MAX_CODE_POINT);
@@ -36,36 +36,36 @@ public final class TreeMetadataCache {
   private static final int NAME_BYTES = 200;
   private static final int COPY_BYTES = 400;
 
-  private record Name(String tree, String key) {}
+  private record CacheKey(String tree, String key) {}
 
   /// @param entry null for a non-empty directory, whose key ends in `/`
-  private record Known(@Nullable Entry entry, Instant at) {}
+  private record CachedEntry(@Nullable Entry entry, Instant observedAt) {}
 
   private final InstantSource clock;
-  private final Cache<Name, Known> known;
-  private final Map<String, NavigableSet<String>> keys = new HashMap<>();
-  private final Map<Name, Long> changed = new LinkedHashMap<>();
-  private long changes;
-  private long forgottenChange;
+  private final Cache<CacheKey, CachedEntry> cache;
+  private final Map<String, NavigableSet<String>> keysByTree = new HashMap<>();
+  private final Map<CacheKey, Long> changeSequences = new LinkedHashMap<>();
+  private long sequence;
+  private long minValidSequence;
 
   public TreeMetadataCache(InstantSource clock, long limitBytes) {
     this.clock = clock;
-    known =
+    cache =
         Caffeine.newBuilder()
             .maximumWeight(limitBytes)
-            .weigher(TreeMetadataCache::bytes)
+            .weigher(TreeMetadataCache::estimateBytes)
             .executor(Runnable::run)
-            .<Name, Known>removalListener((name, _, cause) -> {
-              if (name != null && cause.wasEvicted()) {
-                unlist(name);
+            .<CacheKey, CachedEntry>removalListener((cacheKey, _, cause) -> {
+              if (cacheKey != null && cause.wasEvicted()) {
+                removeFromIndex(cacheKey);
               }
             })
             .build();
   }
 
-  private static int bytes(Name name, Known what) {
-    int bytes = NAME_BYTES + 2 * name.key().length();
-    var entry = what.entry();
+  private static int estimateBytes(CacheKey cacheKey, CachedEntry value) {
+    int bytes = NAME_BYTES + 2 * cacheKey.key().length();
+    var entry = value.entry();
     if (entry != null) {
       for (var copy : entry.copies()) {
         bytes += COPY_BYTES + 2 * copy.path().length();
@@ -74,70 +74,75 @@ public final class TreeMetadataCache {
     return bytes;
   }
 
-  private void unlist(Name name) {
-    var of = keys.get(name.tree());
-    if (of != null && of.remove(name.key()) && of.isEmpty()) {
-      keys.remove(name.tree());
+  private void removeFromIndex(CacheKey cacheKey) {
+    var treeKeys = keysByTree.get(cacheKey.tree());
+    if (treeKeys != null && treeKeys.remove(cacheKey.key()) && treeKeys.isEmpty()) {
+      keysByTree.remove(cacheKey.tree());
     }
   }
 
   /// Returns the sequence number to capture before starting a request whose result will be cached.
-  long now() {
-    return changes;
+  long currentSequence() {
+    return sequence;
   }
 
   /// Evicts a key that was written or deleted and rejects in-flight results for it.
-  public void changes(String tree, String key) {
-    var name = new Name(tree, key);
-    forget(name);
-    changed.remove(name);
-    changed.put(name, ++changes);
-    if (changed.size() > CHANGES_MAX) {
-      var oldest = changed.entrySet().iterator();
-      forgottenChange = oldest.next().getValue();
+  public void invalidateKey(String tree, String key) {
+    var cacheKey = new CacheKey(tree, key);
+    evict(cacheKey);
+    changeSequences.remove(cacheKey);
+    changeSequences.put(cacheKey, ++sequence);
+    if (changeSequences.size() > MAX_TRACKED_CHANGES) {
+      var oldest = changeSequences.entrySet().iterator();
+      minValidSequence = oldest.next().getValue();
       oldest.remove();
     }
   }
 
-  private void forget(Name name) {
-    known.invalidate(name);
-    unlist(name);
+  private void evict(CacheKey cacheKey) {
+    cache.invalidate(cacheKey);
+    removeFromIndex(cacheKey);
   }
 
-  void isGone(Tree tree, String key) {
-    forget(new Name(tree.name(), key));
+  void evictAbsent(Tree tree, String key) {
+    evict(new CacheKey(tree.name(), key));
   }
 
   /// Evicts all keys of a tree whose definition changed and rejects all in-flight results.
-  public void forget(String tree) {
-    forgottenChange = ++changes;
-    for (var key : List.copyOf(keys.getOrDefault(tree, new TreeSet<>()))) {
-      forget(new Name(tree, key));
+  public void evict(String tree) {
+    minValidSequence = ++sequence;
+    for (var key : List.copyOf(keysByTree.getOrDefault(tree, new TreeSet<>()))) {
+      evict(new CacheKey(tree, key));
     }
   }
 
   /// Caches a lookup result.
   ///
   /// @param startSequence the value of [#currentSequence] when the lookup started
-  void learn(long asked, Tree tree, Entry entry, List<Silent> silent) {
-    var before = silent.isEmpty() ? null : known.getIfPresent(new Name(tree.name(), entry.key()));
-    var whole = before == null ? entry : with(entry, before.entry(), silent);
-    put(asked, tree.name(), entry.key(), new Known(whole, clock.instant()));
+  void update(long startSequence, Tree tree, Entry entry, List<UnreachableOrigin> unreachable) {
+    var previous =
+        unreachable.isEmpty() ? null : cache.getIfPresent(new CacheKey(tree.name(), entry.key()));
+    var merged =
+        previous == null ? entry : mergeUnreachableReplicas(entry, previous.entry(), unreachable);
+    put(startSequence, tree.name(), entry.key(), new CachedEntry(merged, clock.instant()));
   }
 
   /// Retains previously cached identical replicas on origins that are now unreachable. If origins
   /// fail one after another, content cached from the first one can then still be found.
-  private static Entry with(Entry now, @Nullable Entry before, List<Silent> silent) {
-    var lead = now.copies().getFirst();
-    if (before == null
-        || before.copies().stream().noneMatch(copy -> isSure(copy) && isAt(copy, lead))) {
-      return now;
+  private static Entry mergeUnreachableReplicas(
+      Entry current, @Nullable Entry previous, List<UnreachableOrigin> unreachable) {
+    var primary = current.copies().getFirst();
+    if (previous == null
+        || previous.copies().stream()
+            .noneMatch(copy -> isVerified(copy) && isSameFile(copy, primary))) {
+      return current;
     }
-    var copies = new ArrayList<>(now.copies());
-    before.copies().stream()
-        .filter(TreeMetadataCache::isSure)
-        .filter(copy -> silent.stream().anyMatch(one -> one.originId().equals(copy.originId())))
-        .filter(copy -> now.copies().stream().noneMatch(other -> isAt(copy, other)))
+    var copies = new ArrayList<>(current.copies());
+    previous.copies().stream()
+        .filter(TreeMetadataCache::isVerified)
+        .filter(copy ->
+            unreachable.stream().anyMatch(origin -> origin.originId().equals(copy.originId())))
+        .filter(copy -> current.copies().stream().noneMatch(other -> isSameFile(copy, other)))
         .map(copy ->
             new Copy(
                 copy.originId(),
@@ -147,72 +152,79 @@ public final class TreeMetadataCache {
                 copy.sha256(),
                 copy.verified()))
         .forEach(copies::add);
-    return new Entry(now.key(), now.stamp(), now.etag(), now.originId(), now.conflictOf(), copies);
+    return new Entry(
+        current.key(),
+        current.stamp(),
+        current.etag(),
+        current.originId(),
+        current.conflictOf(),
+        copies);
   }
 
-  private static boolean isSure(Copy copy) {
+  private static boolean isVerified(Copy copy) {
     return copy.relation().equals(Copy.CHOSEN) || copy.relation().equals(Copy.SAME);
   }
 
-  private static boolean isAt(Copy one, Copy other) {
-    return one.originId().equals(other.originId())
-        && one.path().equals(other.path())
-        && one.stamp().equals(other.stamp());
+  private static boolean isSameFile(Copy copy, Copy other) {
+    return copy.originId().equals(other.originId())
+        && copy.path().equals(other.path())
+        && copy.stamp().equals(other.stamp());
   }
 
-  private void put(long asked, String tree, String key, Known what) {
-    var name = new Name(tree, key);
-    if (asked >= forgottenChange && changed.getOrDefault(name, 0L) <= asked) {
-      keys.computeIfAbsent(tree, _ -> new TreeSet<>(TreeKeyOrder.INSTANCE)).add(key);
-      known.put(name, what);
+  private void put(long startSequence, String tree, String key, CachedEntry value) {
+    var cacheKey = new CacheKey(tree, key);
+    if (startSequence >= minValidSequence
+        && changeSequences.getOrDefault(cacheKey, 0L) <= startSequence) {
+      keysByTree.computeIfAbsent(tree, _ -> new TreeSet<>(TreeKeyOrder.INSTANCE)).add(key);
+      cache.put(cacheKey, value);
     }
   }
 
   /// Caches a listing page. If the page is complete, evicts the keys in its range that it lacks.
   ///
   /// @param startSequence the value of [#currentSequence] when the listing started
-  void learn(long asked, Tree tree, ListEntries request, EntryPage page) {
+  void update(long startSequence, Tree tree, ListEntries request, EntryPage page) {
     var scope = ListScope.of(request);
     if (page.complete() && request.max() > 0) {
-      var told = new TreeSet<>(TreeKeyOrder.INSTANCE);
-      told.addAll(page.commonPrefixes());
-      page.entries().forEach(entry -> told.add(entry.key()));
+      var listed = new TreeSet<>(TreeKeyOrder.INSTANCE);
+      listed.addAll(page.commonPrefixes());
+      page.entries().forEach(entry -> listed.add(entry.key()));
       var next = page.next();
-      var gone = new ArrayList<String>();
-      each(
+      var absent = new ArrayList<String>();
+      forEachRow(
           tree,
           scope,
-          (unit, _) -> {
-            boolean covered = next == null || TreeKeyOrder.isBefore(unit, next);
-            if (covered && !isTold(told, unit)) {
-              gone.add(unit);
+          (row, _) -> {
+            boolean covered = next == null || TreeKeyOrder.isBefore(row, next);
+            if (covered && !isListed(listed, row)) {
+              absent.add(row);
             }
             return covered;
           });
-      gone.forEach(unit -> forgetAll(tree, scope, unit));
+      absent.forEach(row -> evictRow(tree, scope, row));
     }
-    if (!scope.deep()) {
-      var directory = new Known(null, clock.instant());
-      page.commonPrefixes().forEach(key -> put(asked, tree.name(), key, directory));
+    if (!scope.recursive()) {
+      var directory = new CachedEntry(null, clock.instant());
+      page.commonPrefixes().forEach(key -> put(startSequence, tree.name(), key, directory));
     }
-    page.entries().forEach(entry -> learn(asked, tree, entry, page.silent()));
+    page.entries().forEach(entry -> update(startSequence, tree, entry, page.unreachable()));
   }
 
   /// A directory also counts as listed if a key below it is.
-  private static boolean isTold(NavigableSet<String> told, String unit) {
-    var next = told.ceiling(unit);
-    return next != null && (next.equals(unit) || (unit.endsWith("/") && next.startsWith(unit)));
+  private static boolean isListed(NavigableSet<String> listed, String row) {
+    var next = listed.ceiling(row);
+    return next != null && (next.equals(row) || (row.endsWith("/") && next.startsWith(row)));
   }
 
   /// Evicts a key, or all keys under a common prefix.
-  private void forgetAll(Tree tree, ListScope scope, String unit) {
-    isGone(tree, unit);
-    if (unit.endsWith("/") || unit.equals(scope.commonPrefix(unit))) {
-      var all = keys.getOrDefault(tree.name(), new TreeSet<>(TreeKeyOrder.INSTANCE));
-      for (var key = all.ceiling(unit);
-          key != null && key.startsWith(unit);
-          key = all.ceiling(unit)) {
-        isGone(tree, key);
+  private void evictRow(Tree tree, ListScope scope, String row) {
+    evictAbsent(tree, row);
+    if (row.endsWith("/") || row.equals(scope.commonPrefix(row))) {
+      var treeKeys = keysByTree.getOrDefault(tree.name(), new TreeSet<>(TreeKeyOrder.INSTANCE));
+      for (var key = treeKeys.ceiling(row);
+          key != null && key.startsWith(row);
+          key = treeKeys.ceiling(row)) {
+        evictAbsent(tree, key);
       }
     }
   }
@@ -221,61 +233,63 @@ public final class TreeMetadataCache {
     /// @param row a key or common prefix
     /// @param key the first cached key of that row
     /// @return whether to continue
-    boolean meets(String unit, String key);
+    boolean visit(String row, String key);
   }
 
   /// Visits the cached keys and common prefixes in listing order.
-  private void each(Tree tree, ListScope scope, Visitor visitor) {
-    var all = keys.get(tree.name());
-    if (all == null) {
+  private void forEachRow(Tree tree, ListScope scope, Visitor visitor) {
+    var treeKeys = keysByTree.get(tree.name());
+    if (treeKeys == null) {
       return;
     }
     var after = scope.after();
     var key =
         after == null || TreeKeyOrder.isBefore(after, scope.prefix())
-            ? all.ceiling(scope.prefix())
-            : all.higher(after);
-    while (key != null && scope.side(key) == ListScope.Side.WITHIN) {
+            ? treeKeys.ceiling(scope.prefix())
+            : treeKeys.higher(after);
+    while (key != null && scope.positionOf(key) == ListScope.Position.WITHIN) {
       var common = scope.commonPrefix(key);
       // Skip the common prefix that ended the previous page.
       if (!(common != null && common.equals(after))
-          && !visitor.meets(common == null ? key : common, key)) {
+          && !visitor.visit(common == null ? key : common, key)) {
         return;
       }
       var last = common == null ? key : common + LAST_CHARACTER;
-      key = all.higher(TreeKeyOrder.isBefore(last, key) ? key : last);
+      key = treeKeys.higher(TreeKeyOrder.isBefore(last, key) ? key : last);
     }
   }
 
   /// Returns the cached entry, or null on a miss.
-  @Nullable FoundEntry find(Tree tree, String key, List<Silent> silent) {
-    var found = known.getIfPresent(new Name(tree.name(), key));
-    if (found == null) {
+  @Nullable FoundEntry find(Tree tree, String key, List<UnreachableOrigin> unreachable) {
+    var cached = cache.getIfPresent(new CacheKey(tree.name(), key));
+    if (cached == null) {
       return null;
     }
-    var entry = found.entry();
-    return entry == null ? null : new FoundEntry(entry, false, silent, found.at());
+    var entry = cached.entry();
+    return entry == null ? null : new FoundEntry(entry, false, unreachable, cached.observedAt());
   }
 
   /// Returns a listing page built from the cache, or null if no cached key matches.
-  @Nullable EntryPage page(Tree tree, ListEntries request, List<Silent> silent) {
-    var page = new Page(request.max());
+  @Nullable EntryPage list(Tree tree, ListEntries request, List<UnreachableOrigin> unreachable) {
+    var page = new PageBuilder(request.max());
     var scope = ListScope.of(request);
-    each(
+    forEachRow(
         tree,
         scope,
-        (unit, key) -> {
-          var found = known.getIfPresent(new Name(tree.name(), key));
-          boolean many = scope.commonPrefix(key) != null;
-          return found == null || (!many && found.entry() == null) || page.add(unit, many, found);
+        (row, key) -> {
+          var cached = cache.getIfPresent(new CacheKey(tree.name(), key));
+          boolean isPrefix = scope.commonPrefix(key) != null;
+          return cached == null
+              || (!isPrefix && cached.entry() == null)
+              || page.add(row, isPrefix, cached);
         });
     var asOf = page.asOf;
     return asOf == null
         ? null
-        : new EntryPage(page.entries, page.prefixes, page.next, false, silent, asOf);
+        : new EntryPage(page.entries, page.prefixes, page.next, false, unreachable, asOf);
   }
 
-  private static final class Page {
+  private static final class PageBuilder {
     private final int max;
     private final List<Entry> entries = new ArrayList<>();
     private final List<String> prefixes = new ArrayList<>();
@@ -283,33 +297,33 @@ public final class TreeMetadataCache {
     private @Nullable String next;
     private @Nullable Instant asOf;
 
-    Page(int max) {
+    PageBuilder(int max) {
       this.max = max;
     }
 
     /// Returns false if the page is full.
-    boolean add(String unit, boolean many, Known found) {
+    boolean add(String row, boolean isPrefix, CachedEntry cached) {
       if (entries.size() + prefixes.size() >= max) {
         next = last;
         return false;
       }
-      var entry = found.entry();
-      if (many || entry == null) {
-        prefixes.add(unit);
+      var entry = cached.entry();
+      if (isPrefix || entry == null) {
+        prefixes.add(row);
       } else {
         entries.add(entry);
       }
-      last = unit;
-      asOf = asOf == null || found.at().isBefore(asOf) ? found.at() : asOf;
+      last = row;
+      asOf = asOf == null || cached.observedAt().isBefore(asOf) ? cached.observedAt() : asOf;
       return true;
     }
   }
 
   /// Returns the replicas that may be served for an entry, verified ones first.
-  static List<Copy> readable(Entry entry) {
+  static List<Copy> readableReplicas(Entry entry) {
     return entry.copies().stream()
-        .filter(copy -> isSure(copy) || copy.relation().equals(Copy.UNVERIFIED))
-        .sorted(Comparator.comparing(copy -> !isSure(copy)))
+        .filter(copy -> isVerified(copy) || copy.relation().equals(Copy.UNVERIFIED))
+        .sorted(Comparator.comparing(copy -> !isVerified(copy)))
         .toList();
   }
 }

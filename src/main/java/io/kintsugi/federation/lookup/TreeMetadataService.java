@@ -7,8 +7,8 @@ import io.kintsugi.contract.TreeContract.FoundEntry;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.OpenedEntry;
 import io.kintsugi.contract.TreeContract.ReadEntry;
-import io.kintsugi.contract.TreeContract.Silent;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.federation.read.FileRangeResolver;
@@ -22,101 +22,112 @@ import org.jspecify.annotations.Nullable;
 /// Serves list, lookup and read requests from the origins of a tree, and falls back to cached
 /// metadata and content when they are unreachable.
 public final class TreeMetadataService {
-  private final BiFunction<Tree, ListEntries, Future<EntryPage>> listing;
-  private final FileLocator finder;
+  private final BiFunction<Tree, ListEntries, Future<EntryPage>> lister;
+  private final FileLocator locator;
   private final TreeFileReader reader;
-  private final OfflineCacheClient copies;
-  private final TreeMetadataCache recall;
+  private final OfflineCacheClient offlineCache;
+  private final TreeMetadataCache metadataCache;
 
   public TreeMetadataService(
-      BiFunction<Tree, ListEntries, Future<EntryPage>> listing,
-      FileLocator finder,
+      BiFunction<Tree, ListEntries, Future<EntryPage>> lister,
+      FileLocator locator,
       TreeFileReader reader,
-      OfflineCacheClient copies,
-      TreeMetadataCache recall) {
-    this.listing = listing;
-    this.finder = finder;
+      OfflineCacheClient offlineCache,
+      TreeMetadataCache metadataCache) {
+    this.lister = lister;
+    this.locator = locator;
     this.reader = reader;
-    this.copies = copies;
-    this.recall = recall;
+    this.offlineCache = offlineCache;
+    this.metadataCache = metadataCache;
   }
 
   public Future<EntryPage> list(Tree tree, ListEntries request) {
-    long asked = recall.now();
-    return listing
+    long startSequence = metadataCache.currentSequence();
+    return lister
         .apply(tree, request)
-        .onSuccess(page -> recall.learn(asked, tree, request, page))
+        .onSuccess(page -> metadataCache.update(startSequence, tree, request, page))
         .recover(cause ->
-            remembered(tree, cause, silent -> told(recall.page(tree, request, silent), cause)));
+            fallBackToCache(
+                tree,
+                cause,
+                unreachable -> valueOrFail(metadataCache.list(tree, request, unreachable), cause)));
   }
 
   public Future<FoundEntry> find(Tree tree, String key) {
-    long asked = recall.now();
-    return finder
+    long startSequence = metadataCache.currentSequence();
+    return locator
         .find(tree, key)
-        .map(FileLocator.Found::told)
-        .onSuccess(found -> recall.learn(asked, tree, found.entry(), found.silent()))
-        .onFailure(cause -> forgetIfGone(tree, key, cause))
+        .map(FileLocator.LocatedFile::toResponse)
+        .onSuccess(
+            found -> metadataCache.update(startSequence, tree, found.entry(), found.unreachable()))
+        .onFailure(cause -> evictIfNotFound(tree, key, cause))
         .recover(cause ->
-            remembered(tree, cause, silent -> told(recall.find(tree, key, silent), cause)));
-  }
-
-  public Future<OpenedEntry> read(Tree tree, ReadEntry wanted) {
-    long asked = recall.now();
-    return reader
-        .read(tree, wanted)
-        .onSuccess(opened -> recall.learn(asked, tree, opened.entry(), opened.silent()))
-        .onFailure(cause -> forgetIfGone(tree, wanted.key(), cause))
-        .recover(cause ->
-            remembered(
+            fallBackToCache(
                 tree,
                 cause,
-                silent ->
-                    told(recall.find(tree, wanted.key(), silent), cause)
-                        .compose(found ->
-                            copy(
-                                found, wanted, TreeMetadataCache.readable(found.entry()), cause))));
+                unreachable -> valueOrFail(metadataCache.find(tree, key, unreachable), cause)));
   }
 
-  private void forgetIfGone(Tree tree, String key, Throwable cause) {
+  public Future<OpenedEntry> read(Tree tree, ReadEntry request) {
+    long startSequence = metadataCache.currentSequence();
+    return reader
+        .read(tree, request)
+        .onSuccess(opened ->
+            metadataCache.update(startSequence, tree, opened.entry(), opened.unreachable()))
+        .onFailure(cause -> evictIfNotFound(tree, request.key(), cause))
+        .recover(cause ->
+            fallBackToCache(
+                tree,
+                cause,
+                unreachable ->
+                    valueOrFail(metadataCache.find(tree, request.key(), unreachable), cause)
+                        .compose(found ->
+                            readCached(
+                                found,
+                                request,
+                                TreeMetadataCache.readableReplicas(found.entry()),
+                                cause))));
+  }
+
+  private void evictIfNotFound(Tree tree, String key, Throwable cause) {
     if (KintsugiException.from(cause).is(FailureCode.NOT_FOUND)) {
-      recall.isGone(tree, key);
+      metadataCache.evictAbsent(tree, key);
     }
   }
 
   /// Tries the offline cache entry of each candidate replica in turn.
-  private Future<OpenedEntry> copy(
-      FoundEntry found, ReadEntry wanted, List<Copy> left, Throwable cause) {
-    if (left.isEmpty()) {
+  private Future<OpenedEntry> readCached(
+      FoundEntry found, ReadEntry request, List<Copy> candidates, Throwable cause) {
+    if (candidates.isEmpty()) {
       return Future.failedFuture(cause);
     }
-    var entry = FileContentVersion.ledBy(found.entry(), left.getFirst());
-    var slice = FileRangeResolver.of(wanted, entry.stamp().sizeBytes());
-    return copies
+    var entry = FileContentVersion.withPrimary(found.entry(), candidates.getFirst());
+    var slice = FileRangeResolver.resolve(request, entry.stamp().sizeBytes());
+    return offlineCache
         .read(
-            TreeFileReader.copyId(left.getFirst()),
+            TreeFileReader.cacheId(candidates.getFirst()),
             slice.offset(),
             slice.lengthBytes(),
-            wanted.into())
-        .map(copy ->
+            request.into())
+        .map(cached ->
             new OpenedEntry(
                 entry,
                 slice.offset(),
                 slice.lengthBytes(),
                 OpenedEntry.CACHE,
                 false,
-                found.silent(),
-                copy.stored()))
-        .recover(_ -> copy(found, wanted, left.subList(1, left.size()), cause));
+                found.unreachable(),
+                cached.storedAt()))
+        .recover(_ -> readCached(found, request, candidates.subList(1, candidates.size()), cause));
   }
 
-  private static <T> Future<T> remembered(
-      Tree tree, Throwable cause, Function<List<Silent>, Future<T>> memory) {
-    var silent = FileLocator.silent(tree, KintsugiException.from(cause));
-    return silent.isEmpty() ? Future.failedFuture(cause) : memory.apply(silent);
+  private static <T> Future<T> fallBackToCache(
+      Tree tree, Throwable cause, Function<List<UnreachableOrigin>, Future<T>> cacheLookup) {
+    var unreachable = FileLocator.unreachableOrigins(tree, KintsugiException.from(cause));
+    return unreachable.isEmpty() ? Future.failedFuture(cause) : cacheLookup.apply(unreachable);
   }
 
-  private static <T> Future<T> told(@Nullable T known, Throwable otherwise) {
-    return known == null ? Future.failedFuture(otherwise) : Future.succeededFuture(known);
+  private static <T> Future<T> valueOrFail(@Nullable T value, Throwable failure) {
+    return value == null ? Future.failedFuture(failure) : Future.succeededFuture(value);
   }
 }

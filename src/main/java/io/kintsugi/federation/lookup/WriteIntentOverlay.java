@@ -1,8 +1,8 @@
 package io.kintsugi.federation.lookup;
 
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Place;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -16,63 +16,71 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param visible the replicas that the intent does not supersede
 /// @param staleOrigins unreachable origins that the intent has not been applied to, so that their
-///     content is irrelevant
+///   content is irrelevant
 /// @param inDoubt whether the write may or may not have been published on an unreachable origin
 @Pure
-public record WriteIntentOverlay(List<FileReplica> shown, Set<String> excused, boolean inDoubt) {
+public record WriteIntentOverlay(
+    List<FileReplica> visible, Set<String> staleOrigins, boolean inDoubt) {
   public WriteIntentOverlay {
-    shown = List.copyOf(shown);
-    excused = Set.copyOf(excused);
+    visible = List.copyOf(visible);
+    staleOrigins = Set.copyOf(staleOrigins);
   }
 
-  static WriteIntentOverlay of(@Nullable Deed deed, List<FileReplica> seen, Set<String> silent) {
-    if (deed == null) {
-      return new WriteIntentOverlay(seen, Set.of(), false);
+  static WriteIntentOverlay of(
+      @Nullable WriteIntent intent, List<FileReplica> replicas, Set<String> unreachable) {
+    if (intent == null) {
+      return new WriteIntentOverlay(replicas, Set.of(), false);
     }
-    var later = uncovered(deed.places(), deed.made(), seen);
-    if (!deed.open() || tookPlace(deed, seen)) {
-      var excused = new HashSet<String>();
-      deed.places().forEach(place -> excused.add(place.originId()));
-      excused.retainAll(silent);
-      return new WriteIntentOverlay(later, excused, false);
+    var current = withoutSuperseded(intent.pendingReplicas(), intent.createdAt(), replicas);
+    if (!intent.open() || wasPublished(intent, replicas)) {
+      var staleOrigins = new HashSet<String>();
+      intent.pendingReplicas().forEach(location -> staleOrigins.add(location.originId()));
+      staleOrigins.retainAll(unreachable);
+      return new WriteIntentOverlay(current, staleOrigins, false);
     }
     boolean inDoubt =
-        deed.places().stream()
-            .anyMatch(place -> place.target() && silent.contains(place.originId()));
-    var before = deed.beforeMade();
+        intent.pendingReplicas().stream()
+            .anyMatch(location -> location.target() && unreachable.contains(location.originId()));
+    var previousCreatedAt = intent.previousCreatedAt();
     return new WriteIntentOverlay(
-        before == null ? seen : uncovered(deed.before(), before, seen), Set.of(), inDoubt);
+        previousCreatedAt == null
+            ? replicas
+            : withoutSuperseded(intent.previousReplicas(), previousCreatedAt, replicas),
+        Set.of(),
+        inDoubt);
   }
 
   /// Returns whether a replica exists that this intent may have written: it is on a target origin,
   /// has the intended size and is not the previous file.
-  public static boolean tookPlace(Deed deed, List<FileReplica> seen) {
-    return seen.stream()
+  public static boolean wasPublished(WriteIntent intent, List<FileReplica> replicas) {
+    return replicas.stream()
         .anyMatch(copy -> {
-          var place = place(deed.places(), copy.source().originId(), copy.path());
-          return place != null
-              && place.target()
-              && copy.stamp().sizeBytes() == deed.sizeBytes()
-              && !covers(place, deed.made(), copy.stamp());
+          var location =
+              findLocation(intent.pendingReplicas(), copy.source().originId(), copy.path());
+          return location != null
+              && location.target()
+              && copy.stamp().sizeBytes() == intent.sizeBytes()
+              && !isSuperseded(location, intent.createdAt(), copy.stamp());
         });
   }
 
-  private static List<FileReplica> uncovered(
-      List<Place> places, Instant made, List<FileReplica> seen) {
-    var rest = new ArrayList<FileReplica>();
-    for (var copy : seen) {
-      var place = place(places, copy.source().originId(), copy.path());
-      if (place == null || !covers(place, made, copy.stamp())) {
-        rest.add(copy);
+  private static List<FileReplica> withoutSuperseded(
+      List<PendingReplica> locations, Instant createdAt, List<FileReplica> replicas) {
+    var remaining = new ArrayList<FileReplica>();
+    for (var copy : replicas) {
+      var location = findLocation(locations, copy.source().originId(), copy.path());
+      if (location == null || !isSuperseded(location, createdAt, copy.stamp())) {
+        remaining.add(copy);
       }
     }
-    return rest;
+    return remaining;
   }
 
-  public static @Nullable Place place(List<Place> places, String originId, String path) {
-    for (var place : places) {
-      if (place.originId().equals(originId) && place.path().equals(path)) {
-        return place;
+  public static @Nullable PendingReplica findLocation(
+      List<PendingReplica> locations, String originId, String path) {
+    for (var location : locations) {
+      if (location.originId().equals(originId) && location.path().equals(path)) {
+        return location;
       }
     }
     return null;
@@ -81,17 +89,18 @@ public record WriteIntentOverlay(List<FileReplica> shown, Set<String> excused, b
   /// Returns whether the current file predates the intent. If the origin was reachable when the
   /// intent was recorded, only the file observed then qualifies; otherwise any file modified before
   /// the intent does. All other files are newer external changes.
-  public static boolean covers(Place place, Instant made, FileStamp now) {
-    return isKnown(place, now)
-        || (!place.seen()
-            && now.modified().isAfter(Instant.EPOCH)
-            && now.modified().isBefore(made));
+  public static boolean isSuperseded(
+      PendingReplica location, Instant createdAt, Fingerprint current) {
+    return matchesRecordedStamp(location, current)
+        || (!location.observed()
+            && current.modified().isAfter(Instant.EPOCH)
+            && current.modified().isBefore(createdAt));
   }
 
-  public static boolean isKnown(Place place, FileStamp now) {
-    var known = place.stamp();
-    return known != null
-        && known.sizeBytes() == now.sizeBytes()
-        && known.modified().equals(now.modified());
+  public static boolean matchesRecordedStamp(PendingReplica location, Fingerprint current) {
+    var recorded = location.fingerprint();
+    return recorded != null
+        && recorded.sizeBytes() == current.sizeBytes()
+        && recorded.modified().equals(current.modified());
   }
 }

@@ -1,6 +1,6 @@
 package io.kintsugi.federation.maintenance;
 
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.federation.lookup.FileReplica;
 import java.util.ArrayDeque;
@@ -19,72 +19,73 @@ import org.slf4j.LoggerFactory;
 /// them again.
 public final class BackgroundFileHasher {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundFileHasher.class);
-  private static final int WAITING_MAX = 10_000;
+  private static final int MAX_QUEUED = 10_000;
 
-  private record Wanted(String originId, String path, FileStamp stamp) {
-    static Wanted of(FileReplica seen) {
-      return new Wanted(seen.source().originId(), seen.path(), seen.stamp());
+  private record HashTaskKey(String originId, String path, Fingerprint stamp) {
+    static HashTaskKey of(FileReplica replica) {
+      return new HashTaskKey(replica.source().originId(), replica.path(), replica.stamp());
     }
   }
 
-  private final ReplicaVerifier proving;
+  private final ReplicaVerifier replicaVerifier;
   private final long bytesPerSecond;
-  private final Map<String, Queue<FileReplica>> waiting = new HashMap<>();
-  private final Set<Wanted> known = new HashSet<>();
-  private final Set<String> busy = new HashSet<>();
+  private final Map<String, Queue<FileReplica>> queues = new HashMap<>();
+  private final Set<HashTaskKey> queued = new HashSet<>();
+  private final Set<String> busyOrigins = new HashSet<>();
 
-  public BackgroundFileHasher(ReplicaVerifier proving, long bytesPerSecond) {
-    this.proving = proving;
+  public BackgroundFileHasher(ReplicaVerifier replicaVerifier, long bytesPerSecond) {
+    this.replicaVerifier = replicaVerifier;
     this.bytesPerSecond = bytesPerSecond;
   }
 
   /// Queues those replicas of one key that need hashing and share their size with another.
-  public void want(List<FileReplica> copies) {
+  public void submit(List<FileReplica> copies) {
     if (copies.size() < 2) {
       return;
     }
     var sizes =
         copies.stream()
             .collect(
-                Collectors.groupingBy(seen -> seen.stamp().sizeBytes(), Collectors.counting()));
+                Collectors.groupingBy(
+                    replica -> replica.stamp().sizeBytes(), Collectors.counting()));
     for (var copy : copies) {
-      if (copy.wantsReading() && sizes.getOrDefault(copy.stamp().sizeBytes(), 0L) > 1) {
-        add(copy);
+      if (copy.needsHashing() && sizes.getOrDefault(copy.stamp().sizeBytes(), 0L) > 1) {
+        enqueue(copy);
       }
     }
   }
 
-  private void add(FileReplica seen) {
-    if (known.size() < WAITING_MAX && known.add(Wanted.of(seen))) {
-      var originId = seen.source().originId();
-      waiting.computeIfAbsent(originId, _ -> new ArrayDeque<>()).add(seen);
-      next(originId);
+  private void enqueue(FileReplica replica) {
+    if (queued.size() < MAX_QUEUED && queued.add(HashTaskKey.of(replica))) {
+      var originId = replica.source().originId();
+      queues.computeIfAbsent(originId, _ -> new ArrayDeque<>()).add(replica);
+      hashNext(originId);
     }
   }
 
-  private void next(String originId) {
-    var queue = waiting.get(originId);
-    if (queue == null || busy.contains(originId)) {
+  private void hashNext(String originId) {
+    var queue = queues.get(originId);
+    if (queue == null || busyOrigins.contains(originId)) {
       return;
     }
-    var seen = queue.poll();
-    if (seen == null) {
-      waiting.remove(originId);
+    var replica = queue.poll();
+    if (replica == null) {
+      queues.remove(originId);
       return;
     }
-    busy.add(originId);
-    proving
-        .prove(seen, bytesPerSecond)
+    busyOrigins.add(originId);
+    replicaVerifier
+        .verify(replica, bytesPerSecond)
         .onFailure(cause ->
             LOG.debug(
                 "Failed to hash file: origin={} path={} error={}",
                 originId,
-                seen.path(),
+                replica.path(),
                 KintsugiException.from(cause).text()))
         .onComplete(_ -> {
-          known.remove(Wanted.of(seen));
-          busy.remove(originId);
-          next(originId);
+          queued.remove(HashTaskKey.of(replica));
+          busyOrigins.remove(originId);
+          hashNext(originId);
         });
   }
 }

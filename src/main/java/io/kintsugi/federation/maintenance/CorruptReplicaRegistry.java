@@ -1,14 +1,14 @@
 package io.kintsugi.federation.maintenance;
 
 import io.kintsugi.contract.TreeMaintenanceContract;
-import io.kintsugi.contract.TreeMaintenanceContract.Damage;
-import io.kintsugi.contract.TreeMaintenanceContract.RotFound;
+import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
+import io.kintsugi.contract.TreeMaintenanceContract.CorruptionFound;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
-import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListRotten;
+import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListCorruptFiles;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -28,55 +28,57 @@ import org.slf4j.LoggerFactory;
 /// so that it survives a restart; findings made during a catalog outage are saved afterwards.
 public final class CorruptReplicaRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(CorruptReplicaRegistry.class);
-  private static final int PAGE = 1_000;
+  private static final int PAGE_SIZE = 1_000;
 
   /// Further corrupt replicas remain only in the catalog until capacity is available.
-  private static final int KNOWN_MAX = 20_000;
+  private static final int MAX_TRACKED = 20_000;
 
   /// The file has disappeared. It stays tracked because it may return unchanged.
   private static final String GONE = "gone";
 
   private final RuntimeEnvironment env;
-  private final Map<FileName, Damage> damages = new HashMap<>();
+  private final Map<FileName, CorruptReplica> replicas = new HashMap<>();
 
   /// Findings that could not be saved to the catalog yet.
-  private final Map<FileName, SaveFileRecord> unkept = new HashMap<>();
+  private final Map<FileName, SaveFileRecord> unsaved = new HashMap<>();
 
-  private Consumer<Damage> listener = _ -> {};
+  private Consumer<CorruptReplica> listener = _ -> {};
   private boolean loaded;
-  private boolean catchingUp;
+  private boolean syncing;
 
   public CorruptReplicaRegistry(RuntimeEnvironment env) {
     this.env = env;
   }
 
   public void start(long tickMillis) {
-    env.every(Duration.ofMillis(tickMillis), this::catchUp);
+    env.every(Duration.ofMillis(tickMillis), this::syncWithCatalog);
   }
 
-  void whenFound(Consumer<Damage> ear) {
-    listener = ear;
+  void onCorruptionFound(Consumer<CorruptReplica> handler) {
+    listener = handler;
   }
 
-  private void catchUp() {
-    if (catchingUp || (loaded && unkept.isEmpty())) {
+  private void syncWithCatalog() {
+    if (syncing || (loaded && unsaved.isEmpty())) {
       return;
     }
-    catchingUp = true;
-    (loaded ? keep() : load())
-        .onFailure(
-            cause -> LOG.debug("Failed to synchronize corrupt replicas with the catalog: error={}", KintsugiException.from(cause).text()))
-        .onComplete(_ -> catchingUp = false);
+    syncing = true;
+    (loaded ? saveUnsaved() : load())
+        .onFailure(cause ->
+            LOG.debug(
+                "Failed to synchronize corrupt replicas with the catalog: error={}",
+                KintsugiException.from(cause).text()))
+        .onComplete(_ -> syncing = false);
   }
 
-  private Future<Void> keep() {
+  private Future<Void> saveUnsaved() {
     Future<Void> done = Future.succeededFuture();
-    for (var request : List.copyOf(unkept.values())) {
+    for (var request : List.copyOf(unsaved.values())) {
       done =
           done.compose(_ ->
               env.bus()
                   .request(CatalogTreeContract.SAVE_FILE_RECORD, request)
-                  .onSuccess(this::proved)
+                  .onSuccess(this::onVerified)
                   .mapEmpty());
     }
     return done;
@@ -84,18 +86,20 @@ public final class CorruptReplicaRegistry {
 
   /// Loads the corrupt replicas in the catalog, including those found by other nodes.
   Future<Void> load() {
-    if (damages.size() >= KNOWN_MAX) {
-      damages.values().removeIf(damage -> damage.state().equals(GONE));
+    if (replicas.size() >= MAX_TRACKED) {
+      replicas.values().removeIf(corrupt -> corrupt.state().equals(GONE));
     }
     return load(null, null).onSuccess(_ -> loaded = true);
   }
 
   private Future<Void> load(@Nullable String originId, @Nullable String path) {
     return env.bus()
-        .request(CatalogTreeVerificationContract.LIST_ROTTEN, new ListRotten(originId, path, PAGE))
+        .request(
+            CatalogTreeVerificationContract.LIST_CORRUPT_FILES,
+            new ListCorruptFiles(originId, path, PAGE_SIZE))
         .compose(found -> {
-          found.records().forEach(this::note);
-          if (found.records().size() < PAGE || damages.size() >= KNOWN_MAX) {
+          found.records().forEach(this::trackIfNew);
+          if (found.records().size() < PAGE_SIZE || replicas.size() >= MAX_TRACKED) {
             return Future.succeededFuture();
           }
           var last = found.records().getLast();
@@ -103,129 +107,138 @@ public final class CorruptReplicaRegistry {
         });
   }
 
-  private static FileName name(FileRecord record) {
+  private static FileName fileName(FileRecord record) {
     return new FileName(record.originId(), record.path());
   }
 
   /// Records a verification result that was saved to the catalog.
-  void proved(FileRecord record) {
-    unkept.remove(name(record));
-    if (record.rotSha256() == null) {
-      damages.remove(name(record));
+  void onVerified(FileRecord record) {
+    unsaved.remove(fileName(record));
+    if (record.corruptSha256() == null) {
+      replicas.remove(fileName(record));
     } else {
-      found(record);
+      reportIfNew(record);
     }
   }
 
   /// Records a hash that could not be saved, and reports corruption if it differs from the expected
   /// hash.
-  void unkept(FileReplica seen, String sha256) {
-    var expected = seen.expected();
-    var record = seen.record();
+  void onSaveFailed(FileReplica replica, String sha256) {
+    var expected = replica.expectedSha256();
+    var record = replica.record();
     if (expected == null || record == null || expected.equals(sha256)) {
       return;
     }
-    var originId = seen.source().originId();
-    var rot =
-        new FileRecord(originId, seen.path(), seen.stamp(), expected, record.verified(), sha256);
-    if (found(rot) && unkept.size() < KNOWN_MAX) {
-      unkept.put(name(rot), new SaveFileRecord(originId, seen.path(), seen.stamp(), sha256));
+    var originId = replica.source().originId();
+    var corruptRecord =
+        new FileRecord(
+            originId, replica.path(), replica.stamp(), expected, record.verified(), sha256);
+    if (reportIfNew(corruptRecord) && unsaved.size() < MAX_TRACKED) {
+      unsaved.put(
+          fileName(corruptRecord),
+          new SaveFileRecord(originId, replica.path(), replica.stamp(), sha256));
     }
   }
 
   /// Returns true if the corruption was not tracked before.
-  private boolean found(FileRecord record) {
-    var rot = record.rotSha256();
+  private boolean reportIfNew(FileRecord record) {
+    var corruptSha256 = record.corruptSha256();
     // A file that reappears is reported again.
-    damages.computeIfPresent(name(record), (_, known) -> known.state().equals(GONE) ? null : known);
-    if (rot == null || !note(record)) {
+    replicas.computeIfPresent(
+        fileName(record), (_, known) -> known.state().equals(GONE) ? null : known);
+    if (corruptSha256 == null || !trackIfNew(record)) {
       return false;
     }
     LOG.warn(
-        "Corrupt replica found (content changed, size and modification time did not): origin={} path={}",
+        "Corrupt replica found (content changed, size and modification time did not): origin={}"
+            + " path={}",
         record.originId(),
         record.path());
     env.bus()
         .publish(
-            TreeMaintenanceContract.ROT_FOUND,
-            new RotFound(
-                record.originId(), record.path(), record.sha256(), rot, env.clock().instant()));
+            TreeMaintenanceContract.CORRUPTION_FOUND,
+            new CorruptionFound(
+                record.originId(),
+                record.path(),
+                record.sha256(),
+                corruptSha256,
+                env.clock().instant()));
     return true;
   }
 
   /// Returns true if the corruption was not tracked before.
-  private boolean note(FileRecord record) {
-    var rot = record.rotSha256();
-    var known = damages.get(name(record));
-    if (rot == null
-        || (known == null && damages.size() >= KNOWN_MAX)
+  private boolean trackIfNew(FileRecord record) {
+    var corruptSha256 = record.corruptSha256();
+    var known = replicas.get(fileName(record));
+    if (corruptSha256 == null
+        || (known == null && replicas.size() >= MAX_TRACKED)
         || (known != null
-            && known.rotSha256().equals(rot)
-            && known.stamp().equals(record.stamp()))) {
+            && known.corruptSha256().equals(corruptSha256)
+            && known.stamp().equals(record.fingerprint()))) {
       return false;
     }
-    var damage =
-        new Damage(
+    var corrupt =
+        new CorruptReplica(
             record.originId(),
             record.path(),
-            record.stamp(),
+            record.fingerprint(),
             record.sha256(),
-            rot,
-            Damage.FOUND,
+            corruptSha256,
+            CorruptReplica.FOUND,
             null);
-    damages.put(name(record), damage);
-    listener.accept(damage);
+    replicas.put(fileName(record), corrupt);
+    listener.accept(corrupt);
     return true;
   }
 
   /// Returns a substitute catalog record for a corrupt file if the catalog is unavailable or has
   /// not stored the finding yet. Otherwise returns null.
-  public @Nullable FileRecord record(FileName name, boolean answered) {
-    var damage = answered && !unkept.containsKey(name) ? null : damages.get(name);
-    return damage == null
+  public @Nullable FileRecord findRecord(FileName name, boolean catalogAvailable) {
+    var corrupt = catalogAvailable && !unsaved.containsKey(name) ? null : replicas.get(name);
+    return corrupt == null
         ? null
         : new FileRecord(
-            damage.originId(),
-            damage.path(),
-            damage.stamp(),
-            damage.sha256(),
+            corrupt.originId(),
+            corrupt.path(),
+            corrupt.stamp(),
+            corrupt.sha256(),
             Instant.EPOCH,
-            damage.rotSha256());
+            corrupt.corruptSha256());
   }
 
   /// Does nothing if the replica is no longer tracked.
-  void become(Damage damage, String state, @Nullable String reason) {
-    damages.computeIfPresent(
-        name(damage),
-        (_, now) ->
-            new Damage(
-                now.originId(),
-                now.path(),
-                now.stamp(),
-                now.sha256(),
-                now.rotSha256(),
+  void setState(CorruptReplica corrupt, String state, @Nullable String reason) {
+    replicas.computeIfPresent(
+        fileName(corrupt),
+        (_, current) ->
+            new CorruptReplica(
+                current.originId(),
+                current.path(),
+                current.stamp(),
+                current.sha256(),
+                current.corruptSha256(),
                 state,
                 reason));
   }
 
-  private static FileName name(Damage damage) {
-    return new FileName(damage.originId(), damage.path());
+  private static FileName fileName(CorruptReplica corrupt) {
+    return new FileName(corrupt.originId(), corrupt.path());
   }
 
-  void forget(Damage damage) {
-    become(damage, GONE, null);
+  void markGone(CorruptReplica corrupt) {
+    setState(corrupt, GONE, null);
   }
 
   /// Returns the corrupt replicas that still exist, sorted by origin and path.
-  public List<Damage> all() {
-    var sorted = new TreeMap<String, Damage>();
-    damages.values().stream()
-        .filter(one -> !one.state().equals(GONE))
-        .forEach(one -> sorted.put(one.originId() + "\0" + one.path(), one));
+  public List<CorruptReplica> listPresent() {
+    var sorted = new TreeMap<String, CorruptReplica>();
+    replicas.values().stream()
+        .filter(replica -> !replica.state().equals(GONE))
+        .forEach(replica -> sorted.put(replica.originId() + "\0" + replica.path(), replica));
     return List.copyOf(sorted.values());
   }
 
-  List<Damage> known() {
-    return List.copyOf(damages.values());
+  List<CorruptReplica> listIncludingGone() {
+    return List.copyOf(replicas.values());
   }
 }

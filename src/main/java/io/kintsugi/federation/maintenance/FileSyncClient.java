@@ -4,11 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.origin.OriginFileSyncContract;
-import io.kintsugi.contract.origin.OriginFileSyncContract.FileRefreshed;
-import io.kintsugi.contract.origin.OriginFileSyncContract.RefreshFile;
-import io.kintsugi.contract.origin.OriginFileSyncContract.RefreshLine;
-import io.kintsugi.contract.origin.OriginFileSyncContract.Replaced;
-import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
+import io.kintsugi.contract.origin.OriginFileSyncContract.ExpectedTarget;
+import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncFile;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncProgress;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -31,69 +31,75 @@ public final class FileSyncClient {
   /// @param replaced the replica to overwrite, or null if the path must not exist
   /// @param keepBackup whether to preserve the overwritten content
   /// @param donor the replica to copy, which must still have this fingerprint
-  record Order(
-      Source source,
+  record SyncRequest(
+      Source target,
       String path,
-      @Nullable FileReplica over,
-      boolean keep,
-      FileReplica from,
-      Trust trust) {
-    Order trusting(Trust other) {
-      return new Order(source, path, over, keep, from, other);
+      @Nullable FileReplica replaced,
+      boolean keepBackup,
+      FileReplica donor,
+      IndexTrust trust) {
+    SyncRequest withTrust(IndexTrust other) {
+      return new SyncRequest(target, path, replaced, keepBackup, donor, other);
     }
   }
 
   private final RuntimeEnvironment env;
-  private final PerOriginTaskQueue lanes = new PerOriginTaskQueue();
+  private final PerOriginTaskQueue originQueue = new PerOriginTaskQueue();
 
   public FileSyncClient(RuntimeEnvironment env) {
     this.env = env;
   }
 
-  Future<FileRefreshed> run(Order order, long bytesPerSecond) {
-    return lanes.run(order.source().originId(), () -> begin(order, bytesPerSecond));
+  Future<SyncResult> sync(SyncRequest request, long bytesPerSecond) {
+    return originQueue.run(request.target().originId(), () -> start(request, bytesPerSecond));
   }
 
-  private Future<FileRefreshed> begin(Order order, long bytesPerSecond) {
-    var lines = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
-    Promise<FileRefreshed> done = Promise.promise();
+  private Future<SyncResult> start(SyncRequest request, long bytesPerSecond) {
+    var lines = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
+    Promise<SyncResult> done = Promise.promise();
     RecordParser.newDelimited("\n", lines)
         .exceptionHandler(done::tryFail)
         .endHandler(_ ->
-            done.tryFail(KintsugiException.of(FailureCode.UNAVAILABLE, "File synchronization ended without a result")))
-        .handler(line -> take(line.toString(UTF_8), done));
-    var over = order.over();
+            done.tryFail(
+                KintsugiException.of(
+                    FailureCode.UNAVAILABLE, "File synchronization ended without a result")))
+        .handler(line -> onProgressLine(line.toString(UTF_8), done));
+    var replaced = request.replaced();
     env.bus()
         .request(
-            OriginFileSyncContract.REFRESH_FILE.at(order.source().originId()),
-            new RefreshFile(
-                order.path(),
-                order.from().source().originId(),
-                order.from().path(),
-                order.from().stamp(),
-                order.trust(),
-                new Replaced(
-                    over == null ? null : over.stamp(), order.source().path(), order.keep()),
+            OriginFileSyncContract.SYNC_FILE.at(request.target().originId()),
+            new SyncFile(
+                request.path(),
+                request.donor().source().originId(),
+                request.donor().path(),
+                request.donor().stamp(),
+                request.trust(),
+                new ExpectedTarget(
+                    replaced == null ? null : replaced.stamp(),
+                    request.target().path(),
+                    request.keepBackup()),
                 bytesPerSecond,
-                modified(order),
+                modifiedTime(request),
                 lines.ticket()))
-        .onFailure(cause -> refused(lines, done, KintsugiException.from(cause)));
+        .onFailure(cause -> abort(lines, done, KintsugiException.from(cause)));
     return done.future();
   }
 
-  static @Nullable Instant modified(Order order) {
-    var over = order.over();
-    return over == null ? order.from().stamp().modified() : over.timeBy(order.from());
+  static @Nullable Instant modifiedTime(SyncRequest request) {
+    var replaced = request.replaced();
+    return replaced == null
+        ? request.donor().stamp().modified()
+        : replaced.replacementModifiedTime(request.donor());
   }
 
-  private static void refused(
-      ByteStreamSource lines, Promise<FileRefreshed> done, KintsugiException failure) {
+  private static void abort(
+      ByteStreamSource lines, Promise<SyncResult> done, KintsugiException failure) {
     lines.cancel(failure);
     done.tryFail(failure);
   }
 
-  private static void take(String text, Promise<FileRefreshed> done) {
-    var result = JsonCodec.decode(text, RefreshLine.class).result();
+  private static void onProgressLine(String text, Promise<SyncResult> done) {
+    var result = JsonCodec.decode(text, SyncProgress.class).result();
     if (result != null) {
       done.tryComplete(result);
     }

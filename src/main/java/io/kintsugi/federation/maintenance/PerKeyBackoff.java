@@ -10,58 +10,58 @@ import org.jspecify.annotations.Nullable;
 /// Exponential retry backoff per key. When the table is full, the oldest key is evicted and may be
 /// retried early.
 final class PerKeyBackoff {
-  static final Duration FIRST = Duration.ofMinutes(1);
-  private static final int DOUBLINGS_MAX = 20;
-  private static final int KEPT_MAX = 10_000;
+  static final Duration INITIAL_DELAY = Duration.ofMinutes(1);
+  private static final int MAX_DOUBLINGS = 20;
+  private static final int MAX_ENTRIES = 10_000;
 
-  private record Rest(int tries, long untilNanos, String reason) {}
+  private record State(int doublings, long untilNanos, String reason) {}
 
   private final LongSupplier nanos;
-  private final Duration longest;
-  private final Map<String, Rest> rests = new LinkedHashMap<>();
+  private final Duration maxDelay;
+  private final Map<String, State> states = new LinkedHashMap<>();
 
-  PerKeyBackoff(LongSupplier nanos, Duration longest) {
+  PerKeyBackoff(LongSupplier nanos, Duration maxDelay) {
     this.nanos = nanos;
-    this.longest = longest;
+    this.maxDelay = maxDelay;
   }
 
   /// Starts a delay twice as long as the previous one, up to the maximum.
-  void begin(String id, String reason) {
-    var before = rests.get(id);
-    int tries = before == null ? 0 : Math.min(before.tries() + 1, DOUBLINGS_MAX);
-    long millis = Math.min(FIRST.toMillis() << tries, longest.toMillis());
+  void recordAttempt(String id, String reason) {
+    var previous = states.get(id);
+    int doublings = previous == null ? 0 : Math.min(previous.doublings() + 1, MAX_DOUBLINGS);
+    long millis = Math.min(INITIAL_DELAY.toMillis() << doublings, maxDelay.toMillis());
     long until = nanos.getAsLong() + Duration.ofMillis(millis).toNanos();
-    if (before == null && rests.size() >= KEPT_MAX) {
-      rests.remove(rests.keySet().iterator().next());
+    if (previous == null && states.size() >= MAX_ENTRIES) {
+      states.remove(states.keySet().iterator().next());
     }
-    rests.put(id, new Rest(tries, until, reason));
+    states.put(id, new State(doublings, until, reason));
   }
 
-  Duration left(String id) {
-    var rest = rests.get(id);
-    long left = rest == null ? 0 : rest.untilNanos() - nanos.getAsLong();
-    return Duration.ofNanos(Math.max(0, left));
+  Duration remaining(String id) {
+    var state = states.get(id);
+    long remainingNanos = state == null ? 0 : state.untilNanos() - nanos.getAsLong();
+    return Duration.ofNanos(Math.max(0, remainingNanos));
   }
 
-  boolean isOver(String id) {
-    return left(id).isZero();
+  boolean isExpired(String id) {
+    return remaining(id).isZero();
   }
 
   /// Returns the reason recorded with the last attempt, or null if there is none.
   @Nullable String reason(String id) {
-    var rest = rests.get(id);
-    return rest == null ? null : rest.reason();
+    var state = states.get(id);
+    return state == null ? null : state.reason();
   }
 
-  void end(String id) {
-    rests.remove(id);
+  void reset(String id) {
+    states.remove(id);
   }
 
   void retain(Set<String> ids) {
-    rests.keySet().retainAll(ids);
+    states.keySet().retainAll(ids);
   }
 
   void clear() {
-    rests.clear();
+    states.clear();
   }
 }

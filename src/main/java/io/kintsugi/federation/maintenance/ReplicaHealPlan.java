@@ -1,7 +1,7 @@
 package io.kintsugi.federation.maintenance;
 
 import io.kintsugi.contract.TreeContract.Source;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.Pure;
 import io.kintsugi.federation.lookup.FileReplica;
 import java.util.ArrayList;
@@ -17,18 +17,18 @@ final class ReplicaHealPlan {
   private ReplicaHealPlan() {}
 
   /// The next step for a replica that was reported corrupt.
-  sealed interface Remedy {
+  sealed interface HealAction {
     /// The file no longer exists.
-    record Gone() implements Remedy {}
+    record Gone() implements HealAction {}
 
     /// The replica's origin did not respond.
-    record Silent(String reason) implements Remedy {}
+    record Unreachable(String reason) implements HealAction {}
 
     /// The file changed since it was found corrupt and must be hashed again.
-    record Reread(FileReplica copy) implements Remedy {}
+    record Reverify(FileReplica copy) implements HealAction {}
 
     /// Repair from one of `donors`, most promising first. The list may be empty.
-    record Heal(FileReplica copy, String sha256, List<FileReplica> donors) implements Remedy {
+    record Heal(FileReplica copy, String sha256, List<FileReplica> donors) implements HealAction {
       public Heal {
         donors = List.copyOf(donors);
       }
@@ -40,82 +40,84 @@ final class ReplicaHealPlan {
   ///
   /// @param copies all replicas of the key
   /// @param unreachable failure reasons by origin id
-  static Remedy of(
+  static HealAction planHeal(
       String originId,
       String path,
       List<FileReplica> copies,
-      Map<String, String> silent,
+      Map<String, String> unreachable,
       Comparator<FileReplica> nearestFirst) {
-    var mine =
+    var match =
         copies.stream()
-            .filter(seen -> seen.source().originId().equals(originId) && seen.path().equals(path))
+            .filter(replica ->
+                replica.source().originId().equals(originId) && replica.path().equals(path))
             .findFirst();
-    if (mine.isEmpty()) {
-      var why = silent.get(originId);
-      return why == null ? new Remedy.Gone() : new Remedy.Silent(why);
+    if (match.isEmpty()) {
+      var reason = unreachable.get(originId);
+      return reason == null ? new HealAction.Gone() : new HealAction.Unreachable(reason);
     }
-    var copy = mine.get();
+    var copy = match.get();
     var record = copy.record();
-    if (record == null || !copy.isRotten() || !sameTag(record.stamp(), copy.stamp())) {
-      return new Remedy.Reread(copy);
+    if (record == null || !copy.isCorrupt() || !sameTag(record.fingerprint(), copy.stamp())) {
+      return new HealAction.Reverify(copy);
     }
-    var wanted = record.sha256();
+    var expectedSha256 = record.sha256();
     var donors = new ArrayList<FileReplica>();
     copies.stream()
-        .filter(seen -> !seen.source().originId().equals(copy.source().originId()))
-        .filter(seen -> mayHave(seen, wanted, copy.stamp().sizeBytes()))
+        .filter(replica -> !replica.source().originId().equals(copy.source().originId()))
+        .filter(replica -> mayHaveContent(replica, expectedSha256, copy.stamp().sizeBytes()))
         .sorted(
-            Comparator.<FileReplica>comparingInt(seen -> seen.sha256() == null ? 1 : 0)
+            Comparator.<FileReplica>comparingInt(replica -> replica.sha256() == null ? 1 : 0)
                 .thenComparing(nearestFirst))
         .forEach(donors::add);
-    return new Remedy.Heal(copy, wanted, donors);
+    return new HealAction.Heal(copy, expectedSha256, donors);
   }
 
-  private static boolean sameTag(FileStamp a, FileStamp b) {
+  private static boolean sameTag(Fingerprint a, Fingerprint b) {
     return Objects.equals(a.tag(), b.tag());
   }
 
-  private static boolean mayHave(FileReplica seen, String sha256, long sizeBytes) {
-    var known = seen.sha256();
-    return !seen.isRotten()
-        && seen.stamp().sizeBytes() == sizeBytes
+  private static boolean mayHaveContent(FileReplica replica, String sha256, long sizeBytes) {
+    var known = replica.sha256();
+    return !replica.isCorrupt()
+        && replica.stamp().sizeBytes() == sizeBytes
         && (known == null || known.equals(sha256));
   }
 
   /// The next step to bring one source in line with the primary replica.
-  sealed interface Need {
-    record Nothing() implements Need {}
+  sealed interface SyncAction {
+    record InSync() implements SyncAction {}
 
     /// The sizes match, so the replica must be hashed before it can be compared.
-    record Reading(FileReplica copy) implements Need {}
+    record HashFirst(FileReplica copy) implements SyncAction {}
 
     /// Copy the primary replica to the source.
     ///
     /// @param replaced the replica to overwrite, or null if there is none
     /// @param keepBackup whether to preserve the overwritten content
-    record Bringing(@Nullable FileReplica over, boolean keep) implements Need {}
+    record Transfer(@Nullable FileReplica replaced, boolean keepBackup) implements SyncAction {}
 
     /// The replica is corrupt, which [ReplicaHealer] handles.
-    record Mended() implements Need {}
+    record LeaveToHealer() implements SyncAction {}
   }
 
   /// @param sha256 the hash of the primary replica
-  static Need of(Source source, List<FileReplica> copies, FileReplica lead, String sha256) {
-    var there = copies.stream().filter(seen -> seen.source().equals(source)).findFirst();
-    if (there.isEmpty()) {
-      return new Need.Bringing(null, false);
+  static SyncAction planSync(
+      Source source, List<FileReplica> copies, FileReplica primary, String sha256) {
+    var existing = copies.stream().filter(replica -> replica.source().equals(source)).findFirst();
+    if (existing.isEmpty()) {
+      return new SyncAction.Transfer(null, false);
     }
-    var copy = there.get();
-    if (copy.equals(lead) || sha256.equals(copy.sha256())) {
-      return new Need.Nothing();
+    var copy = existing.get();
+    if (copy.equals(primary) || sha256.equals(copy.sha256())) {
+      return new SyncAction.InSync();
     }
-    if (copy.isRotten()) {
-      return new Need.Mended();
+    if (copy.isCorrupt()) {
+      return new SyncAction.LeaveToHealer();
     }
-    if (copy.sha256() == null && copy.stamp().sizeBytes() == lead.stamp().sizeBytes()) {
-      return new Need.Reading(copy);
+    if (copy.sha256() == null && copy.stamp().sizeBytes() == primary.stamp().sizeBytes()) {
+      return new SyncAction.HashFirst(copy);
     }
     // Always keep a backup: timestamps of different origins cannot prove that a file is obsolete.
-    return new Need.Bringing(copy, true);
+    return new SyncAction.Transfer(copy, true);
   }
 }

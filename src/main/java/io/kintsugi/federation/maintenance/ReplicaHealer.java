@@ -2,17 +2,17 @@ package io.kintsugi.federation.maintenance;
 
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
-import io.kintsugi.contract.TreeMaintenanceContract.CopyMended;
-import io.kintsugi.contract.TreeMaintenanceContract.Damage;
+import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
-import io.kintsugi.contract.origin.OriginFileSyncContract.FileRefreshed;
-import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileReplica;
-import io.kintsugi.federation.maintenance.ReplicaHealPlan.Remedy;
+import io.kintsugi.federation.maintenance.ReplicaHealPlan.HealAction;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -33,189 +33,206 @@ import org.slf4j.LoggerFactory;
 /// it. If the tree's policy disables healing, corruption is only reported.
 public final class ReplicaHealer {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaHealer.class);
-  private static final Duration LOOK_EVERY = Duration.ofMinutes(1);
-  private static final Duration REST_MAX = Duration.ofHours(1);
+  private static final Duration POLL_INTERVAL = Duration.ofMinutes(1);
+  private static final Duration MAX_BACKOFF = Duration.ofHours(1);
 
   /// Limit per origin. The next poll picks up any overflow.
-  private static final int WAITING_MAX = 1_000;
+  private static final int MAX_QUEUED = 1_000;
 
-  private static final Duration SOON = Duration.ofMillis(1);
+  private static final Duration YIELD_DELAY = Duration.ofMillis(1);
 
-  private final TreeMaintenanceContext trees;
-  private final CorruptReplicaRegistry rots;
+  private final TreeMaintenanceContext context;
+  private final CorruptReplicaRegistry corruptReplicas;
   private final RuntimeEnvironment env;
-  private final Map<String, Queue<Damage>> waiting = new HashMap<>();
+  private final Map<String, Queue<CorruptReplica>> queues = new HashMap<>();
   private final Set<String> queued = new HashSet<>();
-  private final Set<String> busy = new HashSet<>();
+  private final Set<String> busyOrigins = new HashSet<>();
 
-  private final PerKeyBackoff rests;
+  private final PerKeyBackoff backoff;
 
-  public ReplicaHealer(TreeMaintenanceContext trees, CorruptReplicaRegistry rots) {
-    this.trees = trees;
-    this.rots = rots;
-    env = trees.env();
-    rests = new PerKeyBackoff(env::nanos, REST_MAX);
+  public ReplicaHealer(TreeMaintenanceContext context, CorruptReplicaRegistry corruptReplicas) {
+    this.context = context;
+    this.corruptReplicas = corruptReplicas;
+    env = context.env();
+    backoff = new PerKeyBackoff(env::nanos, MAX_BACKOFF);
   }
 
   public void start() {
-    rots.whenFound(this::want);
-    look();
-    env.every(LOOK_EVERY, this::look);
+    corruptReplicas.onCorruptionFound(this::enqueue);
+    poll();
+    env.every(POLL_INTERVAL, this::poll);
   }
 
-  private void look() {
-    rots.load()
-        .onFailure(cause -> LOG.debug("Failed to load corrupt replicas: error={}", KintsugiException.from(cause).text()))
+  private void poll() {
+    corruptReplicas
+        .load()
+        .onFailure(cause ->
+            LOG.debug(
+                "Failed to load corrupt replicas: error={}", KintsugiException.from(cause).text()))
         .onComplete(_ -> {
-          var known = rots.known();
-          rests.retain(known.stream().map(ReplicaHealer::id).collect(Collectors.toSet()));
-          known.stream().filter(damage -> rests.isOver(id(damage))).forEach(this::want);
+          var known = corruptReplicas.listIncludingGone();
+          backoff.retain(known.stream().map(ReplicaHealer::id).collect(Collectors.toSet()));
+          known.stream().filter(corrupt -> backoff.isExpired(id(corrupt))).forEach(this::enqueue);
         });
   }
 
-  public void hasten() {
-    rests.clear();
-    look();
+  public void retryNow() {
+    backoff.clear();
+    poll();
   }
 
-  private static String id(Damage damage) {
-    return damage.originId() + "\0" + damage.path();
+  private static String id(CorruptReplica corrupt) {
+    return corrupt.originId() + "\0" + corrupt.path();
   }
 
-  private void want(Damage damage) {
-    var queue = waiting.computeIfAbsent(damage.originId(), _ -> new ArrayDeque<>());
-    if (queue.size() < WAITING_MAX && queued.add(id(damage))) {
-      queue.add(damage);
-      next(damage.originId());
+  private void enqueue(CorruptReplica corrupt) {
+    var queue = queues.computeIfAbsent(corrupt.originId(), _ -> new ArrayDeque<>());
+    if (queue.size() < MAX_QUEUED && queued.add(id(corrupt))) {
+      queue.add(corrupt);
+      healNext(corrupt.originId());
     }
   }
 
   public boolean isBusy() {
-    return !busy.isEmpty();
+    return !busyOrigins.isEmpty();
   }
 
-  private void next(String originId) {
-    var queue = waiting.get(originId);
-    if (queue == null || busy.contains(originId)) {
+  private void healNext(String originId) {
+    var queue = queues.get(originId);
+    if (queue == null || busyOrigins.contains(originId)) {
       return;
     }
-    var damage = queue.poll();
-    if (damage == null) {
-      waiting.remove(originId);
+    var corrupt = queue.poll();
+    if (corrupt == null) {
+      queues.remove(originId);
       return;
     }
-    busy.add(originId);
+    busyOrigins.add(originId);
     Future.<Void>succeededFuture()
-        .compose(_ -> treat(damage))
+        .compose(_ -> process(corrupt))
         .recover(cause -> {
-          rots.become(damage, Damage.FAILED, KintsugiException.from(cause).text());
+          corruptReplicas.setState(
+              corrupt, CorruptReplica.FAILED, KintsugiException.from(cause).text());
           LOG.warn(
               "Failed to heal replica: origin={} path={} error={}",
-              damage.originId(),
-              damage.path(),
+              corrupt.originId(),
+              corrupt.path(),
               KintsugiException.from(cause).text());
           return Future.succeededFuture();
         })
         .onComplete(_ -> {
-          queued.remove(id(damage));
-          rests.begin(id(damage), damage.state());
+          queued.remove(id(corrupt));
+          backoff.recordAttempt(id(corrupt), corrupt.state());
           // Continue from a timer, because synchronous completions could overflow the stack.
           env.after(
-              SOON,
+              YIELD_DELAY,
               () -> {
-                busy.remove(originId);
-                next(originId);
+                busyOrigins.remove(originId);
+                healNext(originId);
               });
         });
   }
 
-  private Future<Void> treat(Damage damage) {
-    var places = trees.of(damage.originId(), damage.path());
-    if (places.isEmpty()) {
+  private Future<Void> process(CorruptReplica corrupt) {
+    var locations = context.treeKeysOf(corrupt.originId(), corrupt.path());
+    if (locations.isEmpty()) {
       // No tree contains the file now, but a future one may.
-      rots.forget(damage);
+      corruptReplicas.markGone(corrupt);
       return Future.succeededFuture();
     }
-    var place = places.getFirst();
-    return trees
-        .finder()
-        .copies(place.tree(), place.key())
+    var location = locations.getFirst();
+    return context
+        .locator()
+        .findReplicas(location.tree(), location.key())
         .compose(found -> {
-          if (found.deed() != null) {
+          if (found.intent() != null) {
             // Replaying the pending write intent takes precedence over healing.
-            return become(damage, Damage.WAITING, "A write or delete of this key is pending");
+            return setState(
+                corrupt, CorruptReplica.WAITING, "A write or delete of this key is pending");
           }
-          var remedy =
-              ReplicaHealPlan.of(
-                  damage.originId(),
-                  damage.path(),
-                  found.seen(),
-                  found.silent(),
-                  trees.origins().nearestFirst());
-          return switch (remedy) {
-            case Remedy.Gone() -> {
-              rots.forget(damage);
+          var action =
+              ReplicaHealPlan.planHeal(
+                  corrupt.originId(),
+                  corrupt.path(),
+                  found.replicas(),
+                  found.unreachable(),
+                  context.origins().readPreference());
+          return switch (action) {
+            case HealAction.Gone() -> {
+              corruptReplicas.markGone(corrupt);
               yield Future.succeededFuture();
             }
-            case Remedy.Silent(var why) -> become(damage, Damage.WAITING, why);
-            case Remedy.Reread(var copy) -> reread(place.tree(), copy);
-            case Remedy.Heal heal -> heal(damage, place, heal, found.silent());
+            case HealAction.Unreachable(var reason) ->
+                setState(corrupt, CorruptReplica.WAITING, reason);
+            case HealAction.Reverify(var copy) -> reverify(location.tree(), copy);
+            case HealAction.Heal heal -> heal(corrupt, location, heal, found.unreachable());
           };
         });
   }
 
-  private Future<Void> become(Damage damage, String state, String reason) {
-    rots.become(damage, state, reason);
+  private Future<Void> setState(CorruptReplica corrupt, String state, String reason) {
+    corruptReplicas.setState(corrupt, state, reason);
     return Future.succeededFuture();
   }
 
   /// Hashes the replica again. The verifier reports it again if it is still corrupt.
-  private Future<Void> reread(Tree tree, FileReplica copy) {
-    return trees.proving().proveNow(copy, tree.cared().bytesPerSecond()).mapEmpty();
+  private Future<Void> reverify(Tree tree, FileReplica copy) {
+    return context
+        .replicaVerifier()
+        .verifyNow(copy, tree.effectiveMaintenance().bytesPerSecond())
+        .mapEmpty();
   }
 
   private Future<Void> heal(
-      Damage damage,
-      TreeMaintenanceContext.Place place,
-      Remedy.Heal heal,
-      Map<String, String> silent) {
+      CorruptReplica corrupt,
+      TreeMaintenanceContext.TreeKey location,
+      HealAction.Heal heal,
+      Map<String, String> unreachable) {
     if (heal.donors().isEmpty()) {
-      return silent.isEmpty()
-          ? become(damage, Damage.UNMENDABLE, "No other replica has the expected content")
-          : become(damage, Damage.WAITING, "No reachable replica has the expected content; unreachable origins: " + silent);
+      return unreachable.isEmpty()
+          ? setState(
+              corrupt, CorruptReplica.UNRECOVERABLE, "No other replica has the expected content")
+          : setState(
+              corrupt,
+              CorruptReplica.WAITING,
+              "No reachable replica has the expected content; unreachable origins: " + unreachable);
     }
-    if (!place.tree().cared().mends()) {
-      return become(
-          damage,
-          Damage.FOUND,
-          "Healing is disabled for " + place.tree().name() + " (mirror is off); the replica on " + heal.donors().getFirst().source().originId() + " may be intact");
+    if (!location.tree().effectiveMaintenance().healsCorruption()) {
+      return setState(
+          corrupt,
+          CorruptReplica.FOUND,
+          "Healing is disabled for "
+              + location.tree().name()
+              + " (mirror is off); the replica on "
+              + heal.donors().getFirst().source().originId()
+              + " may be intact");
     }
-    rots.become(damage, Damage.MENDING, "Confirming the corruption");
-    long rate = place.tree().cared().bytesPerSecond();
+    corruptReplicas.setState(corrupt, CorruptReplica.HEALING, "Confirming the corruption");
+    long bytesPerSecond = location.tree().effectiveMaintenance().bytesPerSecond();
     // Confirm the corruption with a second read before overwriting anything.
-    return trees
-        .proving()
-        .proveNow(heal.copy(), rate)
-        .compose(again ->
-            again.rotSha256() == null
+    return context
+        .replicaVerifier()
+        .verifyNow(heal.copy(), bytesPerSecond)
+        .compose(record ->
+            record.corruptSha256() == null
                 ? Future.succeededFuture()
-                : donor(heal.donors(), heal.sha256(), rate)
-                    .compose(donor -> bring(damage, place, heal, donor)));
+                : findIntactDonor(heal.donors(), heal.sha256(), bytesPerSecond)
+                    .compose(donor -> copyFromDonor(corrupt, location, heal, donor)));
   }
 
   /// Hashes the donors in order and returns the first with the expected content.
-  private Future<FileReplica> donor(List<FileReplica> donors, String sha256, long rate) {
+  private Future<FileReplica> findIntactDonor(
+      List<FileReplica> donors, String sha256, long bytesPerSecond) {
     if (donors.isEmpty()) {
       return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.CORRUPT, "No other replica has the expected content"));
+          KintsugiException.of(FailureCode.CORRUPT, "No other replica has the expected content"));
     }
     var donor = donors.getFirst();
-    var rest = donors.subList(1, donors.size());
-    return trees
-        .proving()
-        .proveNow(donor, rate)
-        .map(record -> record.rotSha256() == null && record.sha256().equals(sha256))
+    var remaining = donors.subList(1, donors.size());
+    return context
+        .replicaVerifier()
+        .verifyNow(donor, bytesPerSecond)
+        .map(record -> record.corruptSha256() == null && record.sha256().equals(sha256))
         .recover(cause -> {
           LOG.info(
               "Failed to read donor replica: origin={} path={} error={}",
@@ -224,42 +241,51 @@ public final class ReplicaHealer {
               KintsugiException.from(cause).text());
           return Future.succeededFuture(false);
         })
-        .compose(right -> right ? Future.succeededFuture(donor) : donor(rest, sha256, rate));
+        .compose(intact ->
+            intact
+                ? Future.succeededFuture(donor)
+                : findIntactDonor(remaining, sha256, bytesPerSecond));
   }
 
-  private Future<Void> bring(
-      Damage damage, TreeMaintenanceContext.Place place, Remedy.Heal heal, FileReplica donor) {
+  private Future<Void> copyFromDonor(
+      CorruptReplica corrupt,
+      TreeMaintenanceContext.TreeKey location,
+      HealAction.Heal heal,
+      FileReplica donor) {
     var copy = heal.copy();
-    long rate = place.tree().cared().bytesPerSecond();
-    rots.become(damage, Damage.MENDING, "Copying from " + donor.source().originId());
-    var order =
-        new FileSyncClient.Order(copy.source(), copy.path(), copy, true, donor, Trust.SOURCE_ONLY);
-    return trees
-        .refresh()
-        .run(order, rate)
-        .compose(told ->
-            confirm(copy, heal.sha256(), told.stamp(), rate)
-                .map(record -> mended(place, copy, donor, told)));
+    long bytesPerSecond = location.tree().effectiveMaintenance().bytesPerSecond();
+    corruptReplicas.setState(
+        corrupt, CorruptReplica.HEALING, "Copying from " + donor.source().originId());
+    var request =
+        new FileSyncClient.SyncRequest(
+            copy.source(), copy.path(), copy, true, donor, IndexTrust.SOURCE_ONLY);
+    return context
+        .syncClient()
+        .sync(request, bytesPerSecond)
+        .compose(result ->
+            verifyHealed(copy, heal.sha256(), result.fingerprint(), bytesPerSecond)
+                .map(record -> reportHealed(location, copy, donor, result)));
   }
 
   /// Reads back the healed file. The expected hash is recorded first, so that a bad copy is marked
   /// corrupt under its new fingerprint too.
   ///
   /// @param published the fingerprint of the published file, or null if unknown
-  private Future<FileRecord> confirm(
-      FileReplica copy, String sha256, @Nullable FileStamp published, long rate) {
+  private Future<FileRecord> verifyHealed(
+      FileReplica copy, String sha256, @Nullable Fingerprint published, long bytesPerSecond) {
     var id = copy.source().originId();
-    var proving = trees.proving();
-    var standing =
+    var replicaVerifier = context.replicaVerifier();
+    var currentStamp =
         published == null
-            ? proving.look(id, copy.path())
-            : proving.expect(id, copy.path(), published, sha256).map(published);
-    return standing
+            ? replicaVerifier.stat(id, copy.path())
+            : replicaVerifier.recordExpectedHash(id, copy.path(), published, sha256).map(published);
+    return currentStamp
         .compose(stamp ->
-            proving.proveNow(
-                new FileReplica(copy.source(), copy.order(), copy.path(), stamp, null), rate))
+            replicaVerifier.verifyNow(
+                new FileReplica(copy.source(), copy.sourceIndex(), copy.path(), stamp, null),
+                bytesPerSecond))
         .map(record -> {
-          if (record.rotSha256() != null || !record.sha256().equals(sha256)) {
+          if (record.corruptSha256() != null || !record.sha256().equals(sha256)) {
             throw KintsugiException.of(
                 FailureCode.CORRUPT, "The healed replica does not match the expected hash");
           }
@@ -267,31 +293,34 @@ public final class ReplicaHealer {
         });
   }
 
-  private Void mended(
-      TreeMaintenanceContext.Place place, FileReplica copy, FileReplica donor, FileRefreshed told) {
+  private Void reportHealed(
+      TreeMaintenanceContext.TreeKey location,
+      FileReplica copy,
+      FileReplica donor,
+      SyncResult result) {
     LOG.info(
         "Replica healed: tree={} key={} origin={} path={} from={} movedBytes={} backup={}",
-        place.tree().name(),
-        place.key(),
+        location.tree().name(),
+        location.key(),
         copy.source().originId(),
         copy.path(),
         donor.source().originId(),
-        told.movedBytes(),
-        told.keptAs());
+        result.transferredBytes(),
+        result.quarantinePath());
     env.bus()
         .publish(
-            TreeMaintenanceContract.COPY_MENDED,
-            new CopyMended(
-                place.tree().name(),
-                place.key(),
+            TreeMaintenanceContract.REPLICA_REPAIRED,
+            new ReplicaRepaired(
+                location.tree().name(),
+                location.key(),
                 copy.source().originId(),
                 copy.path(),
-                CopyMended.MENDED,
+                ReplicaRepaired.HEALED,
                 donor.source().originId(),
-                told.sizeBytes(),
-                told.sentBytes(),
-                told.movedBytes(),
-                told.keptAs()));
+                result.sizeBytes(),
+                result.sentBytes(),
+                result.transferredBytes(),
+                result.quarantinePath()));
     return null;
   }
 }

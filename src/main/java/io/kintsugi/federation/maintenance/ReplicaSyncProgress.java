@@ -1,7 +1,7 @@
 package io.kintsugi.federation.maintenance;
 
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.TreeMaintenanceContract.Mirroring;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
 import java.time.Duration;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
@@ -12,44 +12,44 @@ final class ReplicaSyncProgress {
   final Instant started;
   @Nullable Instant ended;
   long keys;
-  long brought;
+  long synced;
   long sizeBytes;
   long sentBytes;
   long movedBytes;
-  long left;
+  long failed;
   @Nullable String reason;
 
-  boolean broken;
+  boolean aborted;
 
-  boolean again;
+  boolean rerunRequested;
 
   /// The shortest backoff among the failed keys, or null if none failed.
-  private @Nullable Duration rest;
+  private @Nullable Duration retryDelay;
 
   ReplicaSyncProgress(Tree tree, Instant started) {
     this.tree = tree;
     this.started = started;
   }
 
-  Mirroring told() {
-    return new Mirroring(
-        started, ended, keys, brought, sizeBytes, sentBytes, movedBytes, left, reason);
+  MirrorProgress snapshot() {
+    return new MirrorProgress(
+        started, ended, keys, synced, sizeBytes, sentBytes, movedBytes, failed, reason);
   }
 
-  void failed(String why) {
-    left++;
-    reason = why;
+  void recordFailure(String error) {
+    failed++;
+    reason = error;
   }
 
-  void rests(Duration until) {
-    rest = rest == null || until.compareTo(rest) < 0 ? until : rest;
+  void retryAfter(Duration delay) {
+    retryDelay = retryDelay == null || delay.compareTo(retryDelay) < 0 ? delay : retryDelay;
   }
 
-  boolean isDue(Tree now, Instant at) {
+  boolean isDue(Tree currentTree, Instant now) {
     var end = ended;
     return end != null
-        && (again
-            || !now.equals(tree)
-            || !VerificationSchedule.nextPass(end, broken, rest).isAfter(at));
+        && (rerunRequested
+            || !currentTree.equals(tree)
+            || !VerificationSchedule.nextMirrorPass(end, aborted, retryDelay).isAfter(now));
   }
 }

@@ -6,12 +6,12 @@ import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
-import io.kintsugi.contract.TreeMaintenanceContract.Care;
-import io.kintsugi.contract.TreeMaintenanceContract.CopyMended;
-import io.kintsugi.contract.TreeMaintenanceContract.Mirroring;
-import io.kintsugi.contract.origin.OriginFileSyncContract.FileRefreshed;
-import io.kintsugi.contract.origin.OriginFileSyncContract.Outcome;
-import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
+import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -20,7 +20,7 @@ import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.lookup.TreeLister;
-import io.kintsugi.federation.maintenance.ReplicaHealPlan.Need;
+import io.kintsugi.federation.maintenance.ReplicaHealPlan.SyncAction;
 import io.kintsugi.federation.registry.TreePathMapper;
 import io.kintsugi.federation.write.PerKeyTaskQueue;
 import io.vertx.core.Future;
@@ -40,190 +40,192 @@ import org.slf4j.LoggerFactory;
 /// A pass aborts if an origin is unreachable, because missing files cannot be identified then.
 public final class ReplicaSynchronizer {
   private static final Logger LOG = LoggerFactory.getLogger(ReplicaSynchronizer.class);
-  private static final Duration REST_MAX = Duration.ofDays(1);
-  private static final int PAGE = 200;
+  private static final Duration MAX_BACKOFF = Duration.ofDays(1);
+  private static final int PAGE_SIZE = 200;
 
-  private final TreeMaintenanceContext trees;
-  private final FileMetadataLoader records;
+  private final TreeMaintenanceContext context;
+  private final FileMetadataLoader metadataLoader;
   private final BackgroundFileHasher hasher;
-  private final PerKeyTaskQueue turns;
+  private final PerKeyTaskQueue keyQueue;
   private final RuntimeEnvironment env;
   private final Map<String, ReplicaSyncProgress> passes = new HashMap<>();
 
-  private final PerKeyBackoff rests;
+  private final PerKeyBackoff backoff;
 
   public ReplicaSynchronizer(
-      TreeMaintenanceContext trees,
-      FileMetadataLoader records,
+      TreeMaintenanceContext context,
+      FileMetadataLoader metadataLoader,
       BackgroundFileHasher hasher,
-      PerKeyTaskQueue turns) {
-    this.turns = turns;
-    this.trees = trees;
-    this.records = records;
+      PerKeyTaskQueue keyQueue) {
+    this.keyQueue = keyQueue;
+    this.context = context;
+    this.metadataLoader = metadataLoader;
     this.hasher = hasher;
-    env = trees.env();
-    rests = new PerKeyBackoff(env::nanos, REST_MAX);
+    env = context.env();
+    backoff = new PerKeyBackoff(env::nanos, MAX_BACKOFF);
   }
 
   public void start(long tickMillis) {
-    env.every(Duration.ofMillis(tickMillis), this::consider);
+    env.every(Duration.ofMillis(tickMillis), this::startDuePasses);
   }
 
-  private static boolean isWanted(Tree tree) {
-    return tree.cared().mirror().equals(Care.EQUAL);
+  private static boolean isMirrored(Tree tree) {
+    return tree.effectiveMaintenance().mirror().equals(MaintenancePolicy.EQUAL);
   }
 
-  private void consider() {
+  private void startDuePasses() {
     var now = env.clock().instant();
-    for (var tree : trees.forest().known()) {
+    for (var tree : context.registry().cachedTrees()) {
       var pass = passes.get(tree.name());
-      if (isWanted(tree) && (pass == null || pass.isDue(tree, now))) {
-        begin(tree);
+      if (isMirrored(tree) && (pass == null || pass.isDue(tree, now))) {
+        startPass(tree);
       }
     }
     passes
         .keySet()
-        .removeIf(
-            name -> trees.forest().known().stream().noneMatch(tree -> tree.name().equals(name)));
+        .removeIf(name ->
+            context.registry().cachedTrees().stream().noneMatch(tree -> tree.name().equals(name)));
   }
 
   /// Clears the backoff and starts a pass, or schedules one to follow the running pass.
-  public void hasten(Tree tree) {
-    if (!isWanted(tree)) {
+  public void syncNow(Tree tree) {
+    if (!isMirrored(tree)) {
       return;
     }
-    rests.clear();
+    backoff.clear();
     var pass = passes.get(tree.name());
     if (pass != null && pass.ended == null) {
-      pass.again = true;
+      pass.rerunRequested = true;
     } else {
-      begin(tree);
+      startPass(tree);
     }
   }
 
-  public @Nullable Mirroring told(Tree tree) {
+  public @Nullable MirrorProgress progress(Tree tree) {
     var pass = passes.get(tree.name());
-    return pass == null || !isWanted(tree) ? null : pass.told();
+    return pass == null || !isMirrored(tree) ? null : pass.snapshot();
   }
 
   public boolean isBusy() {
     return passes.values().stream().anyMatch(pass -> pass.ended == null);
   }
 
-  private void begin(Tree tree) {
+  private void startPass(Tree tree) {
     var pass = new ReplicaSyncProgress(tree, env.clock().instant());
-    var before = passes.put(tree.name(), pass);
-    if (before == null || !before.tree.equals(tree)) {
-      rests.clear();
+    var previous = passes.put(tree.name(), pass);
+    if (previous == null || !previous.tree.equals(tree)) {
+      backoff.clear();
     }
-    Promise<Void> over = Promise.promise();
-    pages(pass, null, over);
-    over.future()
+    Promise<Void> done = Promise.promise();
+    syncPages(pass, null, done);
+    done.future()
         .onFailure(cause -> {
-          pass.broken = true;
+          pass.aborted = true;
           pass.reason = KintsugiException.from(cause).text();
         })
         .onComplete(_ -> {
           pass.ended = env.clock().instant();
-          if (pass.brought > 0 || pass.left > 0 || pass.reason != null) {
+          if (pass.synced > 0 || pass.failed > 0 || pass.reason != null) {
             LOG.info(
-                "Mirror pass finished: tree={} keys={} synced={} sizeBytes={} sentBytes={} failed={} error={}",
+                "Mirror pass finished: tree={} keys={} synced={} sizeBytes={} sentBytes={}"
+                    + " failed={} error={}",
                 tree.name(),
                 pass.keys,
-                pass.brought,
+                pass.synced,
                 pass.sizeBytes,
                 pass.sentBytes,
-                pass.left,
+                pass.failed,
                 pass.reason);
           }
         });
   }
 
-  private void pages(ReplicaSyncProgress pass, @Nullable String after, Promise<Void> over) {
-    page(pass, after)
+  private void syncPages(ReplicaSyncProgress pass, @Nullable String after, Promise<Void> done) {
+    syncPage(pass, after)
         .onSuccess(next -> {
           if (next.after() == null) {
-            over.complete();
+            done.complete();
           } else {
-            pages(pass, next.after(), over);
+            syncPages(pass, next.after(), done);
           }
         })
-        .onFailure(over::fail);
+        .onFailure(done::fail);
   }
 
-  private record Next(@Nullable String after) {}
+  private record PageMarker(@Nullable String after) {}
 
-  private Future<Next> page(ReplicaSyncProgress pass, @Nullable String after) {
-    if (trees.forest().known().stream().noneMatch(pass.tree::equals)) {
+  private Future<PageMarker> syncPage(ReplicaSyncProgress pass, @Nullable String after) {
+    if (context.registry().cachedTrees().stream().noneMatch(pass.tree::equals)) {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
     }
-    var request = new ListEntries(pass.tree.name(), "", null, after, PAGE);
-    var listing =
-        new TreeLister(env, trees.origins(), trees.finder(), records, hasher, pass.tree, request);
-    return listing
-        .page()
+    var request = new ListEntries(pass.tree.name(), "", null, after, PAGE_SIZE);
+    var lister =
+        new TreeLister(
+            env, context.origins(), context.locator(), metadataLoader, hasher, pass.tree, request);
+    return lister
+        .listPage()
         .compose(page -> {
           if (!page.complete()) {
-            var silent = page.silent().getFirst();
-            var why = silent.originId() + ": " + silent.reason();
-            if (listing.isSourceSilent()) {
-              return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, why));
+            var unreachable = page.unreachable().getFirst();
+            var reason = unreachable.originId() + ": " + unreachable.reason();
+            if (lister.hasFailedSource()) {
+              return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, reason));
             }
-            pass.reason = why;
+            pass.reason = reason;
             // Unreadable directories are safe to pass: each key is looked up again before it is
             // copied.
           }
-          return entries(pass, page.entries().iterator()).map(new Next(page.next()));
+          return syncEntries(pass, page.entries().iterator()).map(new PageMarker(page.next()));
         });
   }
 
-  private Future<Void> entries(ReplicaSyncProgress pass, Iterator<Entry> entries) {
+  private Future<Void> syncEntries(ReplicaSyncProgress pass, Iterator<Entry> entries) {
     while (entries.hasNext()) {
-      if (trees.forest().known().stream().noneMatch(pass.tree::equals)) {
+      if (context.registry().cachedTrees().stream().noneMatch(pass.tree::equals)) {
         return Future.failedFuture(
             KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
       }
       var entry = entries.next();
       var id = pass.tree.name() + "/" + entry.key();
       pass.keys++;
-      if (isEqual(pass.tree, entry)) {
-        rests.end(id);
+      if (isInSync(pass.tree, entry)) {
+        backoff.reset(id);
         continue;
       }
-      var rested = rests.reason(id);
-      if (rested != null && !rests.isOver(id)) {
-        pass.failed(rested);
-        pass.rests(rests.left(id));
+      var lastError = backoff.reason(id);
+      if (lastError != null && !backoff.isExpired(id)) {
+        pass.recordFailure(lastError);
+        pass.retryAfter(backoff.remaining(id));
         continue;
       }
-      return attempt(pass, entry.key(), id).compose(_ -> entries(pass, entries));
+      return syncKeyWithBackoff(pass, entry.key(), id).compose(_ -> syncEntries(pass, entries));
     }
     return Future.succeededFuture();
   }
 
   /// A key that fails is retried with backoff and does not stop the pass.
-  private Future<Void> attempt(ReplicaSyncProgress pass, String key, String id) {
-    long before = pass.left;
+  private Future<Void> syncKeyWithBackoff(ReplicaSyncProgress pass, String key, String id) {
+    long failedBefore = pass.failed;
     // Serialize with client changes, so that a concurrently deleted file is not resurrected.
-    return turns
-        .alone(pass.tree.name(), key, () -> key(pass, key))
+    return keyQueue
+        .run(pass.tree.name(), key, () -> syncKey(pass, key))
         .recover(cause -> {
-          pass.failed(key + ": " + KintsugiException.from(cause).text());
+          pass.recordFailure(key + ": " + KintsugiException.from(cause).text());
           return Future.succeededFuture();
         })
         .onSuccess(_ -> {
-          var why = pass.reason;
-          if (pass.left == before || why == null) {
-            rests.end(id);
+          var reason = pass.reason;
+          if (pass.failed == failedBefore || reason == null) {
+            backoff.reset(id);
           } else {
-            rests.begin(id, why);
-            pass.rests(rests.left(id));
+            backoff.recordAttempt(id, reason);
+            pass.retryAfter(backoff.remaining(id));
           }
         });
   }
 
-  private static boolean isEqual(Tree tree, Entry entry) {
+  private static boolean isInSync(Tree tree, Entry entry) {
     return entry.copies().size() == tree.sources().size()
         && entry.copies().stream()
             .allMatch(copy ->
@@ -231,50 +233,51 @@ public final class ReplicaSynchronizer {
                     || (copy.relation().equals(Copy.CHOSEN) && copy.sha256() != null));
   }
 
-  private Future<Void> key(ReplicaSyncProgress pass, String key) {
-    return trees
-        .finder()
-        .copies(pass.tree, key)
+  private Future<Void> syncKey(ReplicaSyncProgress pass, String key) {
+    return context
+        .locator()
+        .findReplicas(pass.tree, key)
         .compose(found -> {
-          if (!found.silent().isEmpty()) {
+          if (!found.unreachable().isEmpty()) {
             return Future.failedFuture(
-                FileLocator.unknown(pass.tree, "Not all origins are reachable", found.silent()));
+                FileLocator.originsUnavailable(
+                    pass.tree, "Not all origins are reachable", found.unreachable()));
           }
-          if (found.deed() != null) {
+          if (found.intent() != null) {
             // The write intent replayer propagates this change.
             return Future.succeededFuture();
           }
-          var versions = FileContentVersion.of(found.seen(), pass.tree.conflicts());
-          if (versions.isEmpty() || versions.getFirst().lead().isRotten()) {
+          var versions = FileContentVersion.of(found.replicas(), pass.tree.conflicts());
+          if (versions.isEmpty() || versions.getFirst().primary().isCorrupt()) {
             return Future.succeededFuture();
           }
-          var lead = versions.getFirst().lead();
-          return sha256(pass, lead)
+          var primary = versions.getFirst().primary();
+          return resolveSha256(pass, primary)
               .compose(sha256 ->
-                  sources(
-                      new Making(pass, key, lead, sha256, found.seen()),
+                  syncSources(
+                      new KeySync(pass, key, primary, sha256, found.replicas()),
                       pass.tree.sources().iterator()));
         });
   }
 
   /// A key being synchronized, and the content that all its replicas should have.
-  private record Making(
+  private record KeySync(
       ReplicaSyncProgress pass,
       String key,
-      FileReplica lead,
+      FileReplica primary,
       String sha256,
       List<FileReplica> copies) {}
 
   /// Returns the replica's hash, reading the file if necessary. Fails if it is corrupt.
-  private Future<String> sha256(ReplicaSyncProgress pass, FileReplica copy) {
+  private Future<String> resolveSha256(ReplicaSyncProgress pass, FileReplica copy) {
     var known = copy.sha256();
     return known != null
         ? Future.succeededFuture(known)
-        : trees
-            .proving()
-            .proveNow(copy, pass.tree.cared().bytesPerSecond())
+        : context
+            .replicaVerifier()
+            .verifyNow(copy, pass.tree.effectiveMaintenance().bytesPerSecond())
             .map(record -> {
-              if (record.rotSha256() != null) {
+              if (record.corruptSha256() != null) {
                 throw KintsugiException.of(
                     FailureCode.CORRUPT, "Replica is corrupt on " + copy.source().originId());
               }
@@ -282,64 +285,66 @@ public final class ReplicaSynchronizer {
             });
   }
 
-  private Future<Void> sources(Making making, Iterator<Source> sources) {
+  private Future<Void> syncSources(KeySync sync, Iterator<Source> sources) {
     if (!sources.hasNext()) {
       return Future.succeededFuture();
     }
     var source = sources.next();
-    return source(
-            making,
+    return syncSource(
+            sync,
             source,
-            ReplicaHealPlan.of(source, making.copies(), making.lead(), making.sha256()))
+            ReplicaHealPlan.planSync(source, sync.copies(), sync.primary(), sync.sha256()))
         .recover(cause -> {
-          making
-              .pass()
-              .failed(
+          sync.pass()
+              .recordFailure(
                   "%s on %s: %s"
                       .formatted(
-                          making.key(), source.originId(), KintsugiException.from(cause).text()));
+                          sync.key(), source.originId(), KintsugiException.from(cause).text()));
           return Future.succeededFuture();
         })
-        .compose(_ -> sources(making, sources));
+        .compose(_ -> syncSources(sync, sources));
   }
 
-  private Future<Void> source(Making making, Source source, Need need) {
-    return switch (need) {
-      case Need.Nothing(), Need.Mended() -> Future.succeededFuture();
-      case Need.Reading(var copy) ->
-          sha256(making.pass(), copy)
+  private Future<Void> syncSource(KeySync sync, Source source, SyncAction action) {
+    return switch (action) {
+      case SyncAction.InSync(), SyncAction.LeaveToHealer() -> Future.succeededFuture();
+      case SyncAction.HashFirst(var copy) ->
+          resolveSha256(sync.pass(), copy)
               .compose(sha256 ->
-                  sha256.equals(making.sha256())
+                  sha256.equals(sync.sha256())
                       ? Future.succeededFuture()
-                      : bring(making, source, copy, true));
-      case Need.Bringing(var over, var keep) -> bring(making, source, over, keep);
+                      : transfer(sync, source, copy, true));
+      case SyncAction.Transfer(var replaced, var keepBackup) ->
+          transfer(sync, source, replaced, keepBackup);
     };
   }
 
-  private Future<Void> bring(
-      Making making, Source source, @Nullable FileReplica over, boolean keep) {
-    var path = TreePathMapper.of(source, making.key());
-    var order = new FileSyncClient.Order(source, path, over, keep, making.lead(), Trust.RECIPES);
-    long rate = making.pass().tree.cared().bytesPerSecond();
-    return proven(making, rate)
-        .compose(_ -> trees.refresh().run(order, rate))
-        .compose(told ->
-            told.outcome() == Outcome.SAME
+  private Future<Void> transfer(
+      KeySync sync, Source source, @Nullable FileReplica replaced, boolean keepBackup) {
+    var path = TreePathMapper.toPath(source, sync.key());
+    var request =
+        new FileSyncClient.SyncRequest(
+            source, path, replaced, keepBackup, sync.primary(), IndexTrust.BOTH);
+    long bytesPerSecond = sync.pass().tree.effectiveMaintenance().bytesPerSecond();
+    return verifyPrimary(sync, bytesPerSecond)
+        .compose(_ -> context.syncClient().sync(request, bytesPerSecond))
+        .compose(result ->
+            result.outcome() == SyncOutcome.SAME
                 // The hashes differ, so a cached chunk index must be stale.
-                ? trees.refresh().run(order.trusting(Trust.NOTHING), rate)
-                : Future.succeededFuture(told))
-        .compose(told ->
-            noted(making, source, path, told, rate)
-                .map(_ -> brought(making, source, path, over == null, told)));
+                ? context.syncClient().sync(request.withTrust(IndexTrust.NONE), bytesPerSecond)
+                : Future.succeededFuture(result))
+        .compose(result ->
+            recordHash(sync, source, path, result, bytesPerSecond)
+                .map(_ -> reportSynced(sync, source, path, replaced == null, result)));
   }
 
   /// Hashes the primary again just before copying, to avoid spreading undetected corruption.
-  private Future<?> proven(Making making, long rate) {
-    return trees
-        .proving()
-        .proveNow(making.lead(), rate)
+  private Future<?> verifyPrimary(KeySync sync, long bytesPerSecond) {
+    return context
+        .replicaVerifier()
+        .verifyNow(sync.primary(), bytesPerSecond)
         .map(record -> {
-          if (record.rotSha256() != null || !record.sha256().equals(making.sha256())) {
+          if (record.corruptSha256() != null || !record.sha256().equals(sync.sha256())) {
             throw KintsugiException.of(
                 FailureCode.CORRUPT, "The primary replica does not match its expected hash");
           }
@@ -349,40 +354,42 @@ public final class ReplicaSynchronizer {
 
   /// Records the hash of the new replica. Without the published fingerprint, the path may already
   /// hold a newer external write, so the file is hashed instead.
-  private Future<?> noted(
-      Making making, Source source, String path, FileRefreshed told, long rate) {
+  private Future<?> recordHash(
+      KeySync sync, Source source, String path, SyncResult result, long bytesPerSecond) {
     var originId = source.originId();
-    var stamp = told.stamp();
+    var stamp = result.fingerprint();
     return stamp != null
-        ? trees.proving().expect(originId, path, stamp, making.sha256())
-        : trees
-            .proving()
-            .look(originId, path)
-            .compose(
-                now -> trees.proving().prove(new FileReplica(source, 0, path, now, null), rate));
+        ? context.replicaVerifier().recordExpectedHash(originId, path, stamp, sync.sha256())
+        : context
+            .replicaVerifier()
+            .stat(originId, path)
+            .compose(currentStamp ->
+                context
+                    .replicaVerifier()
+                    .verify(new FileReplica(source, 0, path, currentStamp, null), bytesPerSecond));
   }
 
-  private Void brought(
-      Making making, Source source, String path, boolean fresh, FileRefreshed told) {
-    var pass = making.pass();
-    pass.brought++;
-    pass.sizeBytes += told.sizeBytes();
-    pass.sentBytes += told.sentBytes();
-    pass.movedBytes += told.movedBytes();
+  private Void reportSynced(
+      KeySync sync, Source source, String path, boolean created, SyncResult result) {
+    var pass = sync.pass();
+    pass.synced++;
+    pass.sizeBytes += result.sizeBytes();
+    pass.sentBytes += result.sentBytes();
+    pass.movedBytes += result.transferredBytes();
     env.bus()
         .publish(
-            TreeMaintenanceContract.COPY_MENDED,
-            new CopyMended(
+            TreeMaintenanceContract.REPLICA_REPAIRED,
+            new ReplicaRepaired(
                 pass.tree.name(),
-                making.key(),
+                sync.key(),
                 source.originId(),
                 path,
-                fresh ? CopyMended.COPIED : CopyMended.UPDATED,
-                making.lead().source().originId(),
-                told.sizeBytes(),
-                told.sentBytes(),
-                told.movedBytes(),
-                told.keptAs()));
+                created ? ReplicaRepaired.COPIED : ReplicaRepaired.UPDATED,
+                sync.primary().source().originId(),
+                result.sizeBytes(),
+                result.sentBytes(),
+                result.transferredBytes(),
+                result.quarantinePath()));
     return null;
   }
 }

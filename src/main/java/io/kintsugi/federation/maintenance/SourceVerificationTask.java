@@ -3,9 +3,9 @@ package io.kintsugi.federation.maintenance;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.TreeMaintenanceContract.SourceVerified;
+import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.origin.OriginFileReadContract;
-import io.kintsugi.contract.origin.OriginFileReadContract.UnreadPath;
+import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
@@ -26,59 +26,61 @@ import org.jspecify.annotations.Nullable;
 /// An origin or catalog outage pauses the task without skipping any file. An individual unreadable
 /// file is counted and skipped.
 final class SourceVerificationTask {
-  private static final int PAGE_ITEMS = 200;
-  private static final int NAMED_MAX = 10;
+  private static final int PAGE_SIZE = 200;
+  private static final int MAX_UNREADABLE_SAMPLES = 10;
   private static final double NANOS_PER_SECOND = 1e9;
 
-  private final TreeMaintenanceContext trees;
-  private final FileMetadataLoader records;
+  private final TreeMaintenanceContext context;
+  private final FileMetadataLoader metadataLoader;
   private final Tree tree;
   private final Source source;
-  private final Instant began;
+  private final Instant startedAt;
   private String after;
   private boolean ended;
   private long files;
   private long bytes;
   private long readBytes;
-  private long unread;
-  private long rotten;
-  private final Map<String, UnreadPath> named = new LinkedHashMap<>();
+  private long unreadable;
+  private long corrupt;
+  private final Map<String, UnreadablePath> unreadableSamples = new LinkedHashMap<>();
   private @Nullable String error;
   private boolean running;
   private boolean stopped;
-  private long restUntilNanos;
-  private long freeAtNanos;
+  private long retryAtNanos;
+  private long nextReadNanos;
 
   SourceVerificationTask(
-      TreeMaintenanceContext trees,
-      FileMetadataLoader records,
+      TreeMaintenanceContext context,
+      FileMetadataLoader metadataLoader,
       Tree tree,
       Source source,
-      Instant began,
-      SourceVerified so) {
-    this.trees = trees;
-    this.records = records;
+      Instant startedAt,
+      SourceProgress checkpoint) {
+    this.context = context;
+    this.metadataLoader = metadataLoader;
     this.tree = tree;
     this.source = source;
-    this.began = began;
-    after = so.after();
-    ended = so.ended();
-    files = so.files();
-    bytes = so.bytes();
-    readBytes = so.readBytes();
-    unread = so.unread();
-    rotten = so.rotten();
-    so.named().forEach(one -> named.put(one.path(), one));
-    freeAtNanos = trees.env().nanos();
-    restUntilNanos = freeAtNanos;
+    this.startedAt = startedAt;
+    after = checkpoint.after();
+    ended = checkpoint.ended();
+    files = checkpoint.files();
+    bytes = checkpoint.bytes();
+    readBytes = checkpoint.readBytes();
+    unreadable = checkpoint.unreadable();
+    corrupt = checkpoint.corrupt();
+    checkpoint
+        .unreadableSamples()
+        .forEach(skipped -> unreadableSamples.put(skipped.path(), skipped));
+    nextReadNanos = context.env().nanos();
+    retryAtNanos = nextReadNanos;
   }
 
-  static SourceVerified nothing(Source source) {
-    return new SourceVerified(source.originId(), source.path(), "", false, 0, 0, 0, 0, 0, null);
+  static SourceProgress initialProgress(Source source) {
+    return new SourceProgress(source.originId(), source.path(), "", false, 0, 0, 0, 0, 0, null);
   }
 
-  SourceVerified told() {
-    return new SourceVerified(
+  SourceProgress progress() {
+    return new SourceProgress(
         source.originId(),
         source.path(),
         after,
@@ -86,22 +88,22 @@ final class SourceVerificationTask {
         files,
         bytes,
         readBytes,
-        unread,
-        rotten,
+        unreadable,
+        corrupt,
         error,
-        List.copyOf(named.values()));
+        List.copyOf(unreadableSamples.values()));
   }
 
   boolean isEnded() {
     return ended;
   }
 
-  boolean isIdle() {
-    return !running && !ended && trees.env().nanos() - restUntilNanos >= 0;
+  boolean isReadyToRun() {
+    return !running && !ended && context.env().nanos() - retryAtNanos >= 0;
   }
 
-  void hasten() {
-    restUntilNanos = trees.env().nanos();
+  void clearBackoff() {
+    retryAtNanos = context.env().nanos();
   }
 
   void stop() {
@@ -110,143 +112,151 @@ final class SourceVerificationTask {
 
   /// Runs until finished, stopped or failed. A failure is recorded and delays the next run by
   /// `retryDelay`; the future still succeeds.
-  Future<Void> run(Duration rest) {
+  Future<Void> run(Duration retryDelay) {
     running = true;
     error = null;
-    Promise<Void> over = Promise.promise();
-    var request =
-        new ListEntries(tree.name(), "", null, after.isEmpty() ? null : after, PAGE_ITEMS);
-    page(new SourceListCursor(trees.env(), source, ListScope.of(request), PAGE_ITEMS), over);
-    return over.future()
+    Promise<Void> done = Promise.promise();
+    var request = new ListEntries(tree.name(), "", null, after.isEmpty() ? null : after, PAGE_SIZE);
+    verifyNextPage(
+        new SourceListCursor(context.env(), source, ListScope.of(request), PAGE_SIZE), done);
+    return done.future()
         .recover(cause -> {
           error = KintsugiException.from(cause).text();
-          restUntilNanos = trees.env().nanos() + rest.toNanos();
+          retryAtNanos = context.env().nanos() + retryDelay.toNanos();
           return Future.succeededFuture();
         })
         .onComplete(_ -> running = false);
   }
 
-  private void page(SourceListCursor feed, Promise<Void> over) {
+  private void verifyNextPage(SourceListCursor cursor, Promise<Void> done) {
     if (stopped) {
-      over.complete();
+      done.complete();
       return;
     }
-    feed.takeUnread().forEach(one -> missed(one.path(), one.reason()));
-    if (feed.isEnded()) {
+    cursor.drainUnreadable().forEach(skipped -> recordUnreadable(skipped.path(), skipped.reason()));
+    if (cursor.isExhausted()) {
       ended = true;
-      over.complete();
+      done.complete();
       return;
     }
-    var silence = trees.origins().silence(source.originId());
-    if (silence != null) {
-      over.fail(KintsugiException.of(FailureCode.UNAVAILABLE, silence));
+    var unreachableReason = context.origins().unreachableReason(source.originId());
+    if (unreachableReason != null) {
+      done.fail(KintsugiException.of(FailureCode.UNAVAILABLE, unreachableReason));
       return;
     }
-    feed.next()
-        .compose(items -> records.of(tree, items.stream().map(List::of).toList()))
-        .onSuccess(found -> file(feed, found, 0, over))
-        .onFailure(over::fail);
+    cursor
+        .next()
+        .compose(items -> metadataLoader.load(tree, items.stream().map(List::of).toList()))
+        .onSuccess(page -> verifyNextFile(cursor, page, 0, done))
+        .onFailure(done::fail);
   }
 
-  private void file(
-      SourceListCursor feed, List<List<FileReplica>> found, int from, Promise<Void> over) {
-    int at = from;
-    while (at < found.size() && (found.get(at).isEmpty() || isFresh(found.get(at).getFirst()))) {
-      if (!found.get(at).isEmpty()) {
-        handled(found.get(at).getFirst());
+  private void verifyNextFile(
+      SourceListCursor cursor, List<List<FileReplica>> page, int from, Promise<Void> done) {
+    int index = from;
+    while (index < page.size()
+        && (page.get(index).isEmpty() || isVerifiedInThisRun(page.get(index).getFirst()))) {
+      if (!page.get(index).isEmpty()) {
+        advancePast(page.get(index).getFirst());
       }
-      at++;
+      index++;
     }
-    if (at == found.size() || stopped) {
-      page(feed, over);
+    if (index == page.size() || stopped) {
+      verifyNextPage(cursor, done);
       return;
     }
-    var seen = found.get(at).getFirst();
-    int next = at + 1;
-    long beganNanos = trees.env().nanos();
-    read(seen)
+    var replica = page.get(index).getFirst();
+    int next = index + 1;
+    long startNanos = context.env().nanos();
+    verifyFile(replica)
         .onSuccess(_ -> {
-          handled(seen);
-          pace(beganNanos, seen.stamp().sizeBytes(), () -> file(feed, found, next, over));
+          advancePast(replica);
+          throttle(
+              startNanos,
+              replica.stamp().sizeBytes(),
+              () -> verifyNextFile(cursor, page, next, done));
         })
-        .onFailure(over::fail);
+        .onFailure(done::fail);
   }
 
-  private boolean isFresh(FileReplica seen) {
-    var record = seen.record();
-    return record != null && seen.sha256() != null && !record.verified().isBefore(began);
+  private boolean isVerifiedInThisRun(FileReplica replica) {
+    var record = replica.record();
+    return record != null && replica.sha256() != null && !record.verified().isBefore(startedAt);
   }
 
-  private void handled(FileReplica seen) {
+  private void advancePast(FileReplica replica) {
     files++;
-    bytes += seen.stamp().sizeBytes();
-    after = within(seen);
+    bytes += replica.stamp().sizeBytes();
+    after = relativePath(replica);
   }
 
   /// Skips a file that is unreadable or changing. Fails only if the origin or catalog is
   /// unavailable.
-  private Future<Void> read(FileReplica seen) {
-    return trees
-        .proving()
-        .prove(seen, tree.cared().bytesPerSecond())
+  private Future<Void> verifyFile(FileReplica replica) {
+    return context
+        .replicaVerifier()
+        .verify(replica, tree.effectiveMaintenance().bytesPerSecond())
         .map(record -> {
-          readBytes += seen.stamp().sizeBytes();
-          rotten += record.rotSha256() == null ? 0 : 1;
+          readBytes += replica.stamp().sizeBytes();
+          corrupt += record.corruptSha256() == null ? 0 : 1;
           return (Void) null;
         })
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
-          return (isOfOne(failure) ? Future.<Void>succeededFuture() : requireAnswering(seen))
-              .onSuccess(_ -> missed(within(seen), failure.text()));
+          return (isFileLevelFailure(failure)
+                  ? Future.<Void>succeededFuture()
+                  : requireOriginAndCatalog(replica))
+              .onSuccess(_ -> recordUnreadable(relativePath(replica), failure.text()));
         });
   }
 
   /// Returns whether the file was deleted, was modified or is itself unreadable.
-  private static boolean isOfOne(KintsugiException failure) {
+  private static boolean isFileLevelFailure(KintsugiException failure) {
     return failure.is(FailureCode.NOT_FOUND)
         || failure.is(FailureCode.CONFLICT)
-        || OriginFileReadContract.UNREAD.equals(failure.detail("what"));
+        || OriginFileReadContract.UNREADABLE.equals(failure.detail("what"));
   }
 
-  private Future<Void> requireAnswering(FileReplica seen) {
-    return trees
-        .proving()
-        .look(source.originId(), seen.path())
+  private Future<Void> requireOriginAndCatalog(FileReplica replica) {
+    return context
+        .replicaVerifier()
+        .stat(source.originId(), replica.path())
         .<Void>mapEmpty()
         .recover(cause ->
-            isOfOne(KintsugiException.from(cause))
+            isFileLevelFailure(KintsugiException.from(cause))
                 ? Future.succeededFuture()
                 : Future.failedFuture(cause))
-        .compose(_ -> trees.proving().requireKept());
+        .compose(_ -> context.replicaVerifier().requireCatalogAvailable());
   }
 
   /// Ignores paths already sampled, which a resumed run may encounter again.
-  private void missed(String path, String reason) {
-    if (named.containsKey(path)) {
+  private void recordUnreadable(String path, String reason) {
+    if (unreadableSamples.containsKey(path)) {
       return;
     }
-    unread++;
-    if (named.size() < NAMED_MAX) {
-      named.put(path, new UnreadPath(path, reason));
+    unreadable++;
+    if (unreadableSamples.size() < MAX_UNREADABLE_SAMPLES) {
+      unreadableSamples.put(path, new UnreadablePath(path, reason));
     }
   }
 
-  private String within(FileReplica seen) {
-    return seen.path().substring(source.path().isEmpty() ? 0 : source.path().length() + 1);
+  private String relativePath(FileReplica replica) {
+    return replica.path().substring(source.path().isEmpty() ? 0 : source.path().length() + 1);
   }
 
   /// Enforces the rate limit across files. Idle time does not accumulate credit.
-  private void pace(long beganNanos, long sizeBytes, Runnable next) {
-    long rate = tree.cared().bytesPerSecond();
-    if (rate > 0) {
-      freeAtNanos =
-          Math.max(freeAtNanos, beganNanos) + (long) (sizeBytes * NANOS_PER_SECOND / rate);
+  private void throttle(long startNanos, long sizeBytes, Runnable next) {
+    long bytesPerSecond = tree.effectiveMaintenance().bytesPerSecond();
+    if (bytesPerSecond > 0) {
+      nextReadNanos =
+          Math.max(nextReadNanos, startNanos)
+              + (long) (sizeBytes * NANOS_PER_SECOND / bytesPerSecond);
     }
-    var wait = Duration.ofNanos(rate > 0 ? freeAtNanos - trees.env().nanos() : 0);
+    var wait = Duration.ofNanos(bytesPerSecond > 0 ? nextReadNanos - context.env().nanos() : 0);
     if (wait.toMillis() < 1) {
       next.run();
     } else {
-      trees.env().after(wait, next);
+      context.env().after(wait, next);
     }
   }
 }

@@ -12,23 +12,23 @@ import java.util.List;
 /// The collaborators shared by tree verification, healing and mirroring.
 public record TreeMaintenanceContext(
     RuntimeEnvironment env,
-    TreeRegistry forest,
+    TreeRegistry registry,
     FileOriginStateCache origins,
-    FileLocator finder,
-    ReplicaVerifier proving,
-    FileSyncClient refresh) {
+    FileLocator locator,
+    ReplicaVerifier replicaVerifier,
+    FileSyncClient syncClient) {
   /// The key under which a tree exposes a file of an origin.
-  public record Place(Tree tree, Source source, String key) {}
+  public record TreeKey(Tree tree, Source source, String key) {}
 
   /// Returns the file's key in every tree that contains it, trees with healing enabled first.
-  public List<Place> of(String originId, String path) {
-    var found = new ArrayList<Place>();
-    for (var tree : forest.known()) {
+  public List<TreeKey> treeKeysOf(String originId, String path) {
+    var found = new ArrayList<TreeKey>();
+    for (var tree : registry.cachedTrees()) {
       for (var source : tree.sources()) {
-        var top = source.path().isEmpty() ? "" : source.path() + "/";
-        if (source.originId().equals(originId) && path.startsWith(top)) {
-          var place = new Place(tree, source, path.substring(top.length()));
-          found.add(tree.cared().mends() ? 0 : found.size(), place);
+        var prefix = source.path().isEmpty() ? "" : source.path() + "/";
+        if (source.originId().equals(originId) && path.startsWith(prefix)) {
+          var location = new TreeKey(tree, source, path.substring(prefix.length()));
+          found.add(tree.effectiveMaintenance().healsCorruption() ? 0 : found.size(), location);
         }
       }
     }

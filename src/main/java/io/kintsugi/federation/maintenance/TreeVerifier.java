@@ -3,7 +3,7 @@ package io.kintsugi.federation.maintenance;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
-import io.kintsugi.contract.TreeMaintenanceContract.SourceVerified;
+import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.LoadVerifications;
@@ -29,106 +29,117 @@ import org.slf4j.LoggerFactory;
 public final class TreeVerifier {
   private static final Logger LOG = LoggerFactory.getLogger(TreeVerifier.class);
 
-  private static final Duration REST = Duration.ofSeconds(30);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(30);
 
-  private static final Duration SAVE_EVERY = Duration.ofSeconds(10);
-  private static final Duration LOAD_EVERY = Duration.ofMinutes(1);
+  private static final Duration CHECKPOINT_INTERVAL = Duration.ofSeconds(10);
+  private static final Duration RELOAD_INTERVAL = Duration.ofMinutes(1);
   private static final long LEASE_MILLIS = 60_000;
 
-  private record Run(Tree tree, Instant started, List<SourceVerificationTask> walks) {
-    Verification told(@Nullable Instant ended) {
+  private record Run(Tree tree, Instant started, List<SourceVerificationTask> tasks) {
+    Verification progress(@Nullable Instant ended) {
       return new Verification(
-          tree.name(), started, ended, walks.stream().map(SourceVerificationTask::told).toList());
+          tree.name(),
+          started,
+          ended,
+          tasks.stream().map(SourceVerificationTask::progress).toList());
     }
 
     boolean isEnded() {
-      return walks.stream().allMatch(SourceVerificationTask::isEnded);
+      return tasks.stream().allMatch(SourceVerificationTask::isEnded);
     }
 
     void stop() {
-      walks.forEach(SourceVerificationTask::stop);
+      tasks.forEach(SourceVerificationTask::stop);
     }
   }
 
-  private final TreeMaintenanceContext trees;
-  private final FileMetadataLoader records;
+  private final TreeMaintenanceContext context;
+  private final FileMetadataLoader metadataLoader;
   private final RuntimeEnvironment env;
   private final Map<String, Run> runs = new HashMap<>();
-  private Map<String, Verification> known = new HashMap<>();
+  private Map<String, Verification> latestByTree = new HashMap<>();
   private boolean loaded;
 
-  public TreeVerifier(TreeMaintenanceContext trees, FileMetadataLoader records) {
-    this.trees = trees;
-    this.records = records;
-    env = trees.env();
+  public TreeVerifier(TreeMaintenanceContext context, FileMetadataLoader metadataLoader) {
+    this.context = context;
+    this.metadataLoader = metadataLoader;
+    env = context.env();
   }
 
   public void start(long tickMillis) {
     load();
-    env.every(LOAD_EVERY, this::load);
-    env.every(Duration.ofMillis(tickMillis), this::consider);
-    env.every(SAVE_EVERY, () -> runs.values().forEach(this::save));
+    env.every(RELOAD_INTERVAL, this::load);
+    env.every(Duration.ofMillis(tickMillis), this::tick);
+    env.every(CHECKPOINT_INTERVAL, () -> runs.values().forEach(this::checkpoint));
   }
 
   private Future<Void> load() {
     return env.bus()
         .request(CatalogTreeVerificationContract.LOAD_VERIFICATIONS, new LoadVerifications())
         .map(found -> {
-          var now = new HashMap<String, Verification>();
-          found.verifications().forEach(one -> now.put(one.bucket(), one));
-          known = now;
+          var latest = new HashMap<String, Verification>();
+          found
+              .verifications()
+              .forEach(verification -> latest.put(verification.bucket(), verification));
+          latestByTree = latest;
           loaded = true;
           return (Void) null;
         })
-        .onFailure(
-            cause -> LOG.debug("Failed to load verification progress: error={}", KintsugiException.from(cause).text()));
+        .onFailure(cause ->
+            LOG.debug(
+                "Failed to load verification progress: error={}",
+                KintsugiException.from(cause).text()));
   }
 
-  private @Nullable Verification last(Tree tree) {
-    var last = known.get(tree.name());
-    return last != null && VerificationSchedule.isOf(tree, last) ? last : null;
+  private @Nullable Verification lastVerification(Tree tree) {
+    var last = latestByTree.get(tree.name());
+    return last != null && VerificationSchedule.belongsTo(tree, last) ? last : null;
   }
 
-  private void consider() {
-    var wanted = new HashMap<String, Tree>();
-    trees.forest().known().forEach(tree -> wanted.put(tree.name(), tree));
+  private void tick() {
+    var currentTrees = new HashMap<String, Tree>();
+    context.registry().cachedTrees().forEach(tree -> currentTrees.put(tree.name(), tree));
     for (var run : List.copyOf(runs.values())) {
-      var tree = wanted.get(run.tree().name());
+      var tree = currentTrees.get(run.tree().name());
       if (tree == null || !tree.equals(run.tree())) {
         // The definition changed. Keep the progress, so that unchanged sources resume from it.
-        known.put(run.tree().name(), run.told(null));
+        latestByTree.put(run.tree().name(), run.progress(null));
         runs.remove(run.tree().name());
         run.stop();
       } else {
-        goOn(run);
+        resume(run);
       }
     }
     if (loaded) {
-      wanted.values().stream().filter(tree -> !runs.containsKey(tree.name())).forEach(this::meet);
+      currentTrees.values().stream()
+          .filter(tree -> !runs.containsKey(tree.name()))
+          .forEach(this::startIfDue);
     }
   }
 
-  private void meet(Tree tree) {
-    if (isWanted(tree)) {
+  private void startIfDue(Tree tree) {
+    if (isDue(tree)) {
       // Reload first, because another node may have finished the run.
       load()
           .compose(_ ->
-              isWanted(tree) && !runs.containsKey(tree.name())
-                  ? begin(tree, open(tree))
+              isDue(tree) && !runs.containsKey(tree.name())
+                  ? startRun(tree, findUnfinished(tree))
                   : Future.<Void>succeededFuture())
           .onFailure(cause ->
               LOG.debug(
-                  "Failed to start verification: tree={} error={}", tree.name(), KintsugiException.from(cause).text()));
+                  "Failed to start verification: tree={} error={}",
+                  tree.name(),
+                  KintsugiException.from(cause).text()));
     }
   }
 
-  private boolean isWanted(Tree tree) {
-    var due = VerificationSchedule.due(tree, last(tree));
-    return open(tree) != null || (due != null && !due.isAfter(env.clock().instant()));
+  private boolean isDue(Tree tree) {
+    var due = VerificationSchedule.nextVerification(tree, lastVerification(tree));
+    return findUnfinished(tree) != null || (due != null && !due.isAfter(env.clock().instant()));
   }
 
-  private @Nullable Verification open(Tree tree) {
-    var last = last(tree);
+  private @Nullable Verification findUnfinished(Tree tree) {
+    var last = lastVerification(tree);
     return last != null && last.ended() == null ? last : null;
   }
 
@@ -136,85 +147,91 @@ public final class TreeVerifier {
   public Future<Void> verify(Tree tree) {
     var run = runs.get(tree.name());
     if (run != null && run.tree().equals(tree)) {
-      run.walks().forEach(SourceVerificationTask::hasten);
-      goOn(run);
+      run.tasks().forEach(SourceVerificationTask::clearBackoff);
+      resume(run);
       return Future.succeededFuture();
     }
-    return (loaded ? Future.<Void>succeededFuture() : load()).compose(_ -> begin(tree, open(tree)));
+    return (loaded ? Future.<Void>succeededFuture() : load())
+        .compose(_ -> startRun(tree, findUnfinished(tree)));
   }
 
   /// @param unfinished the run to resume, or null to start from the beginning
-  private Future<Void> begin(Tree tree, @Nullable Verification open) {
-    var started = open == null ? env.clock().instant() : open.started();
-    var walks = new ArrayList<SourceVerificationTask>();
+  private Future<Void> startRun(Tree tree, @Nullable Verification unfinished) {
+    var started = unfinished == null ? env.clock().instant() : unfinished.started();
+    var tasks = new ArrayList<SourceVerificationTask>();
     for (var source : tree.sources()) {
-      walks.add(
-          new SourceVerificationTask(trees, records, tree, source, started, so(source, open)));
+      tasks.add(
+          new SourceVerificationTask(
+              context, metadataLoader, tree, source, started, checkpointFor(source, unfinished)));
     }
-    var run = new Run(tree, started, walks);
+    var run = new Run(tree, started, tasks);
     runs.put(tree.name(), run);
-    return keep(run.told(null), LEASE_MILLIS)
+    return saveProgress(run.progress(null), LEASE_MILLIS)
         .<Void>mapEmpty()
         .onSuccess(_ -> {
           LOG.info("Verification running: tree={} startedAt={}", tree.name(), started);
-          goOn(run);
+          resume(run);
         })
         .onFailure(_ -> runs.remove(tree.name(), run));
   }
 
-  private static SourceVerified so(Source source, @Nullable Verification open) {
-    return open == null
-        ? SourceVerificationTask.nothing(source)
-        : open.sources().stream()
-            .filter(
-                one -> one.originId().equals(source.originId()) && one.path().equals(source.path()))
+  private static SourceProgress checkpointFor(Source source, @Nullable Verification unfinished) {
+    return unfinished == null
+        ? SourceVerificationTask.initialProgress(source)
+        : unfinished.sources().stream()
+            .filter(progress ->
+                progress.originId().equals(source.originId())
+                    && progress.path().equals(source.path()))
             .findFirst()
-            .orElseGet(() -> SourceVerificationTask.nothing(source));
+            .orElseGet(() -> SourceVerificationTask.initialProgress(source));
   }
 
-  private void goOn(Run run) {
-    for (var walk : run.walks()) {
-      if (walk.isIdle()) {
-        walk.run(REST).onSuccess(_ -> ended(run));
+  private void resume(Run run) {
+    for (var task : run.tasks()) {
+      if (task.isReadyToRun()) {
+        task.run(RETRY_DELAY).onSuccess(_ -> finishIfDone(run));
       }
     }
-    ended(run);
+    finishIfDone(run);
   }
 
-  private void ended(Run run) {
+  private void finishIfDone(Run run) {
     if (!run.isEnded() || !runs.remove(run.tree().name(), run)) {
       return;
     }
-    var all = run.told(env.clock().instant());
-    known.put(run.tree().name(), all);
-    keep(all, 0)
+    var result = run.progress(env.clock().instant());
+    latestByTree.put(run.tree().name(), result);
+    saveProgress(result, 0)
         .onFailure(cause ->
             LOG.warn(
                 "Failed to save verification result: tree={} error={}",
-                all.bucket(),
+                result.bucket(),
                 KintsugiException.from(cause).text()));
     LOG.info(
         "Verification finished: tree={} files={} bytes={} unreadable={} corrupt={}",
-        all.bucket(),
-        all.sources().stream().mapToLong(SourceVerified::files).sum(),
-        all.sources().stream().mapToLong(SourceVerified::bytes).sum(),
-        all.sources().stream().mapToLong(SourceVerified::unread).sum(),
-        all.sources().stream().mapToLong(SourceVerified::rotten).sum());
-    env.bus().publish(TreeMaintenanceContract.TREE_VERIFIED, all);
+        result.bucket(),
+        result.sources().stream().mapToLong(SourceProgress::files).sum(),
+        result.sources().stream().mapToLong(SourceProgress::bytes).sum(),
+        result.sources().stream().mapToLong(SourceProgress::unreadable).sum(),
+        result.sources().stream().mapToLong(SourceProgress::corrupt).sum());
+    env.bus().publish(TreeMaintenanceContract.TREE_VERIFIED, result);
   }
 
-  private void save(Run run) {
-    keep(run.told(null), LEASE_MILLIS)
+  private void checkpoint(Run run) {
+    saveProgress(run.progress(null), LEASE_MILLIS)
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
-          LOG.info("Failed to save verification progress: tree={} error={}", run.tree().name(), failure.text());
+          LOG.info(
+              "Failed to save verification progress: tree={} error={}",
+              run.tree().name(),
+              failure.text());
           if ("lease".equals(failure.detail("what")) && runs.remove(run.tree().name(), run)) {
             run.stop();
           }
         });
   }
 
-  private Future<EmptyResponse> keep(Verification verification, long leaseMillis) {
+  private Future<EmptyResponse> saveProgress(Verification verification, long leaseMillis) {
     return env.bus()
         .request(
             CatalogTreeVerificationContract.SAVE_VERIFICATION,
@@ -226,12 +243,14 @@ public final class TreeVerifier {
   }
 
   /// Returns the running or most recent verification, or null if there is none.
-  public @Nullable Verification told(Tree tree) {
+  public @Nullable Verification progress(Tree tree) {
     var run = runs.get(tree.name());
-    return run == null ? last(tree) : run.told(null);
+    return run == null ? lastVerification(tree) : run.progress(null);
   }
 
-  public @Nullable Instant due(Tree tree) {
-    return runs.containsKey(tree.name()) ? null : VerificationSchedule.due(tree, last(tree));
+  public @Nullable Instant nextVerification(Tree tree) {
+    return runs.containsKey(tree.name())
+        ? null
+        : VerificationSchedule.nextVerification(tree, lastVerification(tree));
   }
 }

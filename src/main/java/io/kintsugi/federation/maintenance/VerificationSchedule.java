@@ -1,7 +1,7 @@
 package io.kintsugi.federation.maintenance;
 
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.TreeMaintenanceContract.Care;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
@@ -12,35 +12,36 @@ import org.jspecify.annotations.Nullable;
 @Pure
 final class VerificationSchedule {
   /// Keeps verification from competing with the first use of a new tree.
-  private static final Duration FIRST = Duration.ofHours(1);
+  private static final Duration INITIAL_DELAY = Duration.ofHours(1);
 
-  private static final Duration EVERY = Duration.ofMinutes(10);
+  private static final Duration MIRROR_INTERVAL = Duration.ofMinutes(10);
 
   private VerificationSchedule() {}
 
   /// Returns null if scheduled verification is disabled.
   ///
   /// @param last the latest verification, or null if there is none
-  static @Nullable Instant due(Tree tree, @Nullable Verification last) {
-    long everyMillis = tree.cared().verifyEveryMillis();
-    if (everyMillis == Care.NEVER) {
+  static @Nullable Instant nextVerification(Tree tree, @Nullable Verification last) {
+    long everyMillis = tree.effectiveMaintenance().verifyEveryMillis();
+    if (everyMillis == MaintenancePolicy.NEVER) {
       return null;
     }
     if (last == null) {
-      return tree.created().plus(FIRST);
+      return tree.created().plus(INITIAL_DELAY);
     }
     var ended = last.ended();
     return ended == null ? last.started() : ended.plusMillis(everyMillis);
   }
 
   /// Returns false for a verification of an earlier tree with the same name.
-  static boolean isOf(Tree tree, Verification verification) {
+  static boolean belongsTo(Tree tree, Verification verification) {
     return !verification.started().isBefore(tree.created());
   }
 
   /// @param retryDelay the shortest backoff among the keys that failed, or null if none did
-  static Instant nextPass(Instant ended, boolean broken, @Nullable Duration rest) {
-    var pause = broken ? PerKeyBackoff.FIRST : rest == null ? EVERY : rest;
-    return ended.plus(pause.compareTo(EVERY) > 0 ? EVERY : pause);
+  static Instant nextMirrorPass(Instant ended, boolean aborted, @Nullable Duration retryDelay) {
+    var pause =
+        aborted ? PerKeyBackoff.INITIAL_DELAY : retryDelay == null ? MIRROR_INTERVAL : retryDelay;
+    return ended.plus(pause.compareTo(MIRROR_INTERVAL) > 0 ? MIRROR_INTERVAL : pause);
   }
 }

@@ -32,44 +32,44 @@ import org.slf4j.LoggerFactory;
 /// retried after the others have failed.
 final class FailoverReadStream {
   private static final Logger LOG = LoggerFactory.getLogger(FailoverReadStream.class);
-  private static final Duration LOOK = Duration.ofMillis(500);
+  private static final Duration STALL_CHECK_INTERVAL = Duration.ofMillis(500);
 
   /// The `what` detail of the failure raised for a stalled replica.
-  static final String SILENT = "silent";
+  static final String STALLED = "silent";
 
   private final RuntimeEnvironment env;
-  private final Duration silence;
-  private final Deque<FileReplica> spares;
+  private final Duration stallTimeout;
+  private final Deque<FileReplica> identicalReplicas;
 
-  private final Deque<FileReplica> silent = new ArrayDeque<>();
+  private final Deque<FileReplica> stalledReplicas = new ArrayDeque<>();
 
   /// Replicas that match by size but have not been compared by hash.
-  private final Deque<FileReplica> doubtful;
+  private final Deque<FileReplica> unverifiedReplicas;
 
   /// Null unless failover to an unverified replica is possible.
-  private final @Nullable StreamPrefixDigest given;
+  private final @Nullable StreamPrefixDigest forwardedDigest;
 
   private final FileRangeResolver.Slice slice;
   private final @Nullable CacheWriteTee tee;
-  private final Promise<Void> begun = Promise.promise();
-  private final RuntimeEnvironment.Timer looking;
-  private FileReplica copy;
+  private final Promise<Void> started = Promise.promise();
+  private final RuntimeEnvironment.Timer stallTimer;
+  private FileReplica current;
 
   /// Non-null while the prefix of an unverified replica is being compared.
-  private @Nullable StreamPrefixDigest proof;
+  private @Nullable StreamPrefixDigest candidateDigest;
 
   /// The failure of the last replica that supplied data.
-  private @Nullable KintsugiException lost;
+  private @Nullable KintsugiException readFailure;
 
   private @Nullable ByteStreamSource source;
   private @Nullable ByteStreamSink sink;
-  private @Nullable Buffer first;
+  private @Nullable Buffer firstBytes;
   private int attempt;
-  private long passedBytes;
-  private long heardNanos;
-  private boolean waits;
+  private long forwardedBytes;
+  private long lastProgressNanos;
+  private boolean waitForFirstBytes;
   private boolean sourceEnded;
-  private boolean over;
+  private boolean closed;
 
   /// @param copies identical replicas, in the order to try them
   /// @param unverifiedReplicas fallbacks, used only if `copies` has a single element
@@ -77,200 +77,208 @@ final class FailoverReadStream {
   FailoverReadStream(
       RuntimeEnvironment env,
       List<FileReplica> copies,
-      List<FileReplica> doubtful,
+      List<FileReplica> unverifiedReplicas,
       FileRangeResolver.Slice slice,
-      Duration silence,
+      Duration stallTimeout,
       @Nullable CacheWriteTee tee) {
     this.env = env;
-    this.silence = silence;
+    this.stallTimeout = stallTimeout;
     this.slice = slice;
     this.tee = tee;
-    spares = new ArrayDeque<>(copies);
-    this.doubtful = new ArrayDeque<>(doubtful);
-    given = doubtful.isEmpty() || copies.size() > 1 ? null : new StreamPrefixDigest(env);
-    copy = spares.remove();
-    heardNanos = env.nanos();
-    looking = env.every(LOOK, this::look);
+    identicalReplicas = new ArrayDeque<>(copies);
+    this.unverifiedReplicas = new ArrayDeque<>(unverifiedReplicas);
+    forwardedDigest =
+        unverifiedReplicas.isEmpty() || copies.size() > 1 ? null : new StreamPrefixDigest(env);
+    current = identicalReplicas.remove();
+    lastProgressNanos = env.nanos();
+    stallTimer = env.every(STALL_CHECK_INTERVAL, this::checkForStall);
   }
 
   /// Opens the first replica and completes when data arrives. Does not fail over, because the
   /// caller can still choose a different version at this point.
   ///
   /// @param waitIndefinitely disables the stall timeout until the first bytes arrive
-  Future<Void> begin(boolean patient) {
-    waits = patient;
+  Future<Void> start(boolean waitIndefinitely) {
+    waitForFirstBytes = waitIndefinitely;
     open();
-    return begun.future().onFailure(_ -> close());
+    return started.future().onFailure(_ -> close());
   }
 
-  void into(ByteStreamSink to) {
-    sink = to;
-    to.done()
+  void pipeTo(ByteStreamSink output) {
+    sink = output;
+    output
+        .done()
         .onComplete(done -> {
           close();
-          var from = source;
-          if (from != null && done.failed()) {
-            from.cancel(KintsugiException.from(done.cause()));
+          var input = source;
+          if (input != null && done.failed()) {
+            input.cancel(KintsugiException.from(done.cause()));
           }
         });
-    var held = first;
-    first = null;
-    if (held != null) {
-      pass(held);
+    var buffered = firstBytes;
+    firstBytes = null;
+    if (buffered != null) {
+      forward(buffered);
     }
     if (sourceEnded) {
-      ended();
+      onSourceEnd();
     } else if (source != null) {
-      flow(source);
+      resumeIfWritable(source);
     }
   }
 
   private void close() {
-    over = true;
-    looking.cancel();
+    closed = true;
+    stallTimer.cancel();
     if (tee != null) {
       tee.abort("The read was aborted");
     }
   }
 
   private void open() {
-    var from = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
-    source = from;
-    int mine = ++attempt;
+    var input = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
+    source = input;
+    int attemptId = ++attempt;
     sourceEnded = false;
-    heardNanos = env.nanos();
-    from.exceptionHandler(cause -> failed(mine, KintsugiException.from(cause)));
-    from.endHandler(_ -> {
-      if (mine == attempt) {
+    lastProgressNanos = env.nanos();
+    input.exceptionHandler(cause -> onSourceFailure(attemptId, KintsugiException.from(cause)));
+    input.endHandler(_ -> {
+      if (attemptId == attempt) {
         sourceEnded = true;
-        ended();
+        onSourceEnd();
       }
     });
-    from.handler(bytes -> arrived(mine, from, bytes));
-    long skippedBytes = proof == null ? passedBytes : 0;
+    input.handler(bytes -> onData(attemptId, input, bytes));
+    long skippedBytes = candidateDigest == null ? forwardedBytes : 0;
     env.bus()
         .request(
-            OriginFileReadContract.READ_FILE.at(copy.source().originId()),
+            OriginFileReadContract.READ_FILE.at(current.source().originId()),
             new ReadFile(
-                copy.path(),
-                copy.stamp(),
+                current.path(),
+                current.stamp(),
                 slice.offset() + skippedBytes,
                 slice.lengthBytes() - skippedBytes,
-                from.ticket()))
-        .onFailure(cause -> failed(mine, KintsugiException.from(cause)));
+                input.ticket()))
+        .onFailure(cause -> onSourceFailure(attemptId, KintsugiException.from(cause)));
   }
 
-  private void arrived(int of, ByteStreamSource from, Buffer bytes) {
-    if (of != attempt || over) {
+  private void onData(int attemptId, ByteStreamSource input, Buffer bytes) {
+    if (attemptId != attempt || closed) {
       return;
     }
-    heardNanos = env.nanos();
+    lastProgressNanos = env.nanos();
     if (sink == null) {
-      first = first == null ? bytes : first.copy().appendBuffer(bytes);
-      from.pause();
-      begun.tryComplete();
-    } else if (proof != null && given != null) {
-      prove(of, from, bytes, proof, given);
+      firstBytes = firstBytes == null ? bytes : firstBytes.copy().appendBuffer(bytes);
+      input.pause();
+      started.tryComplete();
+    } else if (candidateDigest != null && forwardedDigest != null) {
+      comparePrefix(attemptId, input, bytes, candidateDigest, forwardedDigest);
     } else {
-      pass(bytes);
+      forward(bytes);
     }
   }
 
   /// Hashes the candidate's bytes up to the failover offset, and resumes forwarding if they match.
-  private void prove(
-      int of,
-      ByteStreamSource from,
+  private void comparePrefix(
+      int attemptId,
+      ByteStreamSource input,
       Buffer bytes,
-      StreamPrefixDigest mine,
-      StreamPrefixDigest all) {
-    from.pause();
-    int known = (int) Math.min(bytes.length(), passedBytes - mine.seenBytes());
-    mine.see(bytes.slice(0, known));
-    var told = mine.seenBytes() < passedBytes ? mine.taken().map(true) : mine.agrees(all);
-    told.onComplete(same -> {
-      if (of != attempt || over) {
+      StreamPrefixDigest candidate,
+      StreamPrefixDigest forwarded) {
+    input.pause();
+    int prefixBytes = (int) Math.min(bytes.length(), forwardedBytes - candidate.lengthBytes());
+    candidate.update(bytes.slice(0, prefixBytes));
+    var comparison =
+        candidate.lengthBytes() < forwardedBytes
+            ? candidate.whenHashed().map(true)
+            : candidate.matches(forwarded);
+    comparison.onComplete(same -> {
+      if (attemptId != attempt || closed) {
         return;
       }
-      heardNanos = env.nanos();
+      lastProgressNanos = env.nanos();
       if (same.failed() || !same.result()) {
-        failed(of, KintsugiException.of(FailureCode.CONFLICT, "The replica differs from the bytes already sent"));
-      } else if (mine.seenBytes() < passedBytes) {
-        from.resume();
+        onSourceFailure(
+            attemptId,
+            KintsugiException.of(
+                FailureCode.CONFLICT, "The replica differs from the bytes already sent"));
+      } else if (candidate.lengthBytes() < forwardedBytes) {
+        input.resume();
       } else {
-        proof = null;
-        if (known < bytes.length()) {
-          pass(bytes.slice(known, bytes.length()));
+        candidateDigest = null;
+        if (prefixBytes < bytes.length()) {
+          forward(bytes.slice(prefixBytes, bytes.length()));
         } else {
-          goOn();
+          resume();
         }
       }
     });
   }
 
-  private void pass(Buffer bytes) {
-    var to = sink;
-    if (to == null) {
+  private void forward(Buffer bytes) {
+    var output = sink;
+    if (output == null) {
       return;
     }
-    passedBytes += bytes.length();
-    to.write(bytes);
+    forwardedBytes += bytes.length();
+    output.write(bytes);
     if (tee != null) {
       tee.write(List.of(bytes));
     }
-    if (given != null) {
-      given.see(bytes);
+    if (forwardedDigest != null) {
+      forwardedDigest.update(bytes);
     }
-    var from = source;
-    if (to.writeQueueFull() && from != null) {
-      from.pause();
-      to.drainHandler(_ -> {
-        heardNanos = env.nanos();
-        goOnWhenTaken();
+    var input = source;
+    if (output.writeQueueFull() && input != null) {
+      input.pause();
+      output.drainHandler(_ -> {
+        lastProgressNanos = env.nanos();
+        resumeWhenConsumed();
       });
-    } else if ((tee != null || given != null) && from != null) {
-      from.pause();
-      goOnWhenTaken();
+    } else if ((tee != null || forwardedDigest != null) && input != null) {
+      input.pause();
+      resumeWhenConsumed();
     }
   }
 
-  private void goOnWhenTaken() {
-    Runnable next = tee == null ? this::goOn : () -> tee.whenTaken(this::goOn);
-    if (given == null) {
+  private void resumeWhenConsumed() {
+    Runnable next = tee == null ? this::resume : () -> tee.whenWritable(this::resume);
+    if (forwardedDigest == null) {
       next.run();
     } else {
-      given.taken().onComplete(_ -> next.run());
+      forwardedDigest.whenHashed().onComplete(_ -> next.run());
     }
   }
 
-  private void goOn() {
-    heardNanos = env.nanos();
+  private void resume() {
+    lastProgressNanos = env.nanos();
     if (source != null) {
-      flow(source);
+      resumeIfWritable(source);
     }
   }
 
-  private void flow(ByteStreamSource from) {
-    heardNanos = env.nanos();
+  private void resumeIfWritable(ByteStreamSource input) {
+    lastProgressNanos = env.nanos();
     // During a prefix comparison, comparePrefix requests the buffers one at a time.
-    if (!over && proof == null && sink != null && !sink.writeQueueFull()) {
-      from.resume();
+    if (!closed && candidateDigest == null && sink != null && !sink.writeQueueFull()) {
+      input.resume();
     }
   }
 
-  private void ended() {
-    begun.tryComplete();
-    var to = sink;
-    if (to == null || over) {
+  private void onSourceEnd() {
+    started.tryComplete();
+    var output = sink;
+    if (output == null || closed) {
       return;
     }
-    if (proof == null && passedBytes == slice.lengthBytes()) {
+    if (candidateDigest == null && forwardedBytes == slice.lengthBytes()) {
       if (tee != null) {
         tee.end();
       }
       close();
-      to.end();
+      output.end();
     } else {
-      failed(
+      onSourceFailure(
           attempt,
           KintsugiException.of(
               FailureCode.UNAVAILABLE, "The replica returned an unexpected number of bytes"));
@@ -278,24 +286,24 @@ final class FailoverReadStream {
   }
 
   /// Fails over or aborts. Failures of earlier attempts are ignored.
-  private void failed(int of, KintsugiException failure) {
-    var from = source;
-    if (of != attempt || from == null || over) {
+  private void onSourceFailure(int attemptId, KintsugiException failure) {
+    var input = source;
+    if (attemptId != attempt || input == null || closed) {
       return;
     }
     source = null;
-    from.cancel(failure);
-    if (!begun.future().isComplete()) {
-      begun.fail(failure);
+    input.cancel(failure);
+    if (!started.future().isComplete()) {
+      started.fail(failure);
       return;
     }
-    if (proof == null) {
-      lost = failure;
+    if (candidateDigest == null) {
+      readFailure = failure;
     }
-    var next = isTrusted(failure) ? next(failure) : null;
-    if (next == null && given != null && !doubtful.isEmpty()) {
-      next = doubtful.remove();
-      proof = new StreamPrefixDigest(env);
+    var next = canResumeAtOffset(failure) ? nextIdenticalReplica(failure) : null;
+    if (next == null && forwardedDigest != null && !unverifiedReplicas.isEmpty()) {
+      next = unverifiedReplicas.remove();
+      candidateDigest = new StreamPrefixDigest(env);
       if (tee != null) {
         tee.abort("The read failed over to an unverified replica");
       }
@@ -303,51 +311,54 @@ final class FailoverReadStream {
     if (next == null) {
       LOG.warn(
           "Read aborted: origin={} path={} offset={} error={}",
-          copy.source().originId(),
-          copy.path(),
-          slice.offset() + passedBytes,
+          current.source().originId(),
+          current.path(),
+          slice.offset() + forwardedBytes,
           failure.text());
       close();
       if (sink != null) {
-        sink.abort(lost == null ? failure : lost);
+        sink.abort(readFailure == null ? failure : readFailure);
       }
       return;
     }
     LOG.warn(
         "Read failed over: from={} to={} path={} offset={} error={}",
-        copy.source().originId(),
+        current.source().originId(),
         next.source().originId(),
-        copy.path(),
-        slice.offset() + passedBytes,
+        current.path(),
+        slice.offset() + forwardedBytes,
         failure.text());
-    copy = next;
+    current = next;
     open();
   }
 
-  private @Nullable FileReplica next(KintsugiException failure) {
-    var next = spares.isEmpty() ? silent.poll() : spares.remove();
-    if (SILENT.equals(failure.detail("what"))) {
-      silent.add(copy);
+  private @Nullable FileReplica nextIdenticalReplica(KintsugiException failure) {
+    var next = identicalReplicas.isEmpty() ? stalledReplicas.poll() : identicalReplicas.remove();
+    if (STALLED.equals(failure.detail("what"))) {
+      stalledReplicas.add(current);
     }
     return next;
   }
 
   /// Returns whether the forwarded bytes are known to match the identical replicas, which is not
   /// the case if the file was modified during the read.
-  private boolean isTrusted(KintsugiException failure) {
-    return copy.sha256() != null && !"file-changed".equals(failure.detail("what"));
+  private boolean canResumeAtOffset(KintsugiException failure) {
+    return current.sha256() != null && !"file-changed".equals(failure.detail("what"));
   }
 
-  private void look() {
-    boolean theirs = sink != null && sink.writeQueueFull();
+  private void checkForStall() {
+    boolean backpressured = sink != null && sink.writeQueueFull();
     if (source != null
-        && !over
-        && !theirs
-        && !(waits && !begun.future().isComplete())
-        && !spares.isEmpty()
-        && copy.sha256() != null
-        && env.nanos() - heardNanos > silence.toNanos()) {
-      failed(attempt, KintsugiException.of(FailureCode.TIMEOUT, "The origin stopped sending data", "what", SILENT));
+        && !closed
+        && !backpressured
+        && !(waitForFirstBytes && !started.future().isComplete())
+        && !identicalReplicas.isEmpty()
+        && current.sha256() != null
+        && env.nanos() - lastProgressNanos > stallTimeout.toNanos()) {
+      onSourceFailure(
+          attempt,
+          KintsugiException.of(
+              FailureCode.TIMEOUT, "The origin stopped sending data", "what", STALLED));
     }
   }
 }

@@ -13,10 +13,10 @@ public final class FileRangeResolver {
   private FileRangeResolver() {}
 
   /// Fails with INVALID_RANGE if the range is unsatisfiable, or INVALID_REQUEST if it is malformed.
-  public static Slice of(ReadEntry wanted, long sizeBytes) {
-    var first = wanted.first();
-    var last = wanted.last();
-    var suffix = wanted.suffixBytes();
+  public static Slice resolve(ReadEntry request, long sizeBytes) {
+    var first = request.first();
+    var last = request.last();
+    var suffix = request.suffixBytes();
     if (suffix != null) {
       if (first != null || last != null || suffix < 0) {
         throw malformed("A suffix range must be non-negative and cannot have offsets");
@@ -40,7 +40,10 @@ public final class FileRangeResolver {
   private static Slice slice(long offset, long lengthBytes, long sizeBytes) {
     if (lengthBytes <= 0) {
       throw KintsugiException.of(
-          FailureCode.INVALID_RANGE, "The range is outside the file", "size", Long.toString(sizeBytes));
+          FailureCode.INVALID_RANGE,
+          "The range is outside the file",
+          "size",
+          Long.toString(sizeBytes));
     }
     return new Slice(offset, lengthBytes);
   }

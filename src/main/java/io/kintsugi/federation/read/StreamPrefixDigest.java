@@ -10,12 +10,12 @@ import java.security.NoSuchAlgorithmException;
 /// Running SHA-256 of a stream, used to check that two streams start with the same bytes.
 final class StreamPrefixDigest {
   /// Smaller buffers are cheaper to hash on the event loop than to hand to a worker.
-  private static final int INLINE_BYTES_MAX = 16 * 1024;
+  private static final int MAX_INLINE_HASH_BYTES = 16 * 1024;
 
   private final RuntimeEnvironment env;
   private final MessageDigest digest;
-  private Future<Void> taken = Future.succeededFuture();
-  private long seenBytes;
+  private Future<Void> pending = Future.succeededFuture();
+  private long lengthBytes;
 
   StreamPrefixDigest(RuntimeEnvironment env) {
     this.env = env;
@@ -26,15 +26,15 @@ final class StreamPrefixDigest {
     }
   }
 
-  long seenBytes() {
-    return seenBytes;
+  long lengthBytes() {
+    return lengthBytes;
   }
 
-  void see(Buffer bytes) {
-    seenBytes += bytes.length();
-    taken =
-        taken.compose(_ -> {
-          if (bytes.length() <= INLINE_BYTES_MAX) {
+  void update(Buffer bytes) {
+    lengthBytes += bytes.length();
+    pending =
+        pending.compose(_ -> {
+          if (bytes.length() <= MAX_INLINE_HASH_BYTES) {
             digest.update(ZeroCopyBuffers.view(bytes));
             return Future.succeededFuture();
           }
@@ -48,17 +48,19 @@ final class StreamPrefixDigest {
   }
 
   /// Completes when all submitted buffers are hashed. Callers wait for it to bound memory use.
-  Future<Void> taken() {
-    return taken;
+  Future<Void> whenHashed() {
+    return pending;
   }
 
   /// Compares two digests. Neither may be updated until the future completes.
-  Future<Boolean> agrees(StreamPrefixDigest other) {
-    return Future.all(taken, other.taken)
-        .map(_ -> seenBytes == other.seenBytes && MessageDigest.isEqual(sum(), other.sum()));
+  Future<Boolean> matches(StreamPrefixDigest other) {
+    return Future.all(pending, other.pending)
+        .map(_ ->
+            lengthBytes == other.lengthBytes
+                && MessageDigest.isEqual(currentHash(), other.currentHash()));
   }
 
-  private byte[] sum() {
+  private byte[] currentHash() {
     try {
       return ((MessageDigest) digest.clone()).digest();
     } catch (CloneNotSupportedException e) {

@@ -30,31 +30,31 @@ import java.util.TreeMap;
 /// Opens a federated file for reading, trying its replicas in order of origin health, priority and
 /// latency.
 public final class TreeFileReader {
-  private static final int TRIES_MAX = 3;
-  private static final int COPY_ID_BYTES = 16;
+  private static final int MAX_ATTEMPTS = 3;
+  private static final int CACHE_ID_BYTES = 16;
 
   private final RuntimeEnvironment env;
   private final FileOriginStateCache origins;
-  private final FileLocator finder;
-  private final OfflineCacheClient copies;
-  private final Duration silence;
+  private final FileLocator locator;
+  private final OfflineCacheClient offlineCache;
+  private final Duration stallTimeout;
 
   /// @param stallTimeout how long a replica may send nothing before an identical one is tried
   public TreeFileReader(
       RuntimeEnvironment env,
       FileOriginStateCache origins,
-      FileLocator finder,
-      OfflineCacheClient copies,
-      Duration silence) {
+      FileLocator locator,
+      OfflineCacheClient offlineCache,
+      Duration stallTimeout) {
     this.env = env;
     this.origins = origins;
-    this.finder = finder;
-    this.copies = copies;
-    this.silence = silence;
+    this.locator = locator;
+    this.offlineCache = offlineCache;
+    this.stallTimeout = stallTimeout;
   }
 
   /// Returns a replica's key in the offline cache, which changes with its fingerprint.
-  public static String copyId(Copy copy) {
+  public static String cacheId(Copy copy) {
     var stamp = copy.stamp();
     var text =
         String.join(
@@ -66,130 +66,141 @@ public final class TreeFileReader {
             String.valueOf(stamp.tag()));
     try {
       var digest = MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8));
-      return HexFormat.of().formatHex(digest, 0, COPY_ID_BYTES);
+      return HexFormat.of().formatHex(digest, 0, CACHE_ID_BYTES);
     } catch (NoSuchAlgorithmException e) {
       throw new IllegalStateException(e);
     }
   }
 
-  public Future<OpenedEntry> read(Tree tree, ReadEntry wanted) {
-    return read(tree, wanted, TRIES_MAX);
+  public Future<OpenedEntry> read(Tree tree, ReadEntry request) {
+    return read(tree, request, MAX_ATTEMPTS);
   }
 
   /// Repeats the lookup if the file changed or was deleted before it could be opened.
-  private Future<OpenedEntry> read(Tree tree, ReadEntry wanted, int triesLeft) {
-    return readOnce(tree, wanted)
+  private Future<OpenedEntry> read(Tree tree, ReadEntry request, int attemptsLeft) {
+    return readOnce(tree, request)
         .recover(cause ->
-            triesLeft > 1 && hasMoved(KintsugiException.from(cause))
-                ? read(tree, wanted, triesLeft - 1)
+            attemptsLeft > 1 && isChangedOrDeleted(KintsugiException.from(cause))
+                ? read(tree, request, attemptsLeft - 1)
                 : Future.failedFuture(cause));
   }
 
-  private static boolean hasMoved(KintsugiException failure) {
-    var what = failure.detail("what");
-    return "file-changed".equals(what) || "file".equals(what);
+  private static boolean isChangedOrDeleted(KintsugiException failure) {
+    var reason = failure.detail("what");
+    return "file-changed".equals(reason) || "file".equals(reason);
   }
 
-  private Future<OpenedEntry> readOnce(Tree tree, ReadEntry wanted) {
-    return finder
-        .find(tree, wanted.key())
+  private Future<OpenedEntry> readOnce(Tree tree, ReadEntry request) {
+    return locator
+        .find(tree, request.key())
         .compose(found -> {
-          if (found.version().lead().isRotten()) {
+          if (found.version().primary().isCorrupt()) {
             return Future.failedFuture(
                 KintsugiException.of(
                     FailureCode.CORRUPT,
-                    "Cannot read " + wanted.key() + ": the file is corrupt and no intact replica exists",
+                    "Cannot read "
+                        + request.key()
+                        + ": the file is corrupt and no intact replica exists",
                     "what",
                     "key"));
           }
-          return open(tree, wanted, found, attempts(found.version()), new TreeMap<>());
+          return open(tree, request, found, planAttempts(found.version()), new TreeMap<>());
         });
   }
 
   /// A replica to open and the version that it would serve.
-  private record Attempt(FileReplica first, FileContentVersion version, boolean patient) {}
+  private record Attempt(FileReplica first, FileContentVersion version, boolean waitIndefinitely) {}
 
   /// Orders verified replicas before unverified ones. An unverified replica is served as a version
   /// of its own, with its own ETag.
-  private List<Attempt> attempts(FileContentVersion version) {
+  private List<Attempt> planAttempts(FileContentVersion version) {
     var attempts = new ArrayList<Attempt>();
-    version.copies(true).stream()
-        .sorted(origins.nearestFirst())
-        .forEach(seen -> attempts.add(new Attempt(seen, version, false)));
-    version.copies(false).stream()
-        .sorted(origins.nearestFirst())
-        .forEach(seen -> attempts.add(new Attempt(seen, version.ledBy(seen), false)));
+    version.matchingReplicas(true).stream()
+        .sorted(origins.readPreference())
+        .forEach(replica -> attempts.add(new Attempt(replica, version, false)));
+    version.matchingReplicas(false).stream()
+        .sorted(origins.readPreference())
+        .forEach(
+            replica -> attempts.add(new Attempt(replica, version.withPrimary(replica), false)));
     return attempts;
   }
 
   private Future<OpenedEntry> open(
       Tree tree,
-      ReadEntry wanted,
-      FileLocator.Found found,
+      ReadEntry request,
+      FileLocator.LocatedFile found,
       List<Attempt> attempts,
       Map<String, String> failed) {
     if (attempts.isEmpty()) {
       return Future.failedFuture(
-          FileLocator.unknown(tree, "No replica of " + wanted.key() + " is readable", failed));
+          FileLocator.originsUnavailable(
+              tree, "No replica of " + request.key() + " is readable", failed));
     }
     var attempt = attempts.getFirst();
     var version = attempt.version();
-    var slice = FileRangeResolver.of(wanted, version.stamp().sizeBytes());
-    var same = new ArrayList<>(version.copies(true));
-    same.remove(attempt.first());
-    same.sort(origins.nearestFirst());
-    same.addFirst(attempt.first());
-    var doubtful = version.copies(false).stream().sorted(origins.nearestFirst()).toList();
-    var entry = version.entry(found.key(), found.entry().conflictOf());
-    return tee(entry, slice, attempt.first())
+    var slice = FileRangeResolver.resolve(request, version.stamp().sizeBytes());
+    var identical = new ArrayList<>(version.matchingReplicas(true));
+    identical.remove(attempt.first());
+    identical.sort(origins.readPreference());
+    identical.addFirst(attempt.first());
+    var unverified =
+        version.matchingReplicas(false).stream().sorted(origins.readPreference()).toList();
+    var entry = version.toEntry(found.key(), found.entry().conflictOf());
+    return openCacheTee(entry, slice, attempt.first())
         .compose(tee -> {
-          var passage =
-              new FailoverReadStream(env, same, doubtful, slice, silence, tee.orElse(null));
-          return passage.begin(attempt.patient()).map(passage);
+          var stream =
+              new FailoverReadStream(
+                  env, identical, unverified, slice, stallTimeout, tee.orElse(null));
+          return stream.start(attempt.waitIndefinitely()).map(stream);
         })
-        .map(passage -> {
-          passage.into(env.streams().connect(wanted.into()));
+        .map(stream -> {
+          stream.pipeTo(env.streams().connect(request.into()));
           failed.remove(attempt.first().source().originId());
-          var silent = new TreeMap<>(found.silent());
-          silent.putAll(failed);
+          var unreachable = new TreeMap<>(found.unreachable());
+          unreachable.putAll(failed);
           return new OpenedEntry(
               entry,
               slice.offset(),
               slice.lengthBytes(),
               attempt.first().source().originId(),
-              silent.isEmpty(),
-              FileLocator.told(silent));
+              unreachable.isEmpty(),
+              FileLocator.toUnreachableOrigins(unreachable));
         })
         .recover(cause -> {
-          if (hasMoved(KintsugiException.from(cause))) {
+          if (isChangedOrDeleted(KintsugiException.from(cause))) {
             return Future.failedFuture(cause);
           }
           failed.put(attempt.first().source().originId(), KintsugiException.from(cause).text());
           return open(
-              tree, wanted, found, further(attempts, KintsugiException.from(cause)), failed);
+              tree,
+              request,
+              found,
+              remainingAttempts(attempts, KintsugiException.from(cause)),
+              failed);
         });
   }
 
   /// Partial reads are not cached.
-  private Future<Optional<CacheWriteTee>> tee(
+  private Future<Optional<CacheWriteTee>> openCacheTee(
       Entry entry, FileRangeResolver.Slice slice, FileReplica from) {
     long sizeBytes = entry.stamp().sizeBytes();
     return slice.lengthBytes() < sizeBytes
         ? OfflineCacheClient.NO_TEE
-        : copies.tee(
-            copyId(entry.copies().getFirst()),
+        : offlineCache.openTee(
+            cacheId(entry.copies().getFirst()),
             sizeBytes,
             () -> origins.isRemote(from.source().originId()));
   }
 
   /// Requeues a stalled replica last and without a stall timeout, so that a read succeeds even if
   /// every origin is slow.
-  private static List<Attempt> further(List<Attempt> attempts, KintsugiException failure) {
-    var further = new ArrayList<>(attempts);
-    var last = further.removeFirst();
-    if (FailoverReadStream.SILENT.equals(failure.detail("what"))) {
-      further.add(new Attempt(last.first(), last.version(), true));
+  private static List<Attempt> remainingAttempts(
+      List<Attempt> attempts, KintsugiException failure) {
+    var remaining = new ArrayList<>(attempts);
+    var last = remaining.removeFirst();
+    if (FailoverReadStream.STALLED.equals(failure.detail("what"))) {
+      remaining.add(new Attempt(last.first(), last.version(), true));
     }
-    return further;
+    return remaining;
   }
 }

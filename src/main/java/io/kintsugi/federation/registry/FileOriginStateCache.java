@@ -20,50 +20,51 @@ import org.slf4j.LoggerFactory;
 /// Caches the health of origins with the `files` role, updated by events and by polling.
 public final class FileOriginStateCache {
   private static final Logger LOG = LoggerFactory.getLogger(FileOriginStateCache.class);
-  private static final Duration RELOAD = Duration.ofSeconds(2);
+  private static final Duration RELOAD_INTERVAL = Duration.ofSeconds(2);
 
   private final RuntimeEnvironment env;
   private final Map<String, OriginState> states = new HashMap<>();
-  private Runnable onWell = () -> {};
+  private Runnable recoveryListener = () -> {};
 
   public FileOriginStateCache(RuntimeEnvironment env) {
     this.env = env;
   }
 
   public Future<Void> start() {
-    env.bus().subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, this::heard);
-    env.every(RELOAD, this::load);
+    env.bus().subscribe(OriginFileReadContract.FILE_ORIGIN_CHANGED, this::update);
+    env.every(RELOAD_INTERVAL, this::load);
     return load();
   }
 
   /// Sets the task to run whenever an unreachable origin becomes reachable.
-  public void onWell(Runnable task) {
-    onWell = task;
+  public void onOriginRecovered(Runnable task) {
+    recoveryListener = task;
   }
 
-  private void heard(OriginState state) {
-    boolean silent = silence(state.id()) != null;
+  private void update(OriginState state) {
+    boolean wasUnreachable = unreachableReason(state.id()) != null;
     states.put(state.id(), state);
-    if (silent && silence(state.id()) == null) {
-      onWell.run();
+    if (wasUnreachable && unreachableReason(state.id()) == null) {
+      recoveryListener.run();
     }
   }
 
-  public List<String> answering() {
-    return states.keySet().stream().filter(id -> silence(id) == null).sorted().toList();
+  public List<String> reachableOrigins() {
+    return states.keySet().stream().filter(id -> unreachableReason(id) == null).sorted().toList();
   }
 
   Future<Void> load() {
     return env.bus()
         .request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins())
         .map(found -> {
-          var there = found.origins().stream().map(OriginState::id).toList();
-          states.keySet().retainAll(there);
-          found.origins().forEach(this::heard);
+          var registeredIds = found.origins().stream().map(OriginState::id).toList();
+          states.keySet().retainAll(registeredIds);
+          found.origins().forEach(this::update);
           return (Void) null;
         })
         .recover(cause -> {
-          LOG.debug("Failed to reload file origins: error={}", KintsugiException.from(cause).text());
+          LOG.debug(
+              "Failed to reload file origins: error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
@@ -80,7 +81,7 @@ public final class FileOriginStateCache {
   /// Returns why an origin should be skipped, or null if it should be tried. An unhealthy origin
   /// that currently responds, such as a flapping one, is tried because it may have the only
   /// replica.
-  public @Nullable String silence(String id) {
+  public @Nullable String unreachableReason(String id) {
     var state = states.get(id);
     if (state == null) {
       return "origin is not registered with role files";
@@ -92,14 +93,14 @@ public final class FileOriginStateCache {
   }
 
   /// Orders replicas by origin health, then priority, then latency.
-  public Comparator<FileReplica> nearestFirst() {
+  public Comparator<FileReplica> readPreference() {
     return Comparator.<FileReplica, OriginRank>comparing(this::rank)
-        .thenComparingInt(FileReplica::order);
+        .thenComparingInt(FileReplica::sourceIndex);
   }
 
-  private OriginRank rank(FileReplica seen) {
-    int priority = seen.source().priority();
-    var state = states.get(seen.source().originId());
+  private OriginRank rank(FileReplica replica) {
+    int priority = replica.source().priority();
+    var state = states.get(replica.source().originId());
     if (state == null) {
       return new OriginRank(
           OriginRank.Tier.UNHEALTHY, Integer.MAX_VALUE, priority, Double.MAX_VALUE);

@@ -2,7 +2,7 @@ package io.kintsugi.federation.registry;
 
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
-import io.kintsugi.contract.TreeMaintenanceContract.Care;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -19,51 +19,55 @@ import java.util.function.Predicate;
 /// Validates a tree definition, normalizes its paths and applies defaults.
 @Pure
 public final class TreeDefinitionValidator {
-  private static final int SOURCES_MAX = 16;
-  private static final int COPIES_USUAL = 2;
-  private static final int PATH_CHARS_MAX = 1024;
-  private static final long VERIFY_MIN_MILLIS = 3_600_000;
+  private static final int MAX_SOURCES = 16;
+  private static final int DEFAULT_REPLICATION_FACTOR = 2;
+  private static final int MAX_PATH_CHARS = 1024;
+  private static final long MIN_VERIFY_INTERVAL_MILLIS = 3_600_000;
   private static final Set<String> CONFLICTS =
       Set.of(FileContentVersion.PRIORITY, FileContentVersion.NEWEST, FileContentVersion.KEEP_BOTH);
 
-  private static final Set<String> MIRRORS = Set.of(Care.OFF, Care.HEAL, Care.EQUAL);
+  private static final Set<String> MIRRORS =
+      Set.of(MaintenancePolicy.OFF, MaintenancePolicy.HEAL, MaintenancePolicy.EQUAL);
 
   private TreeDefinitionValidator() {}
 
   /// Throws VALIDATION_ERROR with one detail per invalid field.
-  public static PutTree normal(PutTree request, Predicate<String> isKnown) {
-    var wrong = new LinkedHashMap<String, String>();
+  public static PutTree validateAndNormalize(PutTree request, Predicate<String> isFileOrigin) {
+    var errors = new LinkedHashMap<String, String>();
     if (!CONFLICTS.contains(request.conflicts())) {
-      wrong.put("conflicts", "must be priority, newest or keep_both, not " + request.conflicts());
+      errors.put("conflicts", "must be priority, newest or keep_both, not " + request.conflicts());
     }
-    if (request.sources().isEmpty() || request.sources().size() > SOURCES_MAX) {
-      wrong.put("sources", "must be 1 to " + SOURCES_MAX + ", not " + request.sources().size());
+    if (request.sources().isEmpty() || request.sources().size() > MAX_SOURCES) {
+      errors.put("sources", "must be 1 to " + MAX_SOURCES + ", not " + request.sources().size());
     }
     var sources = new ArrayList<Source>();
     for (int i = 0; i < request.sources().size(); i++) {
       var source = request.sources().get(i);
-      var path = trimmed(source.path());
-      if (!isKnown.test(source.originId())) {
-        wrong.put(
+      var path = trimSlashes(source.path());
+      if (!isFileOrigin.test(source.originId())) {
+        errors.put(
             "sources[" + i + "].origin",
             "must name an origin with role files, not " + source.originId());
       }
-      if (!path.isEmpty() && (path.length() > PATH_CHARS_MAX || !TreePathMapper.isPossible(path))) {
-        wrong.put("sources[" + i + "].path", "is not a valid relative path: " + source.path());
+      if (!path.isEmpty() && (path.length() > MAX_PATH_CHARS || !TreePathMapper.isValidKey(path))) {
+        errors.put("sources[" + i + "].path", "is not a valid relative path: " + source.path());
       }
       if (path.toLowerCase(Locale.ROOT).startsWith(".kintsugi")) {
-        wrong.put("sources[" + i + "].path", "is reserved for internal use: " + path);
+        errors.put("sources[" + i + "].path", "is reserved for internal use: " + path);
       }
       sources.add(new Source(source.originId(), path, source.priority()));
     }
-    boolean equal = request.care() != null && request.care().mirror().equals(Care.EQUAL);
-    overlaps(sources, request.writes() || equal, wrong);
-    care(request, wrong);
-    int copies = copies(request, wrong);
-    if (!wrong.isEmpty()) {
-      var said = new ArrayList<String>();
-      wrong.forEach((field, what) -> said.add(field + " " + what));
-      throw new KintsugiException(FailureCode.VALIDATION_ERROR, String.join("; ", said), wrong);
+    boolean mirrored =
+        request.maintenance() != null
+            && request.maintenance().mirror().equals(MaintenancePolicy.EQUAL);
+    checkOverlaps(sources, request.writes() || mirrored, errors);
+    checkMaintenancePolicy(request, errors);
+    int replicationFactor = resolveReplicationFactor(request, errors);
+    if (!errors.isEmpty()) {
+      var messages = new ArrayList<String>();
+      errors.forEach((field, message) -> messages.add(field + " " + message));
+      throw new KintsugiException(
+          FailureCode.VALIDATION_ERROR, String.join("; ", messages), errors);
     }
     return new PutTree(
         request.name(),
@@ -71,70 +75,74 @@ public final class TreeDefinitionValidator {
         request.conflicts(),
         request.ifVersion(),
         request.writes(),
-        copies,
-        request.care());
+        replicationFactor,
+        request.maintenance());
   }
 
-  private static int copies(PutTree request, Map<String, String> wrong) {
-    int most =
+  private static int resolveReplicationFactor(PutTree request, Map<String, String> errors) {
+    int originCount =
         Math.max(1, (int) request.sources().stream().map(Source::originId).distinct().count());
-    var wished = request.replicationFactor();
-    if (wished == null) {
-      return Math.min(COPIES_USUAL, most);
+    var requested = request.replicationFactor();
+    if (requested == null) {
+      return Math.min(DEFAULT_REPLICATION_FACTOR, originCount);
     }
-    if (wished < 1 || wished > most) {
-      wrong.put(
-          "replication_factor", "must be 1 to " + most + ", the number of origins, not " + wished);
+    if (requested < 1 || requested > originCount) {
+      errors.put(
+          "replication_factor",
+          "must be 1 to " + originCount + ", the number of origins, not " + requested);
     }
-    return wished;
+    return requested;
   }
 
-  private static String trimmed(String path) {
+  private static String trimSlashes(String path) {
     int from = path.startsWith("/") ? 1 : 0;
     int to = path.endsWith("/") && path.length() > from ? path.length() - 1 : path.length();
     return path.substring(from, to);
   }
 
-  private static void care(PutTree request, Map<String, String> wrong) {
-    var care = request.care();
-    if (care == null) {
+  private static void checkMaintenancePolicy(PutTree request, Map<String, String> errors) {
+    var maintenance = request.maintenance();
+    if (maintenance == null) {
       return;
     }
-    if (!MIRRORS.contains(care.mirror())) {
-      wrong.put("mirror", "must be off, heal or equal, not " + care.mirror());
+    if (!MIRRORS.contains(maintenance.mirror())) {
+      errors.put("mirror", "must be off, heal or equal, not " + maintenance.mirror());
     }
-    if (care.mirror().equals(Care.EQUAL)
+    if (maintenance.mirror().equals(MaintenancePolicy.EQUAL)
         && request.conflicts().equals(FileContentVersion.KEEP_BOTH)) {
-      wrong.put("mirror", "cannot be equal when conflicts is keep_both");
+      errors.put("mirror", "cannot be equal when conflicts is keep_both");
     }
-    if (care.verifyEveryMillis() != Care.NEVER && care.verifyEveryMillis() < VERIFY_MIN_MILLIS) {
-      wrong.put("verify", "must be off or at least an hour");
+    if (maintenance.verifyEveryMillis() != MaintenancePolicy.NEVER
+        && maintenance.verifyEveryMillis() < MIN_VERIFY_INTERVAL_MILLIS) {
+      errors.put("verify", "must be off or at least an hour");
     }
-    if (care.bytesPerSecond() < 0) {
-      wrong.put("bandwidth_limit_mbps", "must not be negative");
+    if (maintenance.bytesPerSecond() < 0) {
+      errors.put("bandwidth_limit_mbps", "must not be negative");
     }
   }
 
-  private static void overlaps(List<Source> sources, boolean writes, Map<String, String> wrong) {
-    var places = new HashSet<String>();
+  private static void checkOverlaps(
+      List<Source> sources, boolean writes, Map<String, String> errors) {
+    var locations = new HashSet<String>();
     for (int i = 0; i < sources.size(); i++) {
       var source = sources.get(i);
-      if (!places.add(source.originId() + "/" + source.path())) {
-        wrong.put("sources[" + i + "]", "duplicates another source on " + source.originId());
+      if (!locations.add(source.originId() + "/" + source.path())) {
+        errors.put("sources[" + i + "]", "duplicates another source on " + source.originId());
       }
     }
     if (writes) {
-      nested(sources, wrong);
+      checkNesting(sources, errors);
     }
   }
 
   /// With nested sources, writing one key would also change another.
-  private static void nested(List<Source> sources, Map<String, String> wrong) {
+  private static void checkNesting(List<Source> sources, Map<String, String> errors) {
     for (int i = 0; i < sources.size(); i++) {
       var inner = sources.get(i);
       for (var outer : sources) {
         if (TreeOverlapValidator.isWithin(inner, outer) && !inner.path().equals(outer.path())) {
-          wrong.put("sources[" + i + "]", "is nested in another source of a writable or mirrored tree");
+          errors.put(
+              "sources[" + i + "]", "is nested in another source of a writable or mirrored tree");
         }
       }
     }

@@ -18,9 +18,11 @@ import org.jspecify.annotations.Nullable;
 /// would race with the first and could resurrect deleted files.
 @Pure
 final class TreeOverlapValidator {
-  static final String WHAT = "tree-overlap";
+  static final String REASON = "tree-overlap";
   private static final String HINT =
-      "Only one tree may write, heal or mirror a directory. Choose other directories, or turn off writes and mirror on one tree and wait for its pending changes. Read-only trees may overlap.";
+      "Only one tree may write, heal or mirror a directory. Choose other directories, or turn off"
+          + " writes and mirror on one tree and wait for its pending changes. Read-only trees may"
+          + " overlap.";
 
   private TreeOverlapValidator() {}
 
@@ -36,34 +38,36 @@ final class TreeOverlapValidator {
   /// copied to the inner source would appear as new in the outer one and be copied endlessly.
   ///
   /// @param root maps an origin id to its root path or URL
-  static void refuseNested(List<Source> sources, UnaryOperator<String> root) {
+  static void requireNotNested(List<Source> sources, UnaryOperator<String> root) {
     for (var inner : sources) {
       for (var outer : sources) {
         if (!inner.equals(outer)
             && (location(inner, root) + "/").startsWith(location(outer, root) + "/")) {
           var field = "sources[" + sources.indexOf(inner) + "]";
-          var why =
+          var reason =
               "is nested in another source of a writable or mirrored tree: %s:%s in %s:%s"
                   .formatted(inner.originId(), inner.path(), outer.originId(), outer.path());
-          throw KintsugiException.of(FailureCode.VALIDATION_ERROR, field + " " + why, field, why);
+          throw KintsugiException.of(
+              FailureCode.VALIDATION_ERROR, field + " " + reason, field, reason);
         }
       }
     }
   }
 
   private static String location(Source source, UnaryOperator<String> root) {
-    var at = root.apply(source.originId());
-    var directory = at.endsWith("/") ? at.substring(0, at.length() - 1) : at;
+    var rootPath = root.apply(source.originId());
+    var directory =
+        rootPath.endsWith("/") ? rootPath.substring(0, rootPath.length() - 1) : rootPath;
     return source.path().isEmpty() ? directory : directory + "/" + source.path();
   }
 
-  private static @Nullable String shared(List<Source> some, List<Source> others) {
-    for (var one : some) {
+  private static @Nullable String findOverlap(List<Source> sources, List<Source> others) {
+    for (var source : sources) {
       for (var other : others) {
-        if (isWithin(one, other)) {
-          return one.originId() + ":" + one.path();
+        if (isWithin(source, other)) {
+          return source.originId() + ":" + source.path();
         }
-        if (isWithin(other, one)) {
+        if (isWithin(other, source)) {
           return other.originId() + ":" + other.path();
         }
       }
@@ -72,31 +76,31 @@ final class TreeOverlapValidator {
   }
 
   /// Throws CONFLICT if the sources overlap those of another tree that modifies files.
-  static void refuse(String name, List<Source> sources, Collection<Tree> changing) {
-    for (var other : changing) {
-      var shared = other.name().equals(name) ? null : shared(sources, other.sources());
-      if (shared != null) {
+  static void requireNoOverlap(String name, List<Source> sources, Collection<Tree> modifyingTrees) {
+    for (var other : modifyingTrees) {
+      var overlap = other.name().equals(name) ? null : findOverlap(sources, other.sources());
+      if (overlap != null) {
         throw new KintsugiException(
             FailureCode.CONFLICT,
-            "Tree " + other.name() + " already modifies the files in " + shared,
-            Map.of("what", WHAT, "tree", other.name(), "hint", HINT));
+            "Tree " + other.name() + " already modifies the files in " + overlap,
+            Map.of("what", REASON, "tree", other.name(), "hint", HINT));
       }
     }
   }
 
   /// Returns one warning per pair of overlapping trees.
-  static List<String> told(List<Tree> changing) {
-    var told = new ArrayList<String>();
-    for (int i = 0; i < changing.size(); i++) {
-      for (var other : changing.subList(i + 1, changing.size())) {
-        var shared = shared(changing.get(i).sources(), other.sources());
-        if (shared != null) {
-          told.add(
+  static List<String> describeOverlaps(List<Tree> modifyingTrees) {
+    var warnings = new ArrayList<String>();
+    for (int i = 0; i < modifyingTrees.size(); i++) {
+      for (var other : modifyingTrees.subList(i + 1, modifyingTrees.size())) {
+        var overlap = findOverlap(modifyingTrees.get(i).sources(), other.sources());
+        if (overlap != null) {
+          warnings.add(
               "Trees %s and %s both modify the files in %s and may undo each other's changes. %s"
-                  .formatted(changing.get(i).name(), other.name(), shared, HINT));
+                  .formatted(modifyingTrees.get(i).name(), other.name(), overlap, HINT));
         }
       }
     }
-    return told;
+    return warnings;
   }
 }

@@ -8,12 +8,12 @@ import java.nio.charset.StandardCharsets;
 @Pure
 public final class TreePathMapper {
   /// The file name limit of the supported file systems.
-  private static final int SEGMENT_BYTES_MAX = 255;
+  private static final int MAX_SEGMENT_BYTES = 255;
 
   private TreePathMapper() {}
 
   /// Returns whether the key is a valid relative file path. Invalid keys are treated as absent.
-  public static boolean isPossible(String key) {
+  public static boolean isValidKey(String key) {
     if (key.isEmpty()) {
       return false;
     }
@@ -22,14 +22,14 @@ public final class TreePathMapper {
           || segment.equals(".")
           || segment.equals("..")
           || segment.indexOf('\0') >= 0
-          || segment.getBytes(StandardCharsets.UTF_8).length > SEGMENT_BYTES_MAX) {
+          || segment.getBytes(StandardCharsets.UTF_8).length > MAX_SEGMENT_BYTES) {
         return false;
       }
     }
     return true;
   }
 
-  public static String of(Source source, String key) {
+  public static String toPath(Source source, String key) {
     return source.path().isEmpty() ? key : source.path() + "/" + key;
   }
 }

@@ -6,7 +6,7 @@ import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.TreeChanged;
 import io.kintsugi.contract.TreeContract.Trees;
-import io.kintsugi.contract.TreeMaintenanceContract.Care;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
@@ -33,17 +33,17 @@ import org.slf4j.LoggerFactory;
 /// readable during a catalog outage.
 public final class TreeRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(TreeRegistry.class);
-  private static final Duration RELOAD = Duration.ofSeconds(10);
+  private static final Duration RELOAD_INTERVAL = Duration.ofSeconds(10);
 
   private static final long TIMEOUT_MILLIS = 5_000;
 
   private final RuntimeEnvironment env;
   private final FileOriginStateCache origins;
-  private final PerKeyTaskQueue turns = new PerKeyTaskQueue();
+  private final PerKeyTaskQueue updateQueue = new PerKeyTaskQueue();
   private Map<String, Tree> trees = new TreeMap<>();
-  private Set<String> withDeeds = new HashSet<>();
+  private Set<String> treesWithIntents = new HashSet<>();
   private List<String> overlaps = List.of();
-  private boolean known;
+  private boolean loaded;
 
   public TreeRegistry(RuntimeEnvironment env, FileOriginStateCache origins) {
     this.env = env;
@@ -52,50 +52,53 @@ public final class TreeRegistry {
 
   public Future<Void> start() {
     env.bus().subscribe(TreeContract.TREE_CHANGED, _ -> reload());
-    env.every(RELOAD, this::reload);
+    env.every(RELOAD_INTERVAL, this::reload);
     return load()
         .recover(cause -> {
           // Do not fail startup if the catalog is not ready. Trees are loaded on demand.
-          LOG.info("Trees not loaded at startup, will retry: error={}", KintsugiException.from(cause).text());
+          LOG.info(
+              "Trees not loaded at startup, will retry: error={}",
+              KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
 
   private void reload() {
     load()
-        .onFailure(cause -> LOG.debug("Failed to reload trees: error={}", KintsugiException.from(cause).text()));
+        .onFailure(cause ->
+            LOG.debug("Failed to reload trees: error={}", KintsugiException.from(cause).text()));
   }
 
   private Future<Void> load() {
     return env.bus()
         .request(CatalogTreeContract.LOAD_TREES, new LoadTrees())
         .map(found -> {
-          var now = new TreeMap<String, Tree>();
-          found.trees().forEach(tree -> now.put(tree.name(), tree));
-          trees = now;
-          withDeeds = new HashSet<>(found.withDeeds());
-          known = true;
-          warn();
+          var current = new TreeMap<String, Tree>();
+          found.trees().forEach(tree -> current.put(tree.name(), tree));
+          trees = current;
+          treesWithIntents = new HashSet<>(found.withWriteIntents());
+          loaded = true;
+          warnAboutOverlaps();
           return null;
         });
   }
 
   /// Returns whether the tree may have writes or deletes that have not reached every origin.
-  public boolean mayHaveDeeds(Tree tree) {
-    return tree.writes() || withDeeds.contains(tree.name());
+  public boolean mayHaveIntents(Tree tree) {
+    return tree.writes() || treesWithIntents.contains(tree.name());
   }
 
-  private List<Tree> changing() {
+  private List<Tree> modifyingTrees() {
     return trees.values().stream()
-        .filter(tree -> mayHaveDeeds(tree) || tree.cared().mends())
+        .filter(tree -> mayHaveIntents(tree) || tree.effectiveMaintenance().healsCorruption())
         .toList();
   }
 
   /// New overlaps are rejected, but trees created by earlier versions may still have them.
-  private void warn() {
-    var now = TreeOverlapValidator.told(changing());
-    now.stream().filter(text -> !overlaps.contains(text)).forEach(text -> LOG.warn("{}", text));
-    overlaps = now;
+  private void warnAboutOverlaps() {
+    var current = TreeOverlapValidator.describeOverlaps(modifyingTrees());
+    current.stream().filter(text -> !overlaps.contains(text)).forEach(text -> LOG.warn("{}", text));
+    overlaps = current;
   }
 
   /// Reloads on a cache miss, because another node may just have created the tree.
@@ -110,45 +113,52 @@ public final class TreeRegistry {
           return found == null
               ? Future.failedFuture(
                   KintsugiException.of(
-                      FailureCode.NOT_FOUND, "Federated bucket " + name + " not found", "what", "bucket"))
+                      FailureCode.NOT_FOUND,
+                      "Federated bucket " + name + " not found",
+                      "what",
+                      "bucket"))
               : Future.succeededFuture(found);
         });
   }
 
-  public List<Tree> known() {
+  public List<Tree> cachedTrees() {
     return List.copyOf(trees.values());
   }
 
   public Future<Trees> list() {
-    return (known ? Future.<Void>succeededFuture() : load())
+    return (loaded ? Future.<Void>succeededFuture() : load())
         .map(_ -> new Trees(List.copyOf(trees.values())));
   }
 
   public Future<Tree> put(PutTree request) {
     // Serialize updates across all trees, because the overlap check compares them.
-    return turns.alone("", "", () -> saved(request));
+    return updateQueue.run("", "", () -> validateAndSave(request));
   }
 
-  private Future<Tree> saved(PutTree request) {
+  private Future<Tree> validateAndSave(PutTree request) {
     return Future.all(origins.load(), load())
         .compose(_ -> {
-          var normal = TreeDefinitionValidator.normal(request, id -> origins.state(id) != null);
-          var care = request.care();
-          boolean mends = care != null && care.mends();
-          if (request.writes() || (care != null && care.mirror().equals(Care.EQUAL))) {
-            TreeOverlapValidator.refuseNested(normal.sources(), this::root);
+          var normalized =
+              TreeDefinitionValidator.validateAndNormalize(
+                  request, id -> origins.state(id) != null);
+          var maintenance = request.maintenance();
+          boolean heals = maintenance != null && maintenance.healsCorruption();
+          if (request.writes()
+              || (maintenance != null && maintenance.mirror().equals(MaintenancePolicy.EQUAL))) {
+            TreeOverlapValidator.requireNotNested(normalized.sources(), this::root);
           }
-          if (mends || request.writes() || withDeeds.contains(request.name())) {
-            TreeOverlapValidator.refuse(request.name(), normal.sources(), changing());
+          if (heals || request.writes() || treesWithIntents.contains(request.name())) {
+            TreeOverlapValidator.requireNoOverlap(
+                request.name(), normalized.sources(), modifyingTrees());
           }
-          return requireDirectories(normal)
-              .compose(_ -> env.bus().request(CatalogTreeContract.SAVE_TREE, normal));
+          return requireDirectories(normalized)
+              .compose(_ -> env.bus().request(CatalogTreeContract.SAVE_TREE, normalized));
         })
         .map(tree -> {
-          var before = trees.put(tree.name(), tree);
-          if (before != null && before.writes()) {
+          var previous = trees.put(tree.name(), tree);
+          if (previous != null && previous.writes()) {
             // Assume that intents are pending until the next reload.
-            withDeeds.add(tree.name());
+            treesWithIntents.add(tree.name());
           }
           env.bus().publish(TreeContract.TREE_CHANGED, new TreeChanged(tree.name()));
           LOG.info("Tree saved: tree={} sources={}", tree.name(), tree.sources());
@@ -164,43 +174,43 @@ public final class TreeRegistry {
   /// Rejects new sources whose directory is missing, which indicates a typo or an unmounted disk.
   /// Existing sources and unreachable origins are not checked; listings report their errors.
   private Future<Void> requireDirectories(PutTree request) {
-    var before = trees.get(request.name());
-    var had =
-        before == null
+    var previous = trees.get(request.name());
+    var existingSources =
+        previous == null
             ? Set.of()
-            : before.sources().stream().map(TreeRegistry::place).collect(Collectors.toSet());
-    var wrong = new TreeMap<String, String>();
-    var asked = new ArrayList<Future<?>>();
+            : previous.sources().stream().map(TreeRegistry::sourceKey).collect(Collectors.toSet());
+    var errors = new TreeMap<String, String>();
+    var checks = new ArrayList<Future<?>>();
     for (int i = 0; i < request.sources().size(); i++) {
       var source = request.sources().get(i);
       var field = "sources[" + i + "].path";
       if (!source.path().isEmpty()
-          && !had.contains(place(source))
-          && origins.silence(source.originId()) == null) {
-        asked.add(
+          && !existingSources.contains(sourceKey(source))
+          && origins.unreachableReason(source.originId()) == null) {
+        checks.add(
             env.bus()
                 .request(
                     OriginFileReadContract.LIST_FILES.at(source.originId()),
                     new ListFiles(source.path(), "", 1, false, source.path()),
                     TIMEOUT_MILLIS)
                 .onFailure(cause -> {
-                  var why = KintsugiException.from(cause);
-                  if (OriginFileReadContract.NO_DIRECTORY.equals(why.detail("what"))) {
-                    wrong.put(field, why.text() + " To use a new directory, create it first.");
+                  var failure = KintsugiException.from(cause);
+                  if (OriginFileReadContract.NO_DIRECTORY.equals(failure.detail("what"))) {
+                    errors.put(field, failure.text() + " To use a new directory, create it first.");
                   }
                 }));
       }
     }
-    return Future.join(asked)
+    return Future.join(checks)
         .transform(_ ->
-            wrong.isEmpty()
+            errors.isEmpty()
                 ? Future.succeededFuture()
                 : Future.failedFuture(
                     new KintsugiException(
-                        FailureCode.VALIDATION_ERROR, String.join("; ", wrong.values()), wrong)));
+                        FailureCode.VALIDATION_ERROR, String.join("; ", errors.values()), errors)));
   }
 
-  private static String place(Source source) {
+  private static String sourceKey(Source source) {
     return source.originId() + "/" + source.path();
   }
 

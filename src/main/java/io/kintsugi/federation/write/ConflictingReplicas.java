@@ -2,7 +2,7 @@ package io.kintsugi.federation.write;
 
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.Pure;
 import io.kintsugi.federation.lookup.FileContentVersion;
 import io.kintsugi.federation.lookup.FileLocator;
@@ -17,36 +17,40 @@ import java.util.Set;
 final class ConflictingReplicas {
   private ConflictingReplicas() {}
 
-  static Set<FileReplica> of(Tree tree, FileLocator.Copies copies) {
-    var strangers = new HashSet<FileReplica>();
-    var shown = copies.covering().shown();
-    var versions = FileContentVersion.of(shown, tree.conflicts());
+  static Set<FileReplica> find(Tree tree, FileLocator.ReplicaSet copies) {
+    var conflicting = new HashSet<FileReplica>();
+    var visible = copies.overlay().visible();
+    var versions = FileContentVersion.of(visible, tree.conflicts());
     if (!versions.isEmpty()) {
       var version = versions.getFirst();
       version.copies().stream()
-          .filter(copy -> !isShown(copy, version.stamp()))
-          .forEach(copy -> strangers.add(copy.seen()));
+          .filter(copy -> !matchesPrimary(copy, version.stamp()))
+          .forEach(copy -> conflicting.add(copy.replica()));
     }
-    var deed = copies.deed();
-    if (deed != null) {
-      copies.seen().stream()
-          .filter(copy -> !shown.contains(copy))
+    var intent = copies.intent();
+    if (intent != null) {
+      copies.replicas().stream()
+          .filter(copy -> !visible.contains(copy))
           .filter(copy -> {
-            var place =
-                WriteIntentOverlay.place(deed.places(), copy.source().originId(), copy.path());
-            return place != null && !WriteIntentOverlay.isKnown(place, copy.stamp());
+            var location =
+                WriteIntentOverlay.findLocation(
+                    intent.pendingReplicas(), copy.source().originId(), copy.path());
+            return location != null
+                && !WriteIntentOverlay.matchesRecordedStamp(location, copy.stamp());
           })
-          .forEach(strangers::add);
+          .forEach(conflicting::add);
     }
-    return strangers;
+    return conflicting;
   }
 
   /// An unhashed replica is assumed to match if size and modification time (in seconds) are equal.
-  private static boolean isShown(FileContentVersion.Related copy, FileStamp shown) {
+  private static boolean matchesPrimary(
+      FileContentVersion.ComparedReplica copy, Fingerprint primaryStamp) {
     return switch (copy.relation()) {
       case Copy.CHOSEN, Copy.SAME -> true;
       case Copy.UNVERIFIED ->
-          copy.seen().stamp().modified().getEpochSecond() == shown.modified().getEpochSecond();
+          copy.replica().stamp().modified().getEpochSecond()
+              == primaryStamp.modified().getEpochSecond();
       default -> false;
     };
   }

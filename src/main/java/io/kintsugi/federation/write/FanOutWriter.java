@@ -26,41 +26,41 @@ import org.slf4j.LoggerFactory;
 /// rate; a stalled one is dropped if enough others remain.
 final class FanOutWriter {
   private static final Logger LOG = LoggerFactory.getLogger(FanOutWriter.class);
-  private static final Duration LOOK = Duration.ofSeconds(1);
-  private static final Duration STALL_MAX = Duration.ofSeconds(10);
+  private static final Duration STALL_CHECK_INTERVAL = Duration.ofSeconds(1);
+  private static final Duration STALL_TIMEOUT = Duration.ofSeconds(10);
 
   /// Smaller buffers are cheaper to hash on the event loop than to hand to a worker.
-  private static final int INLINE_BYTES_MAX = 16 * 1024;
+  private static final int MAX_INLINE_HASH_BYTES = 16 * 1024;
 
   /// @param sealed the replicas that are complete and flushed
   /// @param failed the failure reason of each dropped origin, by origin id
-  record Filled(String sha256, List<StagedReplica> sealed, Map<String, String> failed) {}
+  record Result(String sha256, List<StagedReplica> sealed, Map<String, String> failed) {}
 
   private final RuntimeEnvironment env;
-  private final ByteStreamSource from;
+  private final ByteStreamSource input;
   private final long sizeBytes;
-  private final int need;
-  private final List<StagedReplica> live;
+  private final int requiredOrigins;
+  private final List<StagedReplica> active;
   private final Map<String, String> failed = new LinkedHashMap<>();
   private final Map<StagedReplica, Long> stalledSince = new HashMap<>();
   private final MessageDigest digest;
-  private final Promise<Filled> done = Promise.promise();
-  private RuntimeEnvironment.Timer looking = () -> false;
-  private long passedBytes;
+  private final Promise<Result> done = Promise.promise();
+  private RuntimeEnvironment.Timer stallTimer = () -> false;
+  private long forwardedBytes;
   private boolean hashing;
   private boolean ended;
 
   FanOutWriter(
       RuntimeEnvironment env,
-      ByteStreamSource from,
+      ByteStreamSource input,
       long sizeBytes,
-      List<StagedReplica> drafts,
-      int need) {
+      List<StagedReplica> stagedReplicas,
+      int requiredOrigins) {
     this.env = env;
-    this.from = from;
+    this.input = input;
     this.sizeBytes = sizeBytes;
-    this.need = need;
-    live = new ArrayList<>(drafts);
+    this.requiredOrigins = requiredOrigins;
+    active = new ArrayList<>(stagedReplicas);
     try {
       digest = MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
@@ -69,44 +69,45 @@ final class FanOutWriter {
   }
 
   /// Fails and discards all staged replicas if fewer than the required origins receive every byte.
-  Future<Filled> run() {
-    looking = env.every(LOOK, this::look);
-    for (var draft : List.copyOf(live)) {
-      draft.sink().done().onFailure(cause -> drop(draft, KintsugiException.from(cause)));
+  Future<Result> run() {
+    stallTimer = env.every(STALL_CHECK_INTERVAL, this::dropStalledReplicas);
+    for (var staged : List.copyOf(active)) {
+      staged.sink().done().onFailure(cause -> drop(staged, KintsugiException.from(cause)));
     }
-    from.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
-    from.endHandler(_ -> {
+    input.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
+    input.endHandler(_ -> {
       ended = true;
       if (!hashing) {
         seal();
       }
     });
-    from.handler(this::arrived);
-    from.fetch(1);
-    return done.future().onComplete(_ -> looking.cancel());
+    input.handler(this::onData);
+    input.fetch(1);
+    return done.future().onComplete(_ -> stallTimer.cancel());
   }
 
-  private boolean isOver() {
+  private boolean isDone() {
     return done.future().isComplete();
   }
 
-  private void arrived(Buffer bytes) {
-    if (isOver()) {
+  private void onData(Buffer bytes) {
+    if (isDone()) {
       return;
     }
-    passedBytes += bytes.length();
-    if (passedBytes > sizeBytes) {
+    forwardedBytes += bytes.length();
+    if (forwardedBytes > sizeBytes) {
       fail(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is longer than its declared size"));
+          KintsugiException.of(
+              FailureCode.INVALID_REQUEST, "The body is longer than its declared size"));
       return;
     }
-    BufferLease.keep(bytes);
-    for (var draft : List.copyOf(live)) {
-      draft.sink().write(bytes).onFailure(cause -> drop(draft, KintsugiException.from(cause)));
+    BufferLease.detach(bytes);
+    for (var staged : List.copyOf(active)) {
+      staged.sink().write(bytes).onFailure(cause -> drop(staged, KintsugiException.from(cause)));
     }
-    if (bytes.length() <= INLINE_BYTES_MAX) {
+    if (bytes.length() <= MAX_INLINE_HASH_BYTES) {
       digest.update(ZeroCopyBuffers.view(bytes));
-      next();
+      fetchWhenWritable();
       return;
     }
     hashing = true;
@@ -121,112 +122,116 @@ final class FanOutWriter {
           if (ended) {
             seal();
           } else {
-            next();
+            fetchWhenWritable();
           }
         });
   }
 
-  private void next() {
-    if (isOver() || ended || hashing) {
+  private void fetchWhenWritable() {
+    if (isDone() || ended || hashing) {
       return;
     }
-    for (var draft : live) {
-      if (draft.sink().writeQueueFull()) {
-        stalledSince.putIfAbsent(draft, env.nanos());
-        draft
+    for (var staged : active) {
+      if (staged.sink().writeQueueFull()) {
+        stalledSince.putIfAbsent(staged, env.nanos());
+        staged
             .sink()
             .drainHandler(_ -> {
-              stalledSince.remove(draft);
-              next();
+              stalledSince.remove(staged);
+              fetchWhenWritable();
             });
         return;
       }
     }
     stalledSince.clear();
-    from.fetch(1);
+    input.fetch(1);
   }
 
-  private void look() {
-    for (var draft : List.copyOf(live)) {
-      var since = stalledSince.get(draft);
+  private void dropStalledReplicas() {
+    for (var staged : List.copyOf(active)) {
+      var since = stalledSince.get(staged);
       if (since != null
-          && StagedReplica.origins(live) > need
-          && env.nanos() - since > STALL_MAX.toNanos()
-          && draft.sink().writeQueueFull()) {
-        drop(draft, KintsugiException.of(FailureCode.TIMEOUT, "The origin accepted no data for 10 s"));
+          && StagedReplica.countOrigins(active) > requiredOrigins
+          && env.nanos() - since > STALL_TIMEOUT.toNanos()
+          && staged.sink().writeQueueFull()) {
+        drop(
+            staged,
+            KintsugiException.of(FailureCode.TIMEOUT, "The origin accepted no data for 10 s"));
       }
     }
   }
 
-  private void drop(StagedReplica draft, KintsugiException why) {
-    if (isOver() || !live.remove(draft)) {
+  private void drop(StagedReplica staged, KintsugiException failure) {
+    if (isDone() || !active.remove(staged)) {
       return;
     }
-    stalledSince.remove(draft);
-    failed.put(draft.originId(), why.text());
+    stalledSince.remove(staged);
+    failed.put(staged.originId(), failure.text());
     LOG.info(
         "Dropped origin from write: origin={} path={} error={}",
-        draft.originId(),
-        draft.path(),
-        why.text());
-    draft.discard(why);
-    if (StagedReplica.origins(live) < need) {
-      fail(tooFew(why));
+        staged.originId(),
+        staged.path(),
+        failure.text());
+    staged.discard(failure);
+    if (StagedReplica.countOrigins(active) < requiredOrigins) {
+      fail(insufficientOrigins(failure));
     } else if (!ended) {
-      next();
+      fetchWhenWritable();
     }
   }
 
   /// Preserves STORAGE_ERROR, so that clients can distinguish a full disk from an outage.
-  private KintsugiException tooFew(KintsugiException last) {
+  private KintsugiException insufficientOrigins(KintsugiException lastFailure) {
     var details = new LinkedHashMap<>(failed);
     details.put("what", "origins");
     return new KintsugiException(
-        last.is(FailureCode.STORAGE_ERROR) ? FailureCode.STORAGE_ERROR : FailureCode.UNAVAILABLE,
-        "Too few origins accepted the write: " + TreeFileWriter.said(failed),
+        lastFailure.is(FailureCode.STORAGE_ERROR)
+            ? FailureCode.STORAGE_ERROR
+            : FailureCode.UNAVAILABLE,
+        "Too few origins accepted the write: " + TreeFileWriter.formatReasons(failed),
         details);
   }
 
   private void seal() {
-    if (isOver()) {
+    if (isDone()) {
       return;
     }
-    if (passedBytes != sizeBytes) {
+    if (forwardedBytes != sizeBytes) {
       fail(
           KintsugiException.of(
               FailureCode.INVALID_REQUEST, "The body is shorter than its declared size"));
       return;
     }
     var sealing = new ArrayList<Future<@Nullable StagedReplica>>();
-    for (var draft : List.copyOf(live)) {
-      draft.sink().end();
+    for (var staged : List.copyOf(active)) {
+      staged.sink().end();
       sealing.add(
-          draft
+          staged
               .seal()
-              .<@Nullable StagedReplica>map(_ -> draft)
+              .<@Nullable StagedReplica>map(_ -> staged)
               .recover(cause -> {
-                drop(draft, KintsugiException.from(cause));
+                drop(staged, KintsugiException.from(cause));
                 return Future.succeededFuture(null);
               }));
     }
     Future.all(sealing)
         .onSuccess(_ -> {
-          if (!isOver()) {
+          if (!isDone()) {
             var hash = HexFormat.of().formatHex(digest.digest());
-            done.complete(new Filled(hash, List.copyOf(live), failed));
+            done.complete(new Result(hash, List.copyOf(active), failed));
           }
         });
   }
 
   /// Cancels the input and discards all staged replicas.
-  void stop(KintsugiException why) {
-    fail(why);
+  void abort(KintsugiException failure) {
+    fail(failure);
   }
 
-  private void fail(KintsugiException why) {
-    if (done.tryFail(why)) {
-      live.forEach(draft -> draft.discard(why));
-      from.cancel(why);
+  private void fail(KintsugiException failure) {
+    if (done.tryFail(failure)) {
+      active.forEach(staged -> staged.discard(failure));
+      input.cancel(failure);
     }
   }
 }

@@ -9,7 +9,7 @@ import java.util.function.Supplier;
 public final class PerKeyTaskQueue {
   private final Map<String, Future<Void>> last = new HashMap<>();
 
-  public <T> Future<T> alone(String tree, String key, Supplier<Future<T>> work) {
+  public <T> Future<T> run(String tree, String key, Supplier<Future<T>> work) {
     var name = tree + "/" + key;
     var before = last.getOrDefault(name, Future.succeededFuture());
     var mine = before.compose(_ -> work.get());

@@ -1,14 +1,14 @@
 package io.kintsugi.federation.write;
 
 import io.kintsugi.contract.TreeContract.Source;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.DiscardFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
-import io.kintsugi.contract.origin.OriginFileWriteContract.Standing;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
@@ -34,18 +34,18 @@ record StagedReplica(
       String key,
       long sizeBytes,
       @Nullable Instant modified) {
-    var path = TreePathMapper.of(source, key);
+    var path = TreePathMapper.toPath(source, key);
     return env.bus()
         .request(
             OriginFileWriteContract.BEGIN_FILE.at(source.originId()),
             new BeginFile(path, sizeBytes, modified, source.path()))
-        .map(begun ->
+        .map(response ->
             new StagedReplica(
-                env, source, path, begun.draft(), env.streams().connect(begun.into())));
+                env, source, path, response.stagingId(), env.streams().connect(response.ticket())));
   }
 
-  static int origins(Collection<StagedReplica> drafts) {
-    return (int) drafts.stream().map(StagedReplica::originId).distinct().count();
+  static int countOrigins(Collection<StagedReplica> stagedReplicas) {
+    return (int) stagedReplicas.stream().map(StagedReplica::originId).distinct().count();
   }
 
   String originId() {
@@ -60,15 +60,16 @@ record StagedReplica(
   }
 
   /// @param precondition the expected state of the target path, or null to replace any file
-  Future<FileStamp> publish(@Nullable Standing onlyOver) {
+  Future<Fingerprint> publish(@Nullable ExpectedFile precondition) {
     return env.bus()
-        .request(OriginFileWriteContract.PUBLISH_FILE.at(originId()), new PublishFile(id, onlyOver))
-        .map(FoundFile::stamp);
+        .request(
+            OriginFileWriteContract.PUBLISH_FILE.at(originId()), new PublishFile(id, precondition))
+        .map(FoundFile::fingerprint);
   }
 
   /// Deletes the temporary file. If the request fails, the origin deletes it after an idle timeout.
-  void discard(KintsugiException why) {
-    sink.abort(why);
+  void discard(KintsugiException failure) {
+    sink.abort(failure);
     env.bus()
         .request(OriginFileWriteContract.DISCARD_FILE.at(originId()), new DiscardFile(id))
         .onFailure(cause ->

@@ -1,7 +1,7 @@
 package io.kintsugi.federation.write;
 
 import io.kintsugi.contract.origin.OriginFileWriteContract;
-import io.kintsugi.contract.origin.OriginFileWriteContract.KeepFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.QuarantineFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -11,27 +11,28 @@ import io.vertx.core.Future;
 /// preserved on its origin, because it may be the only copy.
 final class SupersededFileHandler {
   /// The lowest copy throughput assumed when computing timeouts.
-  private static final long SLOWEST = 1_000;
+  private static final long MIN_BYTES_PER_MILLI = 1_000;
 
   private SupersededFileHandler() {}
 
-  static Future<Void> keep(RuntimeEnvironment env, FileReplica copy) {
-    var call = OriginFileWriteContract.KEEP_FILE.at(copy.source().originId());
+  static Future<Void> backUp(RuntimeEnvironment env, FileReplica copy) {
+    var call = OriginFileWriteContract.QUARANTINE_FILE.at(copy.source().originId());
     return env.bus()
         .request(
             call,
-            new KeepFile(copy.path(), copy.stamp()),
-            call.timeoutMillis() + copy.stamp().sizeBytes() / SLOWEST)
+            new QuarantineFile(copy.path(), copy.stamp()),
+            call.timeoutMillis() + copy.stamp().sizeBytes() / MIN_BYTES_PER_MILLI)
         .mapEmpty();
   }
 
-  static Future<Void> remove(RuntimeEnvironment env, FileReplica copy, boolean keep) {
+  static Future<Void> remove(RuntimeEnvironment env, FileReplica copy, boolean keepBackup) {
     var call = OriginFileWriteContract.REMOVE_FILE.at(copy.source().originId());
     return env.bus()
         .request(
             call,
-            new RemoveFile(copy.path(), copy.stamp(), keep),
-            call.timeoutMillis() + (keep ? copy.stamp().sizeBytes() / SLOWEST : 0))
+            new RemoveFile(copy.path(), copy.stamp(), keepBackup),
+            call.timeoutMillis()
+                + (keepBackup ? copy.stamp().sizeBytes() / MIN_BYTES_PER_MILLI : 0))
         .mapEmpty();
   }
 }

@@ -5,7 +5,7 @@ import io.kintsugi.contract.TreeWriteContract.DeleteEntries;
 import io.kintsugi.contract.TreeWriteContract.DeleteEntry;
 import io.kintsugi.contract.TreeWriteContract.DeletedEntries;
 import io.kintsugi.contract.TreeWriteContract.DeletedEntry;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -27,41 +27,42 @@ import org.slf4j.LoggerFactory;
 /// replicas are removed. The intent hides replicas on unreachable origins until it is replayed.
 public final class TreeFileDeleter {
   private static final Logger LOG = LoggerFactory.getLogger(TreeFileDeleter.class);
-  private static final int KEYS_MAX = 1000;
-  private static final int AT_ONCE = 8;
+  private static final int MAX_KEYS = 1000;
+  private static final int CONCURRENCY = 8;
 
   private final RuntimeEnvironment env;
-  private final FileLocator finder;
-  private final WriteIntentClient deeds;
-  private final PerKeyTaskQueue turns;
-  private final TreeWriteMetrics figures;
+  private final FileLocator locator;
+  private final WriteIntentClient intents;
+  private final PerKeyTaskQueue keyQueue;
+  private final TreeWriteMetrics metrics;
 
   public TreeFileDeleter(
       RuntimeEnvironment env,
-      FileLocator finder,
-      WriteIntentClient deeds,
-      PerKeyTaskQueue turns,
-      TreeWriteMetrics figures) {
+      FileLocator locator,
+      WriteIntentClient intents,
+      PerKeyTaskQueue keyQueue,
+      TreeWriteMetrics metrics) {
     this.env = env;
-    this.finder = finder;
-    this.deeds = deeds;
-    this.turns = turns;
-    this.figures = figures;
+    this.locator = locator;
+    this.intents = intents;
+    this.keyQueue = keyQueue;
+    this.metrics = metrics;
   }
 
   public Future<DeletedEntries> delete(Tree tree, DeleteEntries request) {
-    TreeWritePreconditions.requireWrites(tree);
-    if (request.entries().size() > KEYS_MAX) {
+    TreeWritePreconditions.requireWritable(tree);
+    if (request.entries().size() > MAX_KEYS) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Cannot delete more than " + KEYS_MAX + " keys per request");
+          FailureCode.INVALID_REQUEST, "Cannot delete more than " + MAX_KEYS + " keys per request");
     }
     var entries = request.entries();
     var outcomes = new ArrayList<DeletedEntry>();
     Future<Void> done = Future.succeededFuture();
-    for (int from = 0; from < entries.size(); from += AT_ONCE) {
-      var some = entries.subList(from, Math.min(entries.size(), from + AT_ONCE));
+    for (int from = 0; from < entries.size(); from += CONCURRENCY) {
+      var batch = entries.subList(from, Math.min(entries.size(), from + CONCURRENCY));
       done =
-          done.compose(_ -> Future.all(some.stream().map(entry -> outcome(tree, entry)).toList()))
+          done.compose(_ ->
+                  Future.all(batch.stream().map(entry -> deleteAndReport(tree, entry)).toList()))
               .map(all -> {
                 outcomes.addAll(all.list());
                 return null;
@@ -70,110 +71,120 @@ public final class TreeFileDeleter {
     return done.map(_ -> new DeletedEntries(outcomes));
   }
 
-  private Future<DeletedEntry> outcome(Tree tree, DeleteEntry entry) {
+  private Future<DeletedEntry> deleteAndReport(Tree tree, DeleteEntry entry) {
     var key = entry.key();
-    if (!TreePathMapper.isPossible(key)) {
+    if (!TreePathMapper.isValidKey(key)) {
       return Future.succeededFuture(new DeletedEntry(key, false, null, null, null));
     }
-    return turns
-        .alone(tree.name(), key, () -> delete(tree, entry))
+    return keyQueue
+        .run(tree.name(), key, () -> delete(tree, entry))
         .map(existed -> new DeletedEntry(key, existed, null, null, null))
         .recover(cause -> {
-          var why = KintsugiException.from(cause);
-          LOG.warn("Failed to delete key: tree={} key={} error={}", tree.name(), key, why.text());
+          var failure = KintsugiException.from(cause);
+          LOG.warn(
+              "Failed to delete key: tree={} key={} error={}", tree.name(), key, failure.text());
           return Future.succeededFuture(
-              new DeletedEntry(key, false, why.code().name(), why.text(), why.detail("what")));
+              new DeletedEntry(
+                  key, false, failure.code().name(), failure.text(), failure.detail("what")));
         });
   }
 
   private Future<Boolean> delete(Tree tree, DeleteEntry entry) {
     var key = entry.key();
-    return finder
-        .copies(tree, key)
-        .compose(copies -> {
-          TreeWritePreconditions.require(entry.condition(), tree, key, copies);
-          if (copies.seen().isEmpty()) {
-            if (copies.silent().isEmpty()) {
-              return alias(tree, key);
+    return locator
+        .findReplicas(tree, key)
+        .compose(replicaSet -> {
+          TreeWritePreconditions.requireCondition(entry.condition(), tree, key, replicaSet);
+          if (replicaSet.replicas().isEmpty()) {
+            if (replicaSet.unreachable().isEmpty()) {
+              return deleteAlias(tree, key);
             }
             boolean mayBeAlias =
                 tree.conflicts().equals(FileContentVersion.KEEP_BOTH)
-                    && !ConflictAliases.stems(key).isEmpty();
+                    && !ConflictAliases.possibleOriginalKeys(key).isEmpty();
             // Renew an existing tombstone, because a repeated delete also covers files written
             // since.
-            boolean allSilent =
+            boolean allUnreachable =
                 tree.sources().stream()
-                        .allMatch(source -> copies.silent().containsKey(source.originId()))
-                    && !isBuried(copies);
-            if (mayBeAlias || allSilent) {
+                        .allMatch(source -> replicaSet.unreachable().containsKey(source.originId()))
+                    && !hasTombstone(replicaSet);
+            if (mayBeAlias || allUnreachable) {
               return Future.failedFuture(
-                  FileLocator.unknown(tree, "Cannot delete " + key, copies.silent()));
+                  FileLocator.originsUnavailable(
+                      tree, "Cannot delete " + key, replicaSet.unreachable()));
             }
           }
-          boolean existed = !copies.covering().shown().isEmpty();
-          return deeds
-              .places(tree, key, copies, Set.of())
-              .compose(places -> deeds.deleted(tree, key, places))
-              .compose(deed -> {
-                CrashPoint.TREE_BURIED.pass();
-                return removed(deed, copies, ConflictingReplicas.of(tree, copies));
+          boolean existed = !replicaSet.overlay().visible().isEmpty();
+          return intents
+              .resolveLocations(tree, key, replicaSet, Set.of())
+              .compose(locations -> intents.recordDelete(tree, key, locations))
+              .compose(intent -> {
+                CrashPoint.TREE_BURIED.hit();
+                return removeReplicas(
+                    intent, replicaSet, ConflictingReplicas.find(tree, replicaSet));
               })
               .map(_ -> {
-                figures.deleted();
-                deeds.tell(tree.name(), key, Deed.DELETED);
+                metrics.recordDelete();
+                intents.publishChange(tree.name(), key, WriteIntent.DELETED);
                 return existed;
               });
         });
   }
 
   /// Returns whether a delete intent already covers every unreachable origin.
-  private static boolean isBuried(FileLocator.Copies copies) {
-    var deed = copies.deed();
-    if (deed == null || !deed.kind().equals(Deed.DELETED)) {
+  private static boolean hasTombstone(FileLocator.ReplicaSet replicaSet) {
+    var intent = replicaSet.intent();
+    if (intent == null || !intent.kind().equals(WriteIntent.DELETED)) {
       return false;
     }
-    var noted = new HashSet<String>();
-    deed.places().forEach(place -> noted.add(place.originId()));
-    return noted.containsAll(copies.silent().keySet());
+    var coveredOrigins = new HashSet<String>();
+    intent.pendingReplicas().forEach(location -> coveredOrigins.add(location.originId()));
+    return coveredOrigins.containsAll(replicaSet.unreachable().keySet());
   }
 
-  private Future<?> removed(Deed deed, FileLocator.Copies copies, Set<FileReplica> strangers) {
-    var arrived = new HashSet<String>();
+  private Future<?> removeReplicas(
+      WriteIntent intent, FileLocator.ReplicaSet replicaSet, Set<FileReplica> conflicting) {
+    var appliedPaths = new HashSet<String>();
     var removals = new ArrayList<Future<?>>();
-    for (var copy : copies.seen()) {
+    for (var copy : replicaSet.replicas()) {
       var id = copy.source().originId();
       removals.add(
-          SupersededFileHandler.remove(env, copy, strangers.contains(copy))
-              .onSuccess(_ -> arrived.add(id + "/" + copy.path()))
+          SupersededFileHandler.remove(env, copy, conflicting.contains(copy))
+              .onSuccess(_ -> appliedPaths.add(id + "/" + copy.path()))
               .onFailure(cause -> {
-                var why = KintsugiException.from(cause);
+                var failure = KintsugiException.from(cause);
                 // An external writer just replaced the file. Keep the new one.
-                if ("file-changed".equals(why.detail("what"))) {
-                  arrived.add(id + "/" + copy.path());
+                if ("file-changed".equals(failure.detail("what"))) {
+                  appliedPaths.add(id + "/" + copy.path());
                 }
                 LOG.warn(
-                    "Failed to remove deleted replica, it stays hidden: tree={} key={} origin={} error={}",
-                    deed.tree(),
-                    deed.key(),
+                    "Failed to remove deleted replica, it stays hidden: tree={} key={} origin={}"
+                        + " error={}",
+                    intent.tree(),
+                    intent.key(),
                     id,
-                    why.text());
+                    failure.text());
               }));
     }
     return Future.join(removals)
         .transform(_ ->
-            deeds.reached(deed, TreeWritePreconditions.left(deed.places(), arrived), List.of(), 0));
+            intents.recordProgress(
+                intent,
+                TreeWritePreconditions.remainingLocations(intent.pendingReplicas(), appliedPaths),
+                List.of(),
+                0));
   }
 
   /// If the key is a conflict alias, removes the replicas that it refers to.
-  private Future<Boolean> alias(Tree tree, String key) {
+  private Future<Boolean> deleteAlias(Tree tree, String key) {
     if (!tree.conflicts().equals(FileContentVersion.KEEP_BOTH)) {
       return Future.succeededFuture(false);
     }
-    return finder
+    return locator
         .find(tree, key)
         .compose(found ->
             Future.all(
-                    found.version().copies(true).stream()
+                    found.version().matchingReplicas(true).stream()
                         .map(copy -> SupersededFileHandler.remove(env, copy, false))
                         .toList())
                 .map(true))

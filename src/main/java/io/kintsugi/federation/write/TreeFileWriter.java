@@ -7,8 +7,8 @@ import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.core.FailureCode;
@@ -45,334 +45,362 @@ import org.slf4j.LoggerFactory;
 public final class TreeFileWriter {
   private static final Logger LOG = LoggerFactory.getLogger(TreeFileWriter.class);
 
-  private static final int OUR_FAULT = 500;
+  private static final int SERVER_ERROR_STATUS = 500;
 
   private final RuntimeEnvironment env;
   private final FileOriginStateCache origins;
-  private final FileLocator finder;
-  private final WriteIntentClient deeds;
-  private final PerKeyTaskQueue turns;
-  private final TreeWriteMetrics figures;
+  private final FileLocator locator;
+  private final WriteIntentClient intents;
+  private final PerKeyTaskQueue keyQueue;
+  private final TreeWriteMetrics metrics;
 
   /// Uploads whose caller is still waiting. An abandoned upload must not be published.
-  private final Set<StreamOffer> awaited = new HashSet<>();
+  private final Set<StreamOffer> activeBodies = new HashSet<>();
 
   public TreeFileWriter(
       RuntimeEnvironment env,
       FileOriginStateCache origins,
-      FileLocator finder,
-      WriteIntentClient deeds,
-      PerKeyTaskQueue turns,
-      TreeWriteMetrics figures) {
+      FileLocator locator,
+      WriteIntentClient intents,
+      PerKeyTaskQueue keyQueue,
+      TreeWriteMetrics metrics) {
     this.env = env;
     this.origins = origins;
-    this.finder = finder;
-    this.deeds = deeds;
-    this.turns = turns;
-    this.figures = figures;
-    env.bus().subscribe(ObjectContract.PUT_FORSAKEN, forsaken -> awaited.remove(forsaken.body()));
+    this.locator = locator;
+    this.intents = intents;
+    this.keyQueue = keyQueue;
+    this.metrics = metrics;
+    env.bus()
+        .subscribe(
+            ObjectContract.PUT_ABANDONED, abandoned -> activeBodies.remove(abandoned.body()));
   }
 
   public Future<StoredEntry> put(Tree tree, PutEntry request) {
-    TreeWritePreconditions.requireWrites(tree);
-    TreeWritePreconditions.requirePossible(request.key());
-    var from = env.streams().accept(request.body(), StreamTransport.OBJECT_WINDOW_BYTES);
-    from.pause();
-    awaited.add(request.body());
-    return finder
-        .copies(tree, request.key())
-        .compose(copies -> {
-          TreeWritePreconditions.require(request.condition(), tree, request.key(), copies);
-          return new Opening(tree, request, copies).open();
+    TreeWritePreconditions.requireWritable(tree);
+    TreeWritePreconditions.requireValidKey(request.key());
+    var body = env.streams().accept(request.body(), StreamTransport.OBJECT_WINDOW_BYTES);
+    body.pause();
+    activeBodies.add(request.body());
+    return locator
+        .findReplicas(tree, request.key())
+        .compose(replicaSet -> {
+          TreeWritePreconditions.requireCondition(
+              request.condition(), tree, request.key(), replicaSet);
+          return new Stager(tree, request, replicaSet).stage();
         })
-        .compose(drafts ->
-            new FanOutWriter(env, from, request.sizeBytes(), drafts, tree.replicationFactor())
+        .compose(stagedReplicas ->
+            new FanOutWriter(
+                    env, body, request.sizeBytes(), stagedReplicas, tree.replicationFactor())
                 .run())
-        .compose(filled ->
-            turns.alone(
-                tree.name(), request.key(), () -> new Publication(tree, request, filled).publish()))
-        .onComplete(_ -> awaited.remove(request.body()))
-        .onSuccess(_ -> figures.wrote(request.sizeBytes()))
+        .compose(upload ->
+            keyQueue.run(
+                tree.name(), request.key(), () -> new Publisher(tree, request, upload).publish()))
+        .onComplete(_ -> activeBodies.remove(request.body()))
+        .onSuccess(_ -> metrics.recordWrite(request.sizeBytes()))
         .onFailure(cause -> {
-          var why = KintsugiException.from(cause);
-          if (why.code().status() >= OUR_FAULT) {
-            figures.failed();
+          var failure = KintsugiException.from(cause);
+          if (failure.code().status() >= SERVER_ERROR_STATUS) {
+            metrics.recordFailure();
           }
-          from.cancel(why);
+          body.cancel(failure);
         });
   }
 
-  static String said(Map<String, String> reasons) {
+  static String formatReasons(Map<String, String> reasons) {
     var text = new StringJoiner("; ");
     reasons.forEach((origin, reason) -> text.add(origin + ": " + reason));
     return text.toString();
   }
 
-  private static KintsugiException tooFew(Tree tree, int have, Map<String, String> reasons) {
+  private static KintsugiException insufficientOrigins(
+      Tree tree, int available, Map<String, String> reasons) {
     var details = new LinkedHashMap<>(reasons);
     details.put("what", "origins");
     details.put("bucket", tree.name());
     return new KintsugiException(
         FailureCode.UNAVAILABLE,
-        "Too few origins, nothing was written: " + tree.name() + " requires " + tree.replicationFactor() + " replicas but " + have + " origins are writable; " + said(reasons),
+        "Too few origins, nothing was written: "
+            + tree.name()
+            + " requires "
+            + tree.replicationFactor()
+            + " replicas but "
+            + available
+            + " origins are writable; "
+            + formatReasons(reasons),
         details);
   }
 
   /// Opens a staged replica on each target, substituting spare origins for those that fail.
-  private final class Opening {
+  private final class Stager {
     private final Tree tree;
     private final PutEntry request;
-    private final List<Source> first = new ArrayList<>();
+    private final List<Source> required = new ArrayList<>();
     private final Deque<Source> spare;
-    private final Map<String, String> refused;
-    private final List<StagedReplica> drafts = new ArrayList<>();
+    private final Map<String, String> rejected;
+    private final List<StagedReplica> stagedReplicas = new ArrayList<>();
 
-    Opening(Tree tree, PutEntry request, FileLocator.Copies copies) {
+    Stager(Tree tree, PutEntry request, FileLocator.ReplicaSet replicaSet) {
       this.tree = tree;
       this.request = request;
-      Set<Source> having =
-          copies.seen().stream().map(FileReplica::source).collect(Collectors.toSet());
+      Set<Source> sourcesWithKey =
+          replicaSet.replicas().stream().map(FileReplica::source).collect(Collectors.toSet());
       var targets =
-          WriteTargets.of(tree, origins::state, having, copies.silent(), request.sizeBytes());
-      first.addAll(targets.must());
+          WriteTargets.select(
+              tree, origins::state, sourcesWithKey, replicaSet.unreachable(), request.sizeBytes());
+      required.addAll(targets.required());
       spare = new ArrayDeque<>(targets.spare());
-      refused = new TreeMap<>(targets.refused());
+      rejected = new TreeMap<>(targets.rejected());
     }
 
-    Future<List<StagedReplica>> open() {
-      if (distinct(first) + spare.size() < tree.replicationFactor()) {
-        return Future.failedFuture(tooFew(tree, distinct(first) + spare.size(), refused));
+    Future<List<StagedReplica>> stage() {
+      if (countOrigins(required) + spare.size() < tree.replicationFactor()) {
+        return Future.failedFuture(
+            insufficientOrigins(tree, countOrigins(required) + spare.size(), rejected));
       }
-      return more(first);
+      return stageOn(required);
     }
 
-    private static int distinct(List<Source> sources) {
+    private static int countOrigins(List<Source> sources) {
       return (int) sources.stream().map(Source::originId).distinct().count();
     }
 
-    private Future<List<StagedReplica>> more(List<Source> sources) {
-      var now = new ArrayList<>(sources);
-      int have = StagedReplica.origins(drafts) + distinct(sources);
-      while (have < tree.replicationFactor() && !spare.isEmpty()) {
-        now.add(spare.remove());
-        have++;
+    private Future<List<StagedReplica>> stageOn(List<Source> sources) {
+      var batch = new ArrayList<>(sources);
+      int available = StagedReplica.countOrigins(stagedReplicas) + countOrigins(sources);
+      while (available < tree.replicationFactor() && !spare.isEmpty()) {
+        batch.add(spare.remove());
+        available++;
       }
-      if (now.isEmpty()) {
-        return ended();
+      if (batch.isEmpty()) {
+        return finish();
       }
-      var begun =
-          now.stream()
+      var attempts =
+          batch.stream()
               .map(source ->
                   StagedReplica.begin(env, source, request.key(), request.sizeBytes(), null))
               .toList();
-      return Future.join(begun)
+      return Future.join(attempts)
           .transform(_ -> {
-            KintsugiException taken = null;
-            for (int i = 0; i < begun.size(); i++) {
-              if (begun.get(i).succeeded()) {
-                drafts.add(begun.get(i).result());
+            KintsugiException fatal = null;
+            for (int i = 0; i < attempts.size(); i++) {
+              if (attempts.get(i).succeeded()) {
+                stagedReplicas.add(attempts.get(i).result());
               } else {
-                var why = KintsugiException.from(begun.get(i).cause());
-                refused.put(now.get(i).originId(), why.text());
-                boolean cannotBe =
-                    why.is(FailureCode.CONFLICT) || why.is(FailureCode.INVALID_REQUEST);
-                taken = cannotBe ? why : taken;
+                var failure = KintsugiException.from(attempts.get(i).cause());
+                rejected.put(batch.get(i).originId(), failure.text());
+                boolean invalidPath =
+                    failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.INVALID_REQUEST);
+                fatal = invalidPath ? failure : fatal;
               }
             }
-            return taken == null ? more(List.of()) : given(taken);
+            return fatal == null ? stageOn(List.of()) : abort(fatal);
           });
     }
 
-    private Future<List<StagedReplica>> ended() {
-      int have = StagedReplica.origins(drafts);
-      return have >= tree.replicationFactor()
-          ? Future.succeededFuture(drafts)
-          : given(tooFew(tree, have, refused));
+    private Future<List<StagedReplica>> finish() {
+      int available = StagedReplica.countOrigins(stagedReplicas);
+      return available >= tree.replicationFactor()
+          ? Future.succeededFuture(stagedReplicas)
+          : abort(insufficientOrigins(tree, available, rejected));
     }
 
-    private Future<List<StagedReplica>> given(KintsugiException why) {
-      drafts.forEach(draft -> draft.discard(why));
-      return Future.failedFuture(why);
+    private Future<List<StagedReplica>> abort(KintsugiException failure) {
+      stagedReplicas.forEach(staged -> staged.discard(failure));
+      return Future.failedFuture(failure);
     }
   }
 
   /// Records the write intent and publishes the sealed replicas.
-  private final class Publication {
+  private final class Publisher {
     private final Tree tree;
     private final PutEntry request;
-    private final FanOutWriter.Filled filled;
-    private final List<StagedReplica> drafts;
-    private final Map<StagedReplica, FileStamp> stood = new LinkedHashMap<>();
+    private final FanOutWriter.Result upload;
+    private final List<StagedReplica> stagedReplicas;
+    private final Map<StagedReplica, Fingerprint> publishedStamps = new LinkedHashMap<>();
     private final Map<String, String> failed;
-    private boolean unsure;
+    private boolean outcomeUnknown;
 
-    Publication(Tree tree, PutEntry request, FanOutWriter.Filled filled) {
+    Publisher(Tree tree, PutEntry request, FanOutWriter.Result upload) {
       this.tree = tree;
       this.request = request;
-      this.filled = filled;
-      drafts = new ArrayList<>(filled.sealed());
-      failed = new TreeMap<>(filled.failed());
+      this.upload = upload;
+      stagedReplicas = new ArrayList<>(upload.sealed());
+      failed = new TreeMap<>(upload.failed());
     }
 
     Future<StoredEntry> publish() {
-      CrashPoint.TREE_SEALED.pass();
-      return finder
-          .copies(tree, request.key())
-          .compose(copies -> {
-            if (!awaited.contains(request.body())) {
-              throw KintsugiException.of(
-                  FailureCode.CANCELLED, "The client abandoned the upload");
+      CrashPoint.TREE_SEALED.hit();
+      return locator
+          .findReplicas(tree, request.key())
+          .compose(replicaSet -> {
+            if (!activeBodies.contains(request.body())) {
+              throw KintsugiException.of(FailureCode.CANCELLED, "The client abandoned the upload");
             }
-            TreeWritePreconditions.require(request.condition(), tree, request.key(), copies);
-            leaveOut(copies.silent());
-            var targets = drafts.stream().map(StagedReplica::source).collect(Collectors.toSet());
-            return kept(copies, targets)
-                .compose(_ -> deeds.places(tree, request.key(), copies, targets))
-                .compose(places ->
-                    deeds.written(
-                        tree, request.key(), filled.sha256(), request.sizeBytes(), places))
-                .compose(deed -> {
-                  CrashPoint.TREE_NOTED.pass();
-                  return publish(deed, copies);
+            TreeWritePreconditions.requireCondition(
+                request.condition(), tree, request.key(), replicaSet);
+            dropUnreachable(replicaSet.unreachable());
+            var targets =
+                stagedReplicas.stream().map(StagedReplica::source).collect(Collectors.toSet());
+            return backUpConflicting(replicaSet, targets)
+                .compose(_ -> intents.resolveLocations(tree, request.key(), replicaSet, targets))
+                .compose(locations ->
+                    intents.recordWrite(
+                        tree, request.key(), upload.sha256(), request.sizeBytes(), locations))
+                .compose(intent -> {
+                  CrashPoint.TREE_NOTED.hit();
+                  return publish(intent, replicaSet);
                 });
           })
-          .onFailure(
-              cause -> drafts.forEach(draft -> draft.discard(KintsugiException.from(cause))));
+          .onFailure(cause ->
+              stagedReplicas.forEach(staged -> staged.discard(KintsugiException.from(cause))));
     }
 
-    private Future<?> kept(FileLocator.Copies copies, Set<Source> targets) {
+    private Future<?> backUpConflicting(FileLocator.ReplicaSet replicaSet, Set<Source> targets) {
       return Future.all(
-          ConflictingReplicas.of(tree, copies).stream()
+          ConflictingReplicas.find(tree, replicaSet).stream()
               .filter(copy -> targets.contains(copy.source()))
-              .map(copy -> SupersededFileHandler.keep(env, copy))
+              .map(copy -> SupersededFileHandler.backUp(env, copy))
               .toList());
     }
 
     /// Drops origins that became unreachable after staging. Their current file is unknown, and the
     /// staged file predates the intent, so the two could not be distinguished later.
-    private void leaveOut(Map<String, String> silent) {
-      for (var draft : List.copyOf(drafts)) {
-        var why = silent.get(draft.originId());
-        if (why != null) {
-          drafts.remove(draft);
-          failed.put(draft.originId(), why);
-          draft.discard(KintsugiException.of(FailureCode.UNAVAILABLE, why));
+    private void dropUnreachable(Map<String, String> unreachable) {
+      for (var staged : List.copyOf(stagedReplicas)) {
+        var reason = unreachable.get(staged.originId());
+        if (reason != null) {
+          stagedReplicas.remove(staged);
+          failed.put(staged.originId(), reason);
+          staged.discard(KintsugiException.of(FailureCode.UNAVAILABLE, reason));
         }
       }
-      int have = StagedReplica.origins(drafts);
-      if (have < tree.replicationFactor()) {
-        throw tooFew(tree, have, failed);
+      int available = StagedReplica.countOrigins(stagedReplicas);
+      if (available < tree.replicationFactor()) {
+        throw insufficientOrigins(tree, available, failed);
       }
     }
 
-    private Future<StoredEntry> publish(Deed deed, FileLocator.Copies copies) {
-      var published = new ArrayList<Future<FileStamp>>();
-      for (var draft : drafts) {
-        published.add(
-            draft
+    private Future<StoredEntry> publish(WriteIntent intent, FileLocator.ReplicaSet replicaSet) {
+      var attempts = new ArrayList<Future<Fingerprint>>();
+      for (var staged : stagedReplicas) {
+        attempts.add(
+            staged
                 .publish(null)
                 .onSuccess(stamp -> {
-                  stood.put(draft, stamp);
-                  CrashPoint.TREE_PUBLISHED.pass();
+                  publishedStamps.put(staged, stamp);
+                  CrashPoint.TREE_PUBLISHED.hit();
                 })
-                .onFailure(cause -> note(draft, KintsugiException.from(cause))));
+                .onFailure(cause -> recordFailure(staged, KintsugiException.from(cause))));
       }
-      return Future.join(published).transform(_ -> decide(deed, copies));
+      return Future.join(attempts).transform(_ -> commitOrRollBack(intent, replicaSet));
     }
 
-    private void note(StagedReplica draft, KintsugiException why) {
-      failed.put(draft.originId(), why.text());
-      unsure |=
-          !(why.is(FailureCode.CONFLICT)
-              || why.is(FailureCode.NOT_FOUND)
-              || why.is(FailureCode.STORAGE_ERROR));
+    private void recordFailure(StagedReplica staged, KintsugiException failure) {
+      failed.put(staged.originId(), failure.text());
+      outcomeUnknown |=
+          !(failure.is(FailureCode.CONFLICT)
+              || failure.is(FailureCode.NOT_FOUND)
+              || failure.is(FailureCode.STORAGE_ERROR));
     }
 
-    private Future<StoredEntry> decide(Deed deed, FileLocator.Copies copies) {
-      if (StagedReplica.origins(stood.keySet()) >= tree.replicationFactor()) {
-        return reached(deed).map(_ -> stored(copies));
+    private Future<StoredEntry> commitOrRollBack(
+        WriteIntent intent, FileLocator.ReplicaSet replicaSet) {
+      if (StagedReplica.countOrigins(publishedStamps.keySet()) >= tree.replicationFactor()) {
+        return recordProgress(intent).map(_ -> buildResponse(replicaSet));
       }
       LOG.warn(
           "Too few replicas published: tree={} key={} published={} required={} errors={}",
           tree.name(),
           request.key(),
-          stood.size(),
+          publishedStamps.size(),
           tree.replicationFactor(),
-          said(failed));
-      if (stood.isEmpty()) {
-        return unsure
-            ? refused("the outcome is not known yet and will be resolved in the background")
-            : deeds.undo(deed).transform(_ -> refused("nothing was written"));
+          formatReasons(failed));
+      if (publishedStamps.isEmpty()) {
+        return outcomeUnknown
+            ? failWrite("the outcome is not known yet and will be resolved in the background")
+            : intents.undo(intent).transform(_ -> failWrite("nothing was written"));
       }
-      return copies.seen().isEmpty() && !unsure
-          ? takenBack()
-              .compose(_ -> deeds.undo(deed))
+      return replicaSet.replicas().isEmpty() && !outcomeUnknown
+          ? removePublished()
+              .compose(_ -> intents.undo(intent))
               .transform(done ->
-                  done.succeeded() ? refused("the write was rolled back") : goesOn(deed))
-          : goesOn(deed);
+                  done.succeeded() ? failWrite("the write was rolled back") : rollForward(intent))
+          : rollForward(intent);
     }
 
     /// Fails the request but keeps the new content, because the old one can no longer be restored.
-    private Future<StoredEntry> goesOn(Deed deed) {
-      return reached(deed)
+    private Future<StoredEntry> rollForward(WriteIntent intent) {
+      return recordProgress(intent)
           .transform(_ ->
-              refused(
-                  "the new content was published on " + stood.size() + " origins and will replace the remaining old replicas"));
+              failWrite(
+                  "the new content was published on "
+                      + publishedStamps.size()
+                      + " origins and will replace the remaining old replicas"));
     }
 
-    private Future<StoredEntry> refused(String outcome) {
+    private Future<StoredEntry> failWrite(String outcome) {
       var details = new LinkedHashMap<>(failed);
       details.put("what", "origins");
       details.put("bucket", tree.name());
       return Future.failedFuture(
           new KintsugiException(
               FailureCode.UNAVAILABLE,
-              "Too few origins stored " + request.key() + "; " + outcome + "; " + said(failed),
+              "Too few origins stored "
+                  + request.key()
+                  + "; "
+                  + outcome
+                  + "; "
+                  + formatReasons(failed),
               details));
     }
 
-    private Future<?> takenBack() {
+    private Future<?> removePublished() {
       return Future.all(
-          stood.entrySet().stream()
-              .map(one ->
+          publishedStamps.entrySet().stream()
+              .map(entry ->
                   env.bus()
                       .request(
-                          OriginFileWriteContract.REMOVE_FILE.at(one.getKey().originId()),
-                          new RemoveFile(one.getKey().path(), one.getValue())))
+                          OriginFileWriteContract.REMOVE_FILE.at(entry.getKey().originId()),
+                          new RemoveFile(entry.getKey().path(), entry.getValue())))
               .toList());
     }
 
-    private Future<?> reached(Deed deed) {
-      var arrived = new HashSet<String>();
+    private Future<?> recordProgress(WriteIntent intent) {
+      var appliedPaths = new HashSet<String>();
       var written = new ArrayList<SaveFileRecord>();
-      stood.forEach((draft, stamp) -> {
-        arrived.add(draft.originId() + "/" + draft.path());
-        written.add(new SaveFileRecord(draft.originId(), draft.path(), stamp, filled.sha256()));
+      publishedStamps.forEach((staged, stamp) -> {
+        appliedPaths.add(staged.originId() + "/" + staged.path());
+        written.add(new SaveFileRecord(staged.originId(), staged.path(), stamp, upload.sha256()));
       });
-      return deeds.reached(deed, TreeWritePreconditions.left(deed.places(), arrived), written, 0);
+      return intents.recordProgress(
+          intent,
+          TreeWritePreconditions.remainingLocations(intent.pendingReplicas(), appliedPaths),
+          written,
+          0);
     }
 
-    private StoredEntry stored(FileLocator.Copies copies) {
-      var seen = new ArrayList<FileReplica>();
-      stood.forEach((draft, stamp) -> {
+    private StoredEntry buildResponse(FileLocator.ReplicaSet replicaSet) {
+      var replicas = new ArrayList<FileReplica>();
+      publishedStamps.forEach((staged, stamp) -> {
         var record =
             new FileRecord(
-                draft.originId(),
-                draft.path(),
+                staged.originId(),
+                staged.path(),
                 stamp,
-                filled.sha256(),
+                upload.sha256(),
                 env.clock().instant(),
                 null);
-        int order = tree.sources().indexOf(draft.source());
-        seen.add(new FileReplica(draft.source(), order, draft.path(), stamp, record));
+        int sourceIndex = tree.sources().indexOf(staged.source());
+        replicas.add(new FileReplica(staged.source(), sourceIndex, staged.path(), stamp, record));
       });
       var entry =
-          FileContentVersion.of(seen, tree.conflicts()).getFirst().entry(request.key(), null);
-      var missing = new LinkedHashMap<>(copies.silent());
+          FileContentVersion.of(replicas, tree.conflicts()).getFirst().toEntry(request.key(), null);
+      var missing = new LinkedHashMap<>(replicaSet.unreachable());
       missing.putAll(failed);
-      deeds.tell(tree.name(), request.key(), Deed.WRITTEN);
-      boolean created = copies.covering().shown().isEmpty();
-      return new StoredEntry(entry, seen.size(), created, FileLocator.told(missing));
+      intents.publishChange(tree.name(), request.key(), WriteIntent.WRITTEN);
+      boolean created = replicaSet.overlay().visible().isEmpty();
+      return new StoredEntry(
+          entry, replicas.size(), created, FileLocator.toUnreachableOrigins(missing));
     }
   }
 }

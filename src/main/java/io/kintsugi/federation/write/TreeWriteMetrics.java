@@ -15,24 +15,24 @@ public final class TreeWriteMetrics {
 
   public TreeWriteMetrics(RuntimeEnvironment env) {
     this.env = env;
-    env.every(PERIOD, this::tell);
+    env.every(PERIOD, this::publish);
   }
 
-  void wrote(long bytes) {
+  void recordWrite(long bytes) {
     add("writes_total", 1);
     add("written_bytes_total", bytes);
   }
 
-  void failed() {
+  void recordFailure() {
     add("writes_failed_total", 1);
   }
 
-  void deleted() {
+  void recordDelete() {
     add("deletes_total", 1);
   }
 
   /// Counts an intent that was applied to a previously unreachable origin.
-  void caughtUp() {
+  void recordReplay() {
     add("places_caught_up_total", 1);
   }
 
@@ -40,11 +40,11 @@ public final class TreeWriteMetrics {
     counts.merge(name, increment, Long::sum);
   }
 
-  private void tell() {
+  private void publish() {
     if (!counts.isEmpty()) {
-      var told = counts;
+      var snapshot = counts;
       counts = new HashMap<>();
-      env.bus().publish(MetricsContract.USAGE, new MetricsContract.Usage("tree", told));
+      env.bus().publish(MetricsContract.USAGE, new MetricsContract.Usage("tree", snapshot));
     }
   }
 }

@@ -3,9 +3,9 @@ package io.kintsugi.federation.write;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Place;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
 import io.kintsugi.contract.model.WritePrecondition;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -24,21 +24,26 @@ import org.jspecify.annotations.Nullable;
 final class TreeWritePreconditions {
   private TreeWritePreconditions() {}
 
-  static void requireWrites(Tree tree) {
+  static void requireWritable(Tree tree) {
     if (!tree.writes()) {
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
-          "Federated bucket " + tree.name() + " is read-only. Enable writes in its tree definition.",
+          "Federated bucket "
+              + tree.name()
+              + " is read-only. Enable writes in its tree definition.",
           "what",
           "read-only");
     }
   }
 
-  static void requirePossible(String key) {
-    if (!TreePathMapper.isPossible(key)) {
+  static void requireValidKey(String key) {
+    if (!TreePathMapper.isValidKey(key)) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
-          "Key " + key + " is not a valid file path: a segment is empty, . or .., longer than 255 bytes, or contains NUL",
+          "Key "
+              + key
+              + " is not a valid file path: a segment is empty, . or .., longer than 255 bytes, or"
+              + " contains NUL",
           "what",
           "key");
     }
@@ -46,24 +51,29 @@ final class TreeWritePreconditions {
 
   /// Evaluates If-Match and If-None-Match. Throws PRECONDITION_FAILED if they do not hold, or
   /// UNAVAILABLE if the key's state cannot be determined.
-  static void require(
-      WritePrecondition condition, Tree tree, String key, FileLocator.Copies copies) {
-    var match = condition.ifMatch();
-    var none = condition.ifNoneMatch();
-    if (match == null && none == null) {
+  static void requireCondition(
+      WritePrecondition condition, Tree tree, String key, FileLocator.ReplicaSet replicaSet) {
+    var ifMatch = condition.ifMatch();
+    var ifNoneMatch = condition.ifNoneMatch();
+    if (ifMatch == null && ifNoneMatch == null) {
       return;
     }
-    var covering = copies.covering();
-    var shown = FileLocator.shown(tree, copies, covering);
-    if (covering.inDoubt() || (shown.versions().isEmpty() && !shown.silent().isEmpty())) {
-      throw FileLocator.unknown(tree, "Cannot determine whether " + key + " exists", copies.silent());
+    var overlay = replicaSet.overlay();
+    var visible = FileLocator.visibleVersions(tree, replicaSet, overlay);
+    if (overlay.inDoubt() || (visible.versions().isEmpty() && !visible.unreachable().isEmpty())) {
+      throw FileLocator.originsUnavailable(
+          tree, "Cannot determine whether " + key + " exists", replicaSet.unreachable());
     }
     var etag =
-        shown.versions().isEmpty() ? null : shown.versions().getFirst().entry(key, null).etag();
-    boolean holds =
-        (match == null || (etag != null && (match.equals("*") || match.equals(etag))))
-            && (none == null || etag == null || !(none.equals("*") || none.equals(etag)));
-    if (!holds) {
+        visible.versions().isEmpty()
+            ? null
+            : visible.versions().getFirst().toEntry(key, null).etag();
+    boolean satisfied =
+        (ifMatch == null || (etag != null && (ifMatch.equals("*") || ifMatch.equals(etag))))
+            && (ifNoneMatch == null
+                || etag == null
+                || !(ifNoneMatch.equals("*") || ifNoneMatch.equals(etag)));
+    if (!satisfied) {
       throw KintsugiException.of(
           FailureCode.PRECONDITION_FAILED,
           key + (etag == null ? " does not exist" : " exists, with ETag " + etag));
@@ -73,57 +83,68 @@ final class TreeWritePreconditions {
   /// Returns every location where the key exists, may exist or will be written.
   ///
   /// @param lastKnownFiles the catalog records of the key on unreachable origins
-  static List<Place> places(
+  static List<PendingReplica> intentLocations(
       Tree tree,
       String key,
-      FileLocator.Copies copies,
+      FileLocator.ReplicaSet replicaSet,
       Set<Source> targets,
-      List<FileRecord> remembered) {
-    var places = new ArrayList<Place>();
+      List<FileRecord> lastKnownFiles) {
+    var locations = new ArrayList<PendingReplica>();
     for (var source : tree.sources()) {
       var id = source.originId();
-      var path = TreePathMapper.of(source, key);
+      var path = TreePathMapper.toPath(source, key);
       boolean target = targets.contains(source);
-      var seen = copies.seen().stream().filter(copy -> copy.source().equals(source)).findFirst();
-      if (seen.isPresent()) {
-        places.add(new Place(id, path, true, seen.get().stamp(), target));
-      } else if (copies.silent().containsKey(id)) {
-        places.add(new Place(id, path, false, known(tree, copies, id, path, remembered), target));
+      var replica =
+          replicaSet.replicas().stream().filter(copy -> copy.source().equals(source)).findFirst();
+      if (replica.isPresent()) {
+        locations.add(new PendingReplica(id, path, true, replica.get().stamp(), target));
+      } else if (replicaSet.unreachable().containsKey(id)) {
+        locations.add(
+            new PendingReplica(
+                id,
+                path,
+                false,
+                lastKnownStamp(tree, replicaSet, id, path, lastKnownFiles),
+                target));
       } else if (target) {
-        places.add(new Place(id, path, true, null, true));
+        locations.add(new PendingReplica(id, path, true, null, true));
       }
     }
-    return places;
+    return locations;
   }
 
   /// Returns the fingerprint of the file on an unreachable origin if it is known to hold content
   /// that clients have seen, otherwise null.
-  private static @Nullable FileStamp known(
+  private static @Nullable Fingerprint lastKnownStamp(
       Tree tree,
-      FileLocator.Copies copies,
+      FileLocator.ReplicaSet replicaSet,
       String originId,
       String path,
-      List<FileRecord> remembered) {
-    var deed = copies.deed();
-    var before = deed == null ? null : WriteIntentOverlay.place(deed.places(), originId, path);
-    if (before != null) {
-      return before.stamp();
+      List<FileRecord> lastKnownFiles) {
+    var intent = replicaSet.intent();
+    var previous =
+        intent == null
+            ? null
+            : WriteIntentOverlay.findLocation(intent.pendingReplicas(), originId, path);
+    if (previous != null) {
+      return previous.fingerprint();
     }
-    var shown = FileContentVersion.of(copies.covering().shown(), tree.conflicts());
-    var sha256 = shown.isEmpty() ? null : shown.getFirst().lead().sha256();
-    return remembered.stream()
+    var visible = FileContentVersion.of(replicaSet.overlay().visible(), tree.conflicts());
+    var sha256 = visible.isEmpty() ? null : visible.getFirst().primary().sha256();
+    return lastKnownFiles.stream()
         .filter(file -> file.originId().equals(originId) && file.path().equals(path))
-        .filter(file -> file.rotSha256() == null && file.sha256().equals(sha256))
-        .map(FileRecord::stamp)
+        .filter(file -> file.corruptSha256() == null && file.sha256().equals(sha256))
+        .map(FileRecord::fingerprint)
         .findFirst()
         .orElse(null);
   }
 
   /// Returns the locations still to be updated. Locations known to be empty need no update.
-  static List<Place> left(List<Place> places, Set<String> reachedPaths) {
-    return places.stream()
-        .filter(place -> !place.seen() || place.stamp() != null)
-        .filter(place -> !reachedPaths.contains(place.originId() + "/" + place.path()))
+  static List<PendingReplica> remainingLocations(
+      List<PendingReplica> locations, Set<String> appliedPaths) {
+    return locations.stream()
+        .filter(location -> !location.observed() || location.fingerprint() != null)
+        .filter(location -> !appliedPaths.contains(location.originId() + "/" + location.path()))
         .toList();
   }
 }

@@ -10,12 +10,12 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindDeeds;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.OpenDeed;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Place;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.SettleDeed;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoDeed;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.OpenWriteIntent;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoWriteIntent;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -38,28 +38,29 @@ public final class WriteIntentClient {
   private static final Logger LOG = LoggerFactory.getLogger(WriteIntentClient.class);
 
   private final RuntimeEnvironment env;
-  private final TreeRegistry forest;
+  private final TreeRegistry registry;
 
-  public WriteIntentClient(RuntimeEnvironment env, TreeRegistry forest) {
+  public WriteIntentClient(RuntimeEnvironment env, TreeRegistry registry) {
     this.env = env;
-    this.forest = forest;
+    this.registry = registry;
   }
 
   /// Returns the pending intents by key. A catalog outage fails the lookup if the tree may have
   /// intents, because deleted files would otherwise reappear.
-  public Future<Map<String, Deed>> of(Tree tree, List<String> keys) {
+  public Future<Map<String, WriteIntent>> find(Tree tree, List<String> keys) {
     if (keys.isEmpty()) {
       return Future.succeededFuture(Map.of());
     }
     return env.bus()
-        .request(CatalogWriteIntentContract.FIND_DEEDS, new FindDeeds(tree.name(), keys))
+        .request(
+            CatalogWriteIntentContract.FIND_WRITE_INTENTS, new FindWriteIntents(tree.name(), keys))
         .map(found -> {
-          Map<String, Deed> deeds = new HashMap<>();
-          found.deeds().forEach(deed -> deeds.put(deed.key(), deed));
-          return deeds;
+          Map<String, WriteIntent> intents = new HashMap<>();
+          found.intents().forEach(intent -> intents.put(intent.key(), intent));
+          return intents;
         })
         .recover(cause -> {
-          if (forest.mayHaveDeeds(tree)) {
+          if (registry.mayHaveIntents(tree)) {
             return Future.failedFuture(cause);
           }
           LOG.debug("Failed to load write intents: error={}", KintsugiException.from(cause).text());
@@ -67,51 +68,52 @@ public final class WriteIntentClient {
         });
   }
 
-  public Future<@Nullable Deed> of(Tree tree, String key) {
-    return of(tree, List.of(key)).map(deeds -> deeds.get(key));
+  public Future<@Nullable WriteIntent> find(Tree tree, String key) {
+    return find(tree, List.of(key)).map(intents -> intents.get(key));
   }
 
   /// Returns the locations for a new intent, using catalog records for unreachable origins.
-  Future<List<Place>> places(
-      Tree tree, String key, FileLocator.Copies copies, Set<Source> targets) {
-    var silent =
+  Future<List<PendingReplica>> resolveLocations(
+      Tree tree, String key, FileLocator.ReplicaSet replicaSet, Set<Source> targets) {
+    var unreachable =
         tree.sources().stream()
-            .filter(source -> copies.silent().containsKey(source.originId()))
-            .map(source -> new FileName(source.originId(), TreePathMapper.of(source, key)))
+            .filter(source -> replicaSet.unreachable().containsKey(source.originId()))
+            .map(source -> new FileName(source.originId(), TreePathMapper.toPath(source, key)))
             .toList();
-    var remembered =
-        silent.isEmpty()
+    var lastKnownFiles =
+        unreachable.isEmpty()
             ? Future.succeededFuture(new FileRecords(List.of()))
             : env.bus()
-                .request(CatalogTreeContract.FIND_FILE_RECORDS, new FindFileRecords(silent))
+                .request(CatalogTreeContract.FIND_FILE_RECORDS, new FindFileRecords(unreachable))
                 .otherwise(new FileRecords(List.of()));
-    return remembered.map(
-        known -> TreeWritePreconditions.places(tree, key, copies, targets, known.records()));
+    return lastKnownFiles.map(known ->
+        TreeWritePreconditions.intentLocations(tree, key, replicaSet, targets, known.records()));
   }
 
-  Future<Deed> written(Tree tree, String key, String sha256, long sizeBytes, List<Place> places) {
-    return open(tree, key, Deed.WRITTEN, sha256, sizeBytes, true, places);
+  Future<WriteIntent> recordWrite(
+      Tree tree, String key, String sha256, long sizeBytes, List<PendingReplica> locations) {
+    return create(tree, key, WriteIntent.WRITTEN, sha256, sizeBytes, true, locations);
   }
 
   /// Records a tombstone. From then on the key counts as deleted, whatever the origins contain.
-  Future<Deed> deleted(Tree tree, String key, List<Place> places) {
-    return open(tree, key, Deed.DELETED, null, 0, false, places);
+  Future<WriteIntent> recordDelete(Tree tree, String key, List<PendingReplica> locations) {
+    return create(tree, key, WriteIntent.DELETED, null, 0, false, locations);
   }
 
-  private Future<Deed> open(
+  private Future<WriteIntent> create(
       Tree tree,
       String key,
       String kind,
       @Nullable String sha256,
       long sizeBytes,
       boolean open,
-      List<Place> places) {
+      List<PendingReplica> locations) {
     var hex = HexFormat.of();
     var id = hex.toHexDigits(env.random().nextLong()) + hex.toHexDigits(env.random().nextLong());
     return env.bus()
         .request(
-            CatalogWriteIntentContract.OPEN_DEED,
-            new OpenDeed(
+            CatalogWriteIntentContract.OPEN_WRITE_INTENT,
+            new OpenWriteIntent(
                 id,
                 tree.name(),
                 key,
@@ -119,30 +121,36 @@ public final class WriteIntentClient {
                 sha256,
                 sizeBytes,
                 open,
-                places,
+                locations,
                 env.node(),
                 env.processId()));
   }
 
   /// Stores the locations that remain to be updated, or completes the intent if there are none.
-  Future<EmptyResponse> reached(
-      Deed deed, List<Place> left, List<SaveFileRecord> written, long restMillis) {
+  Future<EmptyResponse> recordProgress(
+      WriteIntent intent,
+      List<PendingReplica> remaining,
+      List<SaveFileRecord> written,
+      long retryDelayMillis) {
     var call =
-        left.isEmpty()
-            ? CatalogWriteIntentContract.SETTLE_DEED
-            : CatalogWriteIntentContract.KEEP_DEED;
+        remaining.isEmpty()
+            ? CatalogWriteIntentContract.COMPLETE_WRITE_INTENT
+            : CatalogWriteIntentContract.RETAIN_WRITE_INTENT;
     return env.bus()
         .request(
-            call, new SettleDeed(deed.id(), deed.tree(), deed.key(), left, written, restMillis));
+            call,
+            new UpdateWriteIntent(
+                intent.id(), intent.tree(), intent.key(), remaining, written, retryDelayMillis));
   }
 
-  Future<EmptyResponse> undo(Deed deed) {
+  Future<EmptyResponse> undo(WriteIntent intent) {
     return env.bus()
         .request(
-            CatalogWriteIntentContract.UNDO_DEED, new UndoDeed(deed.id(), deed.tree(), deed.key()));
+            CatalogWriteIntentContract.UNDO_WRITE_INTENT,
+            new UndoWriteIntent(intent.id(), intent.tree(), intent.key()));
   }
 
-  void tell(String tree, String key, String change) {
+  void publishChange(String tree, String key, String change) {
     env.bus().publish(TreeWriteContract.ENTRY_CHANGED, new EntryChanged(tree, key, change));
   }
 }

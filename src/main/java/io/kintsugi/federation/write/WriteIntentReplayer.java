@@ -5,13 +5,13 @@ import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeWriteContract.EntryChanged;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimDeeds;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Place;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ReleaseDeeds;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimWriteIntents;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ReleaseWriteIntents;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
-import io.kintsugi.contract.origin.OriginFileWriteContract.Standing;
+import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -38,233 +38,249 @@ public final class WriteIntentReplayer {
   private static final Logger LOG = LoggerFactory.getLogger(WriteIntentReplayer.class);
   private static final Duration PERIOD = Duration.ofSeconds(30);
 
-  private static final Duration REST = Duration.ofMinutes(5);
+  private static final Duration RETRY_DELAY = Duration.ofMinutes(5);
 
-  private static final int DEEDS_AT_ONCE = 50;
+  private static final int BATCH_SIZE = 50;
 
   private final RuntimeEnvironment env;
-  private final TreeRegistry forest;
+  private final TreeRegistry registry;
   private final FileOriginStateCache origins;
-  private final FileLocator finder;
-  private final WriteIntentClient deeds;
-  private final PerKeyTaskQueue turns;
-  private final TreeWriteMetrics figures;
+  private final FileLocator locator;
+  private final WriteIntentClient intents;
+  private final PerKeyTaskQueue keyQueue;
+  private final TreeWriteMetrics metrics;
   private boolean busy;
-  private boolean again;
+  private boolean rerunRequested;
   private boolean released;
 
   public WriteIntentReplayer(
       RuntimeEnvironment env,
-      TreeRegistry forest,
+      TreeRegistry registry,
       FileOriginStateCache origins,
-      FileLocator finder,
-      WriteIntentClient deeds,
-      PerKeyTaskQueue turns,
-      TreeWriteMetrics figures) {
+      FileLocator locator,
+      WriteIntentClient intents,
+      PerKeyTaskQueue keyQueue,
+      TreeWriteMetrics metrics) {
     this.env = env;
-    this.forest = forest;
+    this.registry = registry;
     this.origins = origins;
-    this.finder = finder;
-    this.deeds = deeds;
-    this.turns = turns;
-    this.figures = figures;
+    this.locator = locator;
+    this.intents = intents;
+    this.keyQueue = keyQueue;
+    this.metrics = metrics;
   }
 
   public void start() {
-    env.every(PERIOD, this::tend);
-    origins.onWell(() -> {
+    env.every(PERIOD, this::replayPending);
+    origins.onOriginRecovered(() -> {
       released = false;
-      tend();
+      replayPending();
     });
   }
 
-  private void tend() {
+  private void replayPending() {
     if (busy) {
-      again = true;
+      rerunRequested = true;
       return;
     }
     busy = true;
-    again = false;
-    round()
-        .onFailure(cause -> LOG.debug("Write intent replay failed: error={}", KintsugiException.from(cause).text()))
+    rerunRequested = false;
+    replayBatches()
+        .onFailure(cause ->
+            LOG.debug("Write intent replay failed: error={}", KintsugiException.from(cause).text()))
         .onComplete(_ -> {
           busy = false;
-          if (again) {
-            tend();
+          if (rerunRequested) {
+            replayPending();
           }
         });
   }
 
-  private Future<Void> round() {
-    var answering = origins.answering();
-    if (answering.isEmpty()) {
+  private Future<Void> replayBatches() {
+    var reachable = origins.reachableOrigins();
+    if (reachable.isEmpty()) {
       return Future.succeededFuture();
     }
-    return release()
+    return releaseAbandonedIntents()
         .compose(_ ->
             env.bus()
                 .request(
-                    CatalogWriteIntentContract.CLAIM_DEEDS,
-                    new ClaimDeeds(answering, DEEDS_AT_ONCE)))
+                    CatalogWriteIntentContract.CLAIM_WRITE_INTENTS,
+                    new ClaimWriteIntents(reachable, BATCH_SIZE)))
         .compose(claimed ->
-            claimed.deeds().isEmpty()
+            claimed.intents().isEmpty()
                 ? Future.succeededFuture()
-                : each(claimed.deeds().iterator()).compose(_ -> round()));
+                : replayEach(claimed.intents().iterator()).compose(_ -> replayBatches()));
   }
 
   /// Makes intents left open by an earlier process claimable. Repeated whenever an origin recovers,
   /// because it may reveal their outcome.
-  private Future<Void> release() {
-    var life = env.processId();
-    if (released || life == null) {
+  private Future<Void> releaseAbandonedIntents() {
+    var processId = env.processId();
+    if (released || processId == null) {
       return Future.succeededFuture();
     }
     released = true;
     return env.bus()
-        .request(CatalogWriteIntentContract.RELEASE_DEEDS, new ReleaseDeeds(env.node(), life))
+        .request(
+            CatalogWriteIntentContract.RELEASE_WRITE_INTENTS,
+            new ReleaseWriteIntents(env.node(), processId))
         .onFailure(_ -> released = false)
         .mapEmpty();
   }
 
-  private Future<Void> each(Iterator<Deed> claimed) {
+  private Future<Void> replayEach(Iterator<WriteIntent> claimed) {
     if (!claimed.hasNext()) {
       return Future.succeededFuture();
     }
-    var deed = claimed.next();
-    return forest
-        .find(deed.tree())
+    var intent = claimed.next();
+    return registry
+        .find(intent.tree())
         .compose(tree ->
-            turns.alone(
-                deed.tree(),
-                deed.key(),
-                () -> finder.copies(tree, deed.key()).compose(now -> tend(tree, now, deed))))
+            keyQueue.run(
+                intent.tree(),
+                intent.key(),
+                () ->
+                    locator
+                        .findReplicas(tree, intent.key())
+                        .compose(replicaSet -> replay(tree, replicaSet, intent))))
         .recover(cause -> {
           LOG.warn(
               "Failed to replay write intent: tree={} key={} error={}",
-              deed.tree(),
-              deed.key(),
+              intent.tree(),
+              intent.key(),
               KintsugiException.from(cause).text());
           return Future.succeededFuture();
         })
-        .compose(_ -> each(claimed));
+        .compose(_ -> replayEach(claimed));
   }
 
-  private Future<Void> tend(Tree tree, FileLocator.Copies now, Deed claimed) {
-    var deed = now.deed();
-    if (deed == null || !deed.id().equals(claimed.id())) {
+  private Future<Void> replay(Tree tree, FileLocator.ReplicaSet replicaSet, WriteIntent claimed) {
+    var intent = replicaSet.intent();
+    if (intent == null || !intent.id().equals(claimed.id())) {
       return Future.succeededFuture();
     }
-    if (deed.open()) {
-      var covering = now.covering();
-      if (covering.inDoubt()) {
+    if (intent.open()) {
+      var overlay = replicaSet.overlay();
+      if (overlay.inDoubt()) {
         return Future.succeededFuture();
       }
-      boolean tookPlace = WriteIntentOverlay.tookPlace(deed, now.seen());
+      boolean published = WriteIntentOverlay.wasPublished(intent, replicaSet.replicas());
       LOG.info(
           "Resolved interrupted write: tree={} key={} outcome={}",
-          deed.tree(),
-          deed.key(),
-          tookPlace ? "roll-forward" : "roll-back");
-      if (!tookPlace) {
-        return deeds.undo(deed).mapEmpty();
+          intent.tree(),
+          intent.key(),
+          published ? "roll-forward" : "roll-back");
+      if (!published) {
+        return intents.undo(intent).mapEmpty();
       }
     }
-    return new Rest(tree, now, deed).bring();
+    return new Replay(tree, replicaSet, intent).run();
   }
 
   /// Returns the replicas that the intent does not supersede.
-  private static List<FileReplica> later(Deed deed, FileLocator.Copies now) {
-    return now.seen().stream()
+  private static List<FileReplica> currentReplicas(
+      WriteIntent intent, FileLocator.ReplicaSet replicaSet) {
+    return replicaSet.replicas().stream()
         .filter(copy -> {
-          var place =
-              WriteIntentOverlay.place(deed.places(), copy.source().originId(), copy.path());
-          return place == null || !WriteIntentOverlay.covers(place, deed.made(), copy.stamp());
+          var location =
+              WriteIntentOverlay.findLocation(
+                  intent.pendingReplicas(), copy.source().originId(), copy.path());
+          return location == null
+              || !WriteIntentOverlay.isSuperseded(location, intent.createdAt(), copy.stamp());
         })
         .toList();
   }
 
   /// One attempt to apply an intent to its remaining locations.
-  private final class Rest {
+  private final class Replay {
     private final Tree tree;
-    private final FileLocator.Copies now;
-    private final Deed deed;
-    private final List<Place> left = new ArrayList<>();
+    private final FileLocator.ReplicaSet replicaSet;
+    private final WriteIntent intent;
+    private final List<PendingReplica> remaining = new ArrayList<>();
     private final List<SaveFileRecord> written = new ArrayList<>();
 
-    Rest(Tree tree, FileLocator.Copies now, Deed deed) {
+    Replay(Tree tree, FileLocator.ReplicaSet replicaSet, WriteIntent intent) {
       this.tree = tree;
-      this.now = now;
-      this.deed = deed;
+      this.replicaSet = replicaSet;
+      this.intent = intent;
     }
 
-    Future<Void> bring() {
+    Future<Void> run() {
       Future<Void> done = Future.succeededFuture();
-      for (var place : deed.places()) {
-        done = done.compose(_ -> bring(place));
+      for (var location : intent.pendingReplicas()) {
+        done = done.compose(_ -> applyTo(location));
       }
       return done.compose(_ -> {
-        if (left.equals(deed.places()) && !deed.open()) {
+        if (remaining.equals(intent.pendingReplicas()) && !intent.open()) {
           return Future.succeededFuture();
         }
-        return deeds
-            .reached(deed, left, written, REST.toMillis())
+        return intents
+            .recordProgress(intent, remaining, written, RETRY_DELAY.toMillis())
             .map(_ -> {
-              if (left.isEmpty()) {
-                LOG.info("Write intent applied to all origins: tree={} key={} kind={}", deed.tree(), deed.key(), deed.kind());
-                deeds.tell(deed.tree(), deed.key(), EntryChanged.SETTLED);
+              if (remaining.isEmpty()) {
+                LOG.info(
+                    "Write intent applied to all origins: tree={} key={} kind={}",
+                    intent.tree(),
+                    intent.key(),
+                    intent.kind());
+                intents.publishChange(intent.tree(), intent.key(), EntryChanged.REPLICATED);
               }
               return null;
             });
       });
     }
 
-    private Future<Void> bring(Place place) {
-      var source = source(place);
+    private Future<Void> applyTo(PendingReplica location) {
+      var source = findSource(location);
       if (source == null) {
         return Future.succeededFuture();
       }
-      if (now.silent().containsKey(place.originId())) {
-        left.add(place);
+      if (replicaSet.unreachable().containsKey(location.originId())) {
+        remaining.add(location);
         return Future.succeededFuture();
       }
-      var copy = copy(place);
-      if (copy == null || !WriteIntentOverlay.covers(place, deed.made(), copy.stamp())) {
+      var copy = findReplica(location);
+      if (copy == null
+          || !WriteIntentOverlay.isSuperseded(location, intent.createdAt(), copy.stamp())) {
         // The file is absent or was written externally after the intent.
         return Future.succeededFuture();
       }
       // An older timestamp alone does not justify destroying a file that was never observed.
-      boolean keep = !WriteIntentOverlay.isKnown(place, copy.stamp());
-      var brought =
-          deed.kind().equals(Deed.DELETED)
-              ? SupersededFileHandler.remove(env, copy, keep)
-              : replace(source, copy, keep);
-      return brought
-          .onSuccess(_ -> figures.caughtUp())
+      boolean keepBackup = !WriteIntentOverlay.matchesRecordedStamp(location, copy.stamp());
+      var applied =
+          intent.kind().equals(WriteIntent.DELETED)
+              ? SupersededFileHandler.remove(env, copy, keepBackup)
+              : replace(source, copy, keepBackup);
+      return applied
+          .onSuccess(_ -> metrics.recordReplay())
           .recover(cause -> {
-            left.add(place);
+            remaining.add(location);
             LOG.warn(
-                "Failed to update stale replica, it stays hidden: tree={} key={} origin={} error={}",
-                deed.tree(),
-                deed.key(),
-                place.originId(),
+                "Failed to update stale replica, it stays hidden: tree={} key={} origin={}"
+                    + " error={}",
+                intent.tree(),
+                intent.key(),
+                location.originId(),
                 KintsugiException.from(cause).text());
             return Future.succeededFuture();
           });
     }
 
-    private @Nullable Source source(Place place) {
+    private @Nullable Source findSource(PendingReplica location) {
       for (var source : tree.sources()) {
-        if (source.originId().equals(place.originId())
-            && TreePathMapper.of(source, deed.key()).equals(place.path())) {
+        if (source.originId().equals(location.originId())
+            && TreePathMapper.toPath(source, intent.key()).equals(location.path())) {
           return source;
         }
       }
       return null;
     }
 
-    private @Nullable FileReplica copy(Place place) {
-      for (var copy : now.seen()) {
-        if (copy.source().originId().equals(place.originId()) && copy.path().equals(place.path())) {
+    private @Nullable FileReplica findReplica(PendingReplica location) {
+      for (var copy : replicaSet.replicas()) {
+        if (copy.source().originId().equals(location.originId())
+            && copy.path().equals(location.path())) {
           return copy;
         }
       }
@@ -272,70 +288,76 @@ public final class WriteIntentReplayer {
     }
 
     /// Replaces an old replica with exactly the content recorded in the intent.
-    private Future<Void> replace(Source source, FileReplica old, boolean keep) {
+    private Future<Void> replace(Source source, FileReplica old, boolean keepBackup) {
       var donors =
-          later(deed, now).stream()
-              .filter(copy -> copy.stamp().sizeBytes() == deed.sizeBytes() && !copy.isRotten())
+          currentReplicas(intent, replicaSet).stream()
+              .filter(copy -> copy.stamp().sizeBytes() == intent.sizeBytes() && !copy.isCorrupt())
               .iterator();
-      var none =
+      var noDonor =
           KintsugiException.of(
               FailureCode.UNAVAILABLE, "No replica of the new content is readable");
-      return filled(source, old, donors, none)
-          .compose(draft ->
-              (keep ? SupersededFileHandler.keep(env, old) : Future.succeededFuture())
-                  .compose(_ -> draft.publish(new Standing(old.stamp())))
-                  .onFailure(cause -> draft.discard(KintsugiException.from(cause)))
+      return stageFromDonors(source, old, donors, noDonor)
+          .compose(staged ->
+              (keepBackup ? SupersededFileHandler.backUp(env, old) : Future.succeededFuture())
+                  .compose(_ -> staged.publish(new ExpectedFile(old.stamp())))
+                  .onFailure(cause -> staged.discard(KintsugiException.from(cause)))
                   .map(stamp -> {
                     written.add(
                         new SaveFileRecord(
-                            draft.originId(),
-                            draft.path(),
+                            staged.originId(),
+                            staged.path(),
                             stamp,
-                            Objects.requireNonNull(deed.sha256())));
+                            Objects.requireNonNull(intent.sha256())));
                     return null;
                   }));
     }
 
     /// Stages a copy of the first donor whose hash matches the intent.
-    private Future<StagedReplica> filled(
-        Source source, FileReplica old, Iterator<FileReplica> donors, KintsugiException last) {
+    private Future<StagedReplica> stageFromDonors(
+        Source source,
+        FileReplica old,
+        Iterator<FileReplica> donors,
+        KintsugiException lastFailure) {
       if (!donors.hasNext()) {
-        return Future.failedFuture(last);
+        return Future.failedFuture(lastFailure);
       }
       var donor = donors.next();
-      return StagedReplica.begin(env, source, deed.key(), deed.sizeBytes(), old.timeBy(donor))
-          .compose(draft ->
-              filled(draft, donor)
-                  .map(draft)
+      return StagedReplica.begin(
+              env, source, intent.key(), intent.sizeBytes(), old.replacementModifiedTime(donor))
+          .compose(staged ->
+              copyAndVerify(staged, donor)
+                  .map(staged)
                   .recover(cause -> {
-                    draft.discard(KintsugiException.from(cause));
-                    return filled(source, old, donors, KintsugiException.from(cause));
+                    staged.discard(KintsugiException.from(cause));
+                    return stageFromDonors(source, old, donors, KintsugiException.from(cause));
                   }));
     }
 
-    private Future<Void> filled(StagedReplica draft, FileReplica from) {
-      return copied(draft, from)
+    private Future<Void> copyAndVerify(StagedReplica staged, FileReplica donor) {
+      return copyContent(staged, donor)
           .map(copied -> {
-            if (!copied.sha256().equals(deed.sha256())) {
+            if (!copied.sha256().equals(intent.sha256())) {
               throw KintsugiException.of(
                   FailureCode.CONFLICT,
-                  "The replica on " + from.source().originId() + " does not match the write intent");
+                  "The replica on "
+                      + donor.source().originId()
+                      + " does not match the write intent");
             }
             return null;
           });
     }
 
-    private Future<FanOutWriter.Filled> copied(StagedReplica draft, FileReplica from) {
-      var bytes = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
+    private Future<FanOutWriter.Result> copyContent(StagedReplica staged, FileReplica donor) {
+      var bytes = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
       bytes.pause();
-      var fan = new FanOutWriter(env, bytes, deed.sizeBytes(), List.of(draft), 1);
-      var filled = fan.run();
+      var writer = new FanOutWriter(env, bytes, intent.sizeBytes(), List.of(staged), 1);
+      var result = writer.run();
       env.bus()
           .request(
-              OriginFileReadContract.READ_FILE.at(from.source().originId()),
-              new ReadFile(from.path(), from.stamp(), 0, deed.sizeBytes(), bytes.ticket()))
-          .onFailure(cause -> fan.stop(KintsugiException.from(cause)));
-      return filled;
+              OriginFileReadContract.READ_FILE.at(donor.source().originId()),
+              new ReadFile(donor.path(), donor.stamp(), 0, intent.sizeBytes(), bytes.ticket()))
+          .onFailure(cause -> writer.abort(KintsugiException.from(cause)));
+      return result;
     }
   }
 }

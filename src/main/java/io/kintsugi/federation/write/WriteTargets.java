@@ -20,53 +20,53 @@ import org.jspecify.annotations.Nullable;
 /// @param spare further candidates, one per origin, ordered by priority and then health
 /// @param rejected the reason why each unusable origin was excluded, by origin id
 @Pure
-record WriteTargets(List<Source> must, List<Source> spare, Map<String, String> refused) {
+record WriteTargets(List<Source> required, List<Source> spare, Map<String, String> rejected) {
   WriteTargets {
-    must = List.copyOf(must);
+    required = List.copyOf(required);
     spare = List.copyOf(spare);
   }
 
   /// @param states returns null for an origin that is not registered with the `files` role
-  static WriteTargets of(
+  static WriteTargets select(
       Tree tree,
       Function<String, @Nullable OriginState> states,
-      Set<Source> having,
-      Map<String, String> silent,
+      Set<Source> sourcesWithKey,
+      Map<String, String> unreachable,
       long sizeBytes) {
-    var order = new ArrayList<>(tree.sources());
-    order.sort(
+    var sorted = new ArrayList<>(tree.sources());
+    sorted.sort(
         Comparator.comparingInt(Source::priority)
-            .thenComparingInt(source -> illness(states.apply(source.originId()))));
-    var must = new ArrayList<Source>();
+            .thenComparingInt(source -> healthRank(states.apply(source.originId()))));
+    var required = new ArrayList<Source>();
     var spare = new ArrayList<Source>();
-    var refused = new LinkedHashMap<String, String>();
+    var rejected = new LinkedHashMap<String, String>();
     var used = new HashSet<String>();
-    having.forEach(source -> used.add(source.originId()));
-    for (var source : order) {
+    sourcesWithKey.forEach(source -> used.add(source.originId()));
+    for (var source : sorted) {
       var id = source.originId();
-      var why = refusal(states.apply(id), silent.get(id), sizeBytes);
-      if (why != null) {
-        refused.putIfAbsent(id, why);
-      } else if (having.contains(source)) {
-        must.add(source);
+      var reason = rejectionReason(states.apply(id), unreachable.get(id), sizeBytes);
+      if (reason != null) {
+        rejected.putIfAbsent(id, reason);
+      } else if (sourcesWithKey.contains(source)) {
+        required.add(source);
       } else if (used.add(id)) {
         spare.add(source);
       }
     }
-    return new WriteTargets(must, spare, refused);
+    return new WriteTargets(required, spare, rejected);
   }
 
-  private static int illness(@Nullable OriginState state) {
+  private static int healthRank(@Nullable OriginState state) {
     return state != null && state.health().equals("healthy") ? 0 : 1;
   }
 
-  private static @Nullable String refusal(
-      @Nullable OriginState state, @Nullable String silent, long sizeBytes) {
+  private static @Nullable String rejectionReason(
+      @Nullable OriginState state, @Nullable String unreachableReason, long sizeBytes) {
     if (state == null) {
       return "origin is not registered with role files";
     }
-    if (silent != null) {
-      return silent;
+    if (unreachableReason != null) {
+      return unreachableReason;
     }
     if (state.health().equals("unhealthy")) {
       return state.reason() == null ? "origin is unhealthy" : state.reason();

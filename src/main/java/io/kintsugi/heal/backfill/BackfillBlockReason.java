@@ -8,18 +8,18 @@ public final class BackfillBlockReason {
   public static final String NO_SPARE_DOMAIN = "NO_SPARE_DOMAIN";
   static final String TOO_MANY_ABSENT = "TOO_MANY_ABSENT";
 
-  private int needed;
+  private int neededOrigins;
   private long segments;
   private @Nullable String code;
   private @Nullable String message;
 
   /// Returns the number of out origins that hold a shard available on no other origin.
-  int needed() {
-    return needed;
+  int neededOrigins() {
+    return neededOrigins;
   }
 
-  void need(int origins) {
-    needed = origins;
+  void setNeededOrigins(int origins) {
+    neededOrigins = origins;
   }
 
   long segments() {
@@ -35,22 +35,22 @@ public final class BackfillBlockReason {
   }
 
   /// Records the result of a sweep and returns whether the reason changed.
-  boolean meet(BackfillScheduler.Rebuilds found, List<String> absent) {
+  boolean update(BackfillScheduler.RebuildCounts counts, List<String> outOrigins) {
     var before = message;
-    needed = found.needed();
-    var who = String.join(", ", absent);
-    if (found.held() > 0) {
+    neededOrigins = counts.needed();
+    var originList = String.join(", ", outOrigins);
+    if (counts.blocked() > 0) {
       code = TOO_MANY_ABSENT;
-      segments = found.held();
+      segments = counts.blocked();
       message =
           "%s: %d origins are out (%s), which exceeds the redundancy of %s; restore an origin to resume rebuilding"
-              .formatted(code, needed, who, count(segments));
-    } else if (found.waiting() > 0) {
+              .formatted(code, neededOrigins, originList, formatSegments(segments));
+    } else if (counts.waiting() > 0) {
       code = NO_SPARE_DOMAIN;
-      segments = found.waiting();
+      segments = counts.waiting();
       message =
           "%s: cannot rebuild shards of %s (origins out: %s); add an origin in another failure domain"
-              .formatted(code, count(segments), who);
+              .formatted(code, formatSegments(segments), originList);
     } else {
       code = null;
       segments = 0;
@@ -59,7 +59,7 @@ public final class BackfillBlockReason {
     return before == null ? message != null : !before.equals(message);
   }
 
-  private static String count(long segments) {
+  private static String formatSegments(long segments) {
     return segments + (segments == 1 ? " segment" : " segments");
   }
 }

@@ -1,12 +1,12 @@
 package io.kintsugi.heal.backfill;
 
 import io.kintsugi.contract.catalog.CatalogOutageContract;
-import io.kintsugi.contract.catalog.CatalogOutageContract.FindNeeded;
-import io.kintsugi.contract.catalog.CatalogOutageContract.OpenRebuilds;
-import io.kintsugi.contract.catalog.CatalogOutageContract.OpenTrims;
-import io.kintsugi.contract.catalog.CatalogOutageContract.RebuildsOpened;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
-import io.kintsugi.contract.catalog.CatalogOutageContract.TrimsOpened;
+import io.kintsugi.contract.catalog.CatalogOutageContract.BackfillsEnqueued;
+import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
+import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueBackfills;
+import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueTrims;
+import io.kintsugi.contract.catalog.CatalogOutageContract.FindNeededOrigins;
+import io.kintsugi.contract.catalog.CatalogOutageContract.TrimsEnqueued;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.List;
@@ -20,11 +20,11 @@ final class BackfillScheduler {
   private static final int PAGE_SEGMENTS = 2_000;
 
   private final RuntimeEnvironment env;
-  private final BooleanSupplier over;
+  private final BooleanSupplier cancelled;
 
-  BackfillScheduler(RuntimeEnvironment env, BooleanSupplier over) {
+  BackfillScheduler(RuntimeEnvironment env, BooleanSupplier cancelled) {
     this.env = env;
-    this.over = over;
+    this.cancelled = cancelled;
   }
 
   /// Segment counts of one sweep.
@@ -32,60 +32,64 @@ final class BackfillScheduler {
   /// @param waiting segments without a spare failure domain
   /// @param blocked segments with more origins out than their parity covers
   /// @param needed the number of out origins that hold a shard available nowhere else
-  record Rebuilds(long opened, long waiting, long held, int needed) {
-    static final Rebuilds NONE = new Rebuilds(0, 0, 0, 0);
+  record RebuildCounts(long queued, long waiting, long blocked, int needed) {
+    static final RebuildCounts NONE = new RebuildCounts(0, 0, 0, 0);
 
-    Rebuilds plus(RebuildsOpened page) {
-      return new Rebuilds(
-          opened + page.opened(), waiting + page.waiting(), held + page.held(), needed);
+    RebuildCounts plus(BackfillsEnqueued page) {
+      return new RebuildCounts(
+          queued + page.enqueued(), waiting + page.waiting(), blocked + page.deferred(), needed);
     }
   }
 
-  record Trims(long opened, long skipped) {
-    Trims plus(TrimsOpened page) {
-      return new Trims(opened + page.opened(), skipped + page.skipped());
+  record TrimCounts(long queued, long skipped) {
+    TrimCounts plus(TrimsEnqueued page) {
+      return new TrimCounts(queued + page.enqueued(), skipped + page.skipped());
     }
   }
 
   /// @param onNeededCount receives the number of needed origins before any task is queued
-  Future<Rebuilds> rebuilds(List<String> absent, List<Spot> spots, IntConsumer known) {
+  Future<RebuildCounts> queueRebuilds(
+      List<String> outOrigins, List<CandidateOrigin> candidates, IntConsumer onNeededCount) {
     return env.bus()
-        .request(CatalogOutageContract.FIND_NEEDED, new FindNeeded(absent))
+        .request(CatalogOutageContract.FIND_NEEDED_ORIGINS, new FindNeededOrigins(outOrigins))
         .compose(needed -> {
           int count = needed.originIds().size();
-          known.accept(count);
+          onNeededCount.accept(count);
           return count == 0
-              ? Future.succeededFuture(Rebuilds.NONE)
-              : rebuilds(absent, spots, null, new Rebuilds(0, 0, 0, count));
+              ? Future.succeededFuture(RebuildCounts.NONE)
+              : queueRebuilds(outOrigins, candidates, null, new RebuildCounts(0, 0, 0, count));
         });
   }
 
-  private Future<Rebuilds> rebuilds(
-      List<String> absent, List<Spot> spots, @Nullable String after, Rebuilds sum) {
+  private Future<RebuildCounts> queueRebuilds(
+      List<String> outOrigins,
+      List<CandidateOrigin> candidates,
+      @Nullable String after,
+      RebuildCounts total) {
     return env.bus()
         .request(
-            CatalogOutageContract.OPEN_REBUILDS,
-            new OpenRebuilds(absent, sum.needed(), spots, after, PAGE_SEGMENTS))
+            CatalogOutageContract.ENQUEUE_BACKFILLS,
+            new EnqueueBackfills(outOrigins, total.needed(), candidates, after, PAGE_SEGMENTS))
         .compose(page -> {
-          var next = sum.plus(page);
-          return page.nextAfter() == null || over.getAsBoolean()
+          var next = total.plus(page);
+          return page.nextAfter() == null || cancelled.getAsBoolean()
               ? Future.succeededFuture(next)
-              : rebuilds(absent, spots, page.nextAfter(), next);
+              : queueRebuilds(outOrigins, candidates, page.nextAfter(), next);
         });
   }
 
-  Future<Trims> trims() {
-    return trims(null, new Trims(0, 0));
+  Future<TrimCounts> queueTrims() {
+    return queueTrims(null, new TrimCounts(0, 0));
   }
 
-  private Future<Trims> trims(@Nullable String after, Trims sum) {
+  private Future<TrimCounts> queueTrims(@Nullable String after, TrimCounts total) {
     return env.bus()
-        .request(CatalogOutageContract.OPEN_TRIMS, new OpenTrims(after, PAGE_SEGMENTS))
+        .request(CatalogOutageContract.ENQUEUE_TRIMS, new EnqueueTrims(after, PAGE_SEGMENTS))
         .compose(page -> {
-          var next = sum.plus(page);
-          return page.nextAfter() == null || over.getAsBoolean()
+          var next = total.plus(page);
+          return page.nextAfter() == null || cancelled.getAsBoolean()
               ? Future.succeededFuture(next)
-              : trims(page.nextAfter(), next);
+              : queueTrims(page.nextAfter(), next);
         });
   }
 }

@@ -2,18 +2,18 @@ package io.kintsugi.heal.backfill;
 
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.contract.OutageContract;
-import io.kintsugi.contract.OutageContract.AbsenceReport;
-import io.kintsugi.contract.OutageContract.AbsentOrigin;
+import io.kintsugi.contract.OutageContract.OriginOutage;
+import io.kintsugi.contract.OutageContract.OutageReport;
 import io.kintsugi.contract.OutageContract.SetLost;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOutageContract;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Absence;
-import io.kintsugi.contract.catalog.CatalogOutageContract.DeclareLost;
-import io.kintsugi.contract.catalog.CatalogOutageContract.ListAbsences;
-import io.kintsugi.contract.catalog.CatalogOutageContract.NoteAbsences;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
+import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ListOutages;
+import io.kintsugi.contract.catalog.CatalogOutageContract.MarkLost;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
+import io.kintsugi.contract.catalog.CatalogOutageContract.RecordOutages;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -21,9 +21,9 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.heal.backfill.OutagePolicy.Availability;
 import io.kintsugi.heal.backfill.OutagePolicy.Decision;
 import io.kintsugi.heal.backfill.OutagePolicy.State;
-import io.kintsugi.heal.backfill.OutagePolicy.Stretch;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
@@ -48,120 +48,129 @@ import org.slf4j.LoggerFactory;
 /// segments that queues the resulting heal tasks.
 public final class OutageMonitor {
   private static final Logger LOG = LoggerFactory.getLogger(OutageMonitor.class);
-  private static final Duration LOOK = Duration.ofSeconds(2);
-  private static final Duration TRIMS_LATER = Duration.ofSeconds(30);
-  private static final Duration TRIMS_AGAIN = Duration.ofMinutes(10);
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
+  private static final Duration INITIAL_TRIM_DELAY = Duration.ofSeconds(30);
+  private static final Duration TRIM_RETRY_INTERVAL = Duration.ofMinutes(10);
 
   /// Sweeps repeat at this interval even without changes, in case a check missed one.
-  private static final Duration SWEEP_AGAIN = Duration.ofMinutes(30);
+  private static final Duration MAX_SWEEP_INTERVAL = Duration.ofMinutes(30);
 
   /// Applies unless the set of out origins has changed.
-  private static final Duration SWEEP_PAUSE = Duration.ofSeconds(10);
+  private static final Duration MIN_SWEEP_INTERVAL = Duration.ofSeconds(10);
 
   private final RuntimeEnvironment env;
-  private final Runnable wake;
+  private final Runnable onTasksQueued;
   private final Predicate<String> removed;
-  private final RestripeScheduler relays;
-  private final BackfillScheduler sweep;
-  private final BackfillBlockReason stall = new BackfillBlockReason();
-  private Map<String, Stretch> seen = Map.of();
-  private Map<String, Absence> noted = Map.of();
+  private final RestripeScheduler restripeScheduler;
+  private final BackfillScheduler backfillScheduler;
+  private final BackfillBlockReason blockReason = new BackfillBlockReason();
+  private Map<String, Availability> observed = Map.of();
+  private Map<String, Outage> storedOutages = Map.of();
   private Map<String, State> states = Map.of();
-  private Map<String, State> told = Map.of();
+  private Map<String, State> publishedStates = Map.of();
   private List<OriginState> origins = List.of();
   private @Nullable HealPolicy policy;
-  private @Nullable Occasion swept;
-  private Instant sweptAt = Instant.EPOCH;
+  private @Nullable SweepInputs lastSweepInputs;
+  private Instant lastSweepAt = Instant.EPOCH;
   private boolean trimsDue = true;
 
   /// The first trim runs shortly after startup, to finish the work of the previous process.
-  private Instant trimsFrom = Instant.MAX;
+  private Instant nextTrimAt = Instant.MAX;
 
   /// Whether the needed-origin count in `blockReason` matches the current set of out origins.
-  private boolean sure;
+  private boolean neededCountValid;
 
-  private boolean known;
-  private boolean looking;
+  private boolean loaded;
+  private boolean checking;
   private boolean sweeping;
   private boolean closed;
 
   /// The state a sweep depends on. A change triggers another sweep.
-  private record Occasion(Set<String> absent, Set<String> usable, long rebuildAfterMillis) {}
+  private record SweepInputs(Set<String> outOrigins, Set<String> usable, long rebuildAfterMillis) {}
 
   /// @param removed matches origins that were removed from the pool
-  public OutageMonitor(RuntimeEnvironment env, Runnable wake, Predicate<String> removed) {
+  public OutageMonitor(RuntimeEnvironment env, Runnable onTasksQueued, Predicate<String> removed) {
     this.env = env;
-    this.wake = wake;
+    this.onTasksQueued = onTasksQueued;
     this.removed = removed;
-    sweep = new BackfillScheduler(env, () -> closed);
-    relays = new RestripeScheduler(env, () -> closed);
+    backfillScheduler = new BackfillScheduler(env, () -> closed);
+    restripeScheduler = new RestripeScheduler(env, () -> closed);
   }
 
   public void start() {
-    trimsFrom = env.clock().instant().plus(TRIMS_LATER);
-    env.every(LOOK, this::look);
-    look();
+    nextTrimAt = env.clock().instant().plus(INITIAL_TRIM_DELAY);
+    env.every(CHECK_INTERVAL, this::checkOrigins);
+    checkOrigins();
   }
 
   public void close() {
     closed = true;
   }
 
-  public void apply(HealPolicy changed) {
+  public void applyPolicy(HealPolicy changed) {
     policy = changed;
-    look();
+    checkOrigins();
   }
 
   /// Returns whether shards on the origin should be rebuilt elsewhere. This is false when more
   /// origins are out than the layout's parity covers.
-  public boolean isAbsent(String originId, ErasureLayout layout) {
+  public boolean isOut(String originId, ErasureLayout layout) {
     var state = states.get(originId);
-    return sure && state != null && state.isAbsent() && stall.needed() <= layout.m();
+    return neededCountValid
+        && state != null
+        && state.isOut()
+        && blockReason.neededOrigins() <= layout.m();
   }
 
   /// Returns whether the origin has no ongoing outage, including the stabilization period.
-  public boolean isSettled(String originId) {
-    return known && !noted.containsKey(originId);
+  public boolean isStable(String originId) {
+    return loaded && !storedOutages.containsKey(originId);
   }
 
-  public AbsenceReport report() {
-    var away = new ArrayList<AbsentOrigin>();
+  public OutageReport report() {
+    var outages = new ArrayList<OriginOutage>();
     new TreeMap<>(states)
         .forEach((id, state) -> {
-          var absence = noted.get(id);
-          if (absence != null) {
-            away.add(new AbsentOrigin(id, state.name().toLowerCase(Locale.ROOT), absence.since()));
+          var outage = storedOutages.get(id);
+          if (outage != null) {
+            outages.add(
+                new OriginOutage(id, state.name().toLowerCase(Locale.ROOT), outage.since()));
           }
         });
-    return new AbsenceReport(
-        away, stall.code(), stall.segments(), stall.message(), env.clock().instant());
+    return new OutageReport(
+        outages,
+        blockReason.code(),
+        blockReason.segments(),
+        blockReason.message(),
+        env.clock().instant());
   }
 
   /// Describes a blocked backfill or origins missing from the configuration; null if there is
   /// neither.
-  public @Nullable String complaint() {
-    var heldUp = stall.message();
-    if (heldUp != null || origins.isEmpty()) {
-      return heldUp;
+  public @Nullable String problem() {
+    var blockMessage = blockReason.message();
+    if (blockMessage != null || origins.isEmpty()) {
+      return blockMessage;
     }
-    var missed = new TreeSet<>(seen.keySet());
-    origins.forEach(origin -> missed.remove(origin.id()));
-    missed.removeIf(removed);
-    return missed.isEmpty()
+    var unconfigured = new TreeSet<>(observed.keySet());
+    origins.forEach(origin -> unconfigured.remove(origin.id()));
+    unconfigured.removeIf(removed);
+    return unconfigured.isEmpty()
         ? null
-        : "origins that hold shards are missing from the configuration: " + String.join(", ", missed);
+        : "origins that hold shards are missing from the configuration: "
+            + String.join(", ", unconfigured);
   }
 
-  public Future<AbsenceReport> setLost(SetLost request) {
-    return look()
+  public Future<OutageReport> setLost(SetLost request) {
+    return checkOrigins()
         .compose(_ -> {
           var id = request.originId();
-          var stretch = seen.get(id);
-          if (stretch == null && !noted.containsKey(id)) {
+          var availability = observed.get(id);
+          if (availability == null && !storedOutages.containsKey(id)) {
             throw KintsugiException.of(
                 FailureCode.NOT_FOUND, "Origin " + id + " does not exist", "what", "origin");
           }
-          if (request.lost() && stretch != null && stretch.here()) {
+          if (request.lost() && availability != null && availability.up()) {
             throw KintsugiException.of(
                 FailureCode.CONFLICT,
                 "Cannot mark origin " + id + " as lost: it is responding. Drain it instead.",
@@ -170,91 +179,93 @@ public final class OutageMonitor {
           }
           return env.bus()
               .request(
-                  CatalogOutageContract.DECLARE_LOST,
-                  new DeclareLost(id, request.lost(), env.clock().instant()));
+                  CatalogOutageContract.MARK_LOST,
+                  new MarkLost(id, request.lost(), env.clock().instant()));
         })
         .compose(rows -> {
-          learn(rows);
+          cacheOutages(rows);
           LOG.info("Lost mark changed origin={} lost={}", request.originId(), request.lost());
-          return look();
+          return checkOrigins();
         })
         .map(_ -> report());
   }
 
   /// Checks all origins. Never fails; the next check retries.
-  Future<Void> look() {
-    if (closed || looking || policy == null) {
+  Future<Void> checkOrigins() {
+    if (closed || checking || policy == null) {
       return Future.succeededFuture();
     }
-    looking = true;
-    return (known ? Future.<Void>succeededFuture() : recall())
+    checking = true;
+    return (loaded ? Future.<Void>succeededFuture() : loadState())
         .compose(_ -> env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()))
-        .compose(found -> judge(found.origins()))
-        .onComplete(_ -> looking = false)
+        .compose(response -> classifyOrigins(response.origins()))
+        .onComplete(_ -> checking = false)
         .recover(cause -> {
-          LOG.debug("Failed to check origins for outages error={}", KintsugiException.from(cause).text());
+          LOG.debug(
+              "Failed to check origins for outages error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
 
-  private Future<Void> recall() {
+  private Future<Void> loadState() {
     return env.bus()
-        .request(CatalogOutageContract.LIST_ABSENCES, new ListAbsences())
+        .request(CatalogOutageContract.LIST_OUTAGES, new ListOutages())
         .compose(rows -> {
-          learn(rows);
+          cacheOutages(rows);
           return env.bus().request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
         })
         .map(rows -> {
           // Start with all origins down, so that those missing from the configuration stay down.
           var now = env.clock().instant();
-          var all = new HashMap<String, Stretch>();
+          var all = new HashMap<String, Availability>();
           for (var row : rows.rows()) {
             if (row.state().equals("ready")) {
-              all.put(row.originId(), new Stretch(false, now));
+              all.put(row.originId(), new Availability(false, now));
             }
           }
-          seen = all;
-          known = true;
+          observed = all;
+          loaded = true;
           return null;
         });
   }
 
-  private void learn(CatalogOutageContract.Absences rows) {
-    var all = new HashMap<String, Absence>();
-    rows.absences().forEach(absence -> all.put(absence.originId(), absence));
-    noted = all;
+  private void cacheOutages(CatalogOutageContract.OutageList rows) {
+    var all = new HashMap<String, Outage>();
+    rows.outages().forEach(outage -> all.put(outage.originId(), outage));
+    storedOutages = all;
   }
 
-  private Future<Void> judge(List<OriginState> found) {
-    origins = found;
-    noted = new HashMap<>(noted);
-    noted.keySet().removeIf(removed);
+  private Future<Void> classifyOrigins(List<OriginState> currentOrigins) {
+    origins = currentOrigins;
+    storedOutages = new HashMap<>(storedOutages);
+    storedOutages.keySet().removeIf(removed);
     var now = env.clock().instant();
-    var here = new HashMap<String, Boolean>();
-    seen.keySet().stream().filter(removed.negate()).forEach(id -> here.put(id, false));
-    found.stream()
-        .filter(origin -> isEnrolled(origin) || noted.containsKey(origin.id()))
-        .forEach(origin -> here.put(origin.id(), isHere(origin)));
-    seen = OutagePolicy.stretches(seen, here, now);
-    var policyNow = policy;
-    if (policyNow == null) {
+    var upByOrigin = new HashMap<String, Boolean>();
+    observed.keySet().stream().filter(removed.negate()).forEach(id -> upByOrigin.put(id, false));
+    currentOrigins.stream()
+        .filter(origin -> isEnrolled(origin) || storedOutages.containsKey(origin.id()))
+        .forEach(origin -> upByOrigin.put(origin.id(), isUp(origin)));
+    observed = OutagePolicy.updateAvailability(observed, upByOrigin, now);
+    var currentPolicy = policy;
+    if (currentPolicy == null) {
       return Future.succeededFuture();
     }
-    var decision = OutagePolicy.decide(policyNow, seen, noted, now);
-    if (!decision.isNews(noted)) {
-      become(decision, policyNow);
+    var decision = OutagePolicy.decide(currentPolicy, observed, storedOutages, now);
+    if (!decision.differsFrom(storedOutages)) {
+      applyDecision(decision, currentPolicy);
       return Future.succeededFuture();
     }
     return env.bus()
         .request(
-            CatalogOutageContract.NOTE_ABSENCES, new NoteAbsences(decision.away(), decision.back()))
+            CatalogOutageContract.RECORD_OUTAGES,
+            new RecordOutages(decision.ongoing(), decision.recovered()))
         .map(rows -> {
-          learn(rows);
-          if (!decision.back().isEmpty()) {
+          cacheOutages(rows);
+          if (!decision.recovered().isEmpty()) {
             trimsDue = true;
-            trimsFrom = now;
+            nextTrimAt = now;
           }
-          become(decision, policyNow);
+          applyDecision(decision, currentPolicy);
           return null;
         });
   }
@@ -265,55 +276,56 @@ public final class OutageMonitor {
   }
 
   /// An origin is up if it is readable, even if it rejects writes.
-  private static boolean isHere(OriginState origin) {
-    boolean responses = origin.health().equals("healthy") || origin.health().equals("degraded");
-    return responses && origin.marker().equals("ours");
+  private static boolean isUp(OriginState origin) {
+    boolean responding = origin.health().equals("healthy") || origin.health().equals("degraded");
+    return responding && origin.marker().equals("ours");
   }
 
-  private void become(Decision decision, HealPolicy policyNow) {
+  private void applyDecision(Decision decision, HealPolicy currentPolicy) {
     states = decision.states();
-    var worth = new TreeMap<String, State>();
+    var reportable = new TreeMap<String, State>();
     // Treat RETURNING as down so that a flapping origin publishes only one event.
-    states.forEach((id, state) -> worth.put(id, state == State.RETURNING ? State.AWAY : state));
-    if (!worth.equals(told)) {
-      LOG.info("Origin outages changed states={}", worth);
-      told = worth;
+    states.forEach(
+        (id, state) -> reportable.put(id, state == State.RETURNING ? State.AWAY : state));
+    if (!reportable.equals(publishedStates)) {
+      LOG.info("Origin outages changed states={}", reportable);
+      publishedStates = reportable;
       publish();
     }
-    sweepIfDue(policyNow);
+    sweepIfDue(currentPolicy);
   }
 
   private void publish() {
-    env.bus().publish(OutageContract.ABSENCES_CHANGED, report());
+    env.bus().publish(OutageContract.OUTAGES_CHANGED, report());
   }
 
-  private void sweepIfDue(HealPolicy policyNow) {
+  private void sweepIfDue(HealPolicy currentPolicy) {
     if (sweeping) {
       return;
     }
-    var absent = new TreeSet<String>();
+    var outOrigins = new TreeSet<String>();
     states.forEach((id, state) -> {
-      if (state.isAbsent()) {
-        absent.add(id);
+      if (state.isOut()) {
+        outOrigins.add(id);
       }
     });
     var usable = new HashSet<String>();
     origins.stream().filter(this::isUsable).forEach(origin -> usable.add(origin.id()));
-    var occasion = new Occasion(absent, usable, policyNow.rebuildAfter());
-    var last = swept;
-    sure &= last != null && last.absent().equals(absent);
+    var inputs = new SweepInputs(outOrigins, usable, currentPolicy.effectiveRebuildAfterMillis());
+    var last = lastSweepInputs;
+    neededCountValid &= last != null && last.outOrigins().equals(outOrigins);
     var now = env.clock().instant();
-    boolean again = !now.isBefore(sweptAt.plus(SWEEP_AGAIN));
-    boolean urgent = last == null || !last.absent().equals(absent);
+    boolean periodicDue = !now.isBefore(lastSweepAt.plus(MAX_SWEEP_INTERVAL));
+    boolean urgent = last == null || !last.outOrigins().equals(outOrigins);
     boolean changed =
-        !occasion.equals(last) && (urgent || !now.isBefore(sweptAt.plus(SWEEP_PAUSE)));
-    if (changed || again || isTrimDue(now, absent)) {
+        !inputs.equals(last) && (urgent || !now.isBefore(lastSweepAt.plus(MIN_SWEEP_INTERVAL)));
+    if (changed || periodicDue || isTrimDue(now, outOrigins)) {
       sweeping = true;
-      sweep(occasion)
+      sweep(inputs)
           .onSuccess(_ -> {
-            swept = occasion;
-            sweptAt = env.clock().instant();
-            wake.run();
+            lastSweepInputs = inputs;
+            lastSweepAt = env.clock().instant();
+            onTasksQueued.run();
           })
           .onFailure(cause ->
               LOG.info("Backfill sweep failed error={}", KintsugiException.from(cause).text()))
@@ -323,68 +335,69 @@ public final class OutageMonitor {
 
   /// Requires stability, so that a flapping origin does not trigger a sweep on every transition.
   private boolean isUsable(OriginState origin) {
-    return OriginRank.takesShards(origin)
-        && isSettled(origin.id())
+    return OriginRank.acceptsShards(origin)
+        && isStable(origin.id())
         && !origin.flags().contains(OriginState.DRAINING);
   }
 
   /// Excess copies are kept while any origin is out.
-  private boolean isTrimDue(Instant now, Set<String> absent) {
-    return trimsDue && absent.isEmpty() && !now.isBefore(trimsFrom);
+  private boolean isTrimDue(Instant now, Set<String> outOrigins) {
+    return trimsDue && outOrigins.isEmpty() && !now.isBefore(nextTrimAt);
   }
 
-  private Future<Void> sweep(Occasion occasion) {
-    boolean trims = isTrimDue(env.clock().instant(), occasion.absent());
-    return rebuilds(occasion)
-        .compose(_ -> trims ? trims() : Future.succeededFuture())
-        .compose(_ -> relays.consider(origins, this::isUsable));
+  private Future<Void> sweep(SweepInputs inputs) {
+    boolean trimDue = isTrimDue(env.clock().instant(), inputs.outOrigins());
+    return queueRebuilds(inputs)
+        .compose(_ -> trimDue ? queueTrims() : Future.succeededFuture())
+        .compose(_ -> restripeScheduler.queueRestripes(origins, this::isUsable));
   }
 
-  private Future<Void> rebuilds(Occasion occasion) {
-    if (occasion.absent().isEmpty()) {
-      meet(BackfillScheduler.Rebuilds.NONE, List.of());
+  private Future<Void> queueRebuilds(SweepInputs inputs) {
+    if (inputs.outOrigins().isEmpty()) {
+      updateBlockReason(BackfillScheduler.RebuildCounts.NONE, List.of());
       return Future.succeededFuture();
     }
-    var spots =
+    var candidates =
         origins.stream()
-            .filter(OutageMonitor::isHere)
-            .map(origin -> new Spot(origin.id(), origin.domain(), OriginRank.takesShards(origin)))
+            .filter(OutageMonitor::isUp)
+            .map(origin ->
+                new CandidateOrigin(origin.id(), origin.domain(), OriginRank.acceptsShards(origin)))
             .toList();
-    var absent = List.copyOf(occasion.absent());
-    return sweep
-        .rebuilds(
-            absent,
-            spots,
+    var outOrigins = List.copyOf(inputs.outOrigins());
+    return backfillScheduler
+        .queueRebuilds(
+            outOrigins,
+            candidates,
             needed -> {
-              stall.need(needed);
-              sure = true;
+              blockReason.setNeededOrigins(needed);
+              neededCountValid = true;
             })
-        .map(found -> {
-          meet(found, absent);
+        .map(counts -> {
+          updateBlockReason(counts, outOrigins);
           return null;
         });
   }
 
-  private Future<Void> trims() {
-    return sweep
-        .trims()
-        .map(found -> {
+  private Future<Void> queueTrims() {
+    return backfillScheduler
+        .queueTrims()
+        .map(counts -> {
           // Damaged segments were skipped; trim them after they have been healed.
-          trimsDue = found.skipped() > 0;
-          trimsFrom = env.clock().instant().plus(TRIMS_AGAIN);
-          if (found.opened() > 0) {
-            LOG.info("Queued removal of excess shard copies segments={}", found.opened());
+          trimsDue = counts.skipped() > 0;
+          nextTrimAt = env.clock().instant().plus(TRIM_RETRY_INTERVAL);
+          if (counts.queued() > 0) {
+            LOG.info("Queued removal of excess shard copies segments={}", counts.queued());
           }
           return null;
         });
   }
 
-  private void meet(BackfillScheduler.Rebuilds found, List<String> absent) {
-    if (found.opened() > 0) {
-      LOG.info("Queued backfill segments={} outOrigins={}", found.opened(), absent);
+  private void updateBlockReason(BackfillScheduler.RebuildCounts counts, List<String> outOrigins) {
+    if (counts.queued() > 0) {
+      LOG.info("Queued backfill segments={} outOrigins={}", counts.queued(), outOrigins);
     }
-    if (stall.meet(found, absent)) {
-      var message = stall.message();
+    if (blockReason.update(counts, outOrigins)) {
+      var message = blockReason.message();
       if (message == null) {
         LOG.info("Backfill is no longer blocked");
       } else {

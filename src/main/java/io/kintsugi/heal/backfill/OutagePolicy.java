@@ -1,7 +1,7 @@
 package io.kintsugi.heal.backfill;
 
 import io.kintsugi.contract.PolicyContract.HealPolicy;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Absence;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 import java.time.Instant;
@@ -23,9 +23,9 @@ import org.jspecify.annotations.Nullable;
 @Pure
 final class OutagePolicy {
   /// This process must have observed the downtime itself.
-  private static final Duration UNBROKEN_MAX = Duration.ofMinutes(1);
+  private static final Duration MAX_CONTINUOUS_DOWNTIME = Duration.ofMinutes(1);
 
-  private static final Duration SETTLING_MAX = Duration.ofMinutes(5);
+  private static final Duration MAX_STABILIZATION_TIME = Duration.ofMinutes(5);
 
   private OutagePolicy() {}
 
@@ -37,99 +37,110 @@ final class OutagePolicy {
     LOST,
     RETURNING;
 
-    boolean isAbsent() {
+    boolean isOut() {
       return this == ABSENT || this == LOST;
     }
   }
 
   /// An uninterrupted period of uptime or downtime.
-  record Stretch(boolean here, Instant since) {}
+  record Availability(boolean up, Instant since) {}
 
   /// The new outage states.
   ///
   /// @param ongoing outages to store
   /// @param recovered origins whose stored outage should be deleted
-  record Decision(Map<String, State> states, List<Absence> away, List<String> back) {
+  record Decision(Map<String, State> states, List<Outage> ongoing, List<String> recovered) {
     Decision {
       states = Map.copyOf(states);
-      away = List.copyOf(away);
-      back = List.copyOf(back);
+      ongoing = List.copyOf(ongoing);
+      recovered = List.copyOf(recovered);
     }
 
-    boolean isNews(Map<String, Absence> noted) {
-      return !back.isEmpty()
-          || away.stream().anyMatch(absence -> !absence.equals(noted.get(absence.originId())));
+    boolean differsFrom(Map<String, Outage> storedOutages) {
+      return !recovered.isEmpty()
+          || ongoing.stream()
+              .anyMatch(outage -> !outage.equals(storedOutages.get(outage.originId())));
     }
   }
 
   /// Starts a new period for every origin whose availability changed.
-  static Map<String, Stretch> stretches(
-      Map<String, Stretch> before, Map<String, Boolean> here, Instant now) {
-    var stretches = new HashMap<String, Stretch>();
-    here.forEach((id, isHere) -> {
+  static Map<String, Availability> updateAvailability(
+      Map<String, Availability> before, Map<String, Boolean> up, Instant now) {
+    var updated = new HashMap<String, Availability>();
+    up.forEach((id, isUp) -> {
       var old = before.get(id);
-      stretches.put(id, old != null && old.here() == isHere ? old : new Stretch(isHere, now));
+      updated.put(id, old != null && old.up() == isUp ? old : new Availability(isUp, now));
     });
-    return stretches;
+    return updated;
   }
 
   static Decision decide(
-      HealPolicy policy, Map<String, Stretch> seen, Map<String, Absence> noted, Instant now) {
+      HealPolicy policy,
+      Map<String, Availability> observed,
+      Map<String, Outage> storedOutages,
+      Instant now) {
     var states = new TreeMap<String, State>();
-    var away = new ArrayList<Absence>();
-    var back = new ArrayList<String>();
-    var ids = new HashSet<>(seen.keySet());
-    ids.addAll(noted.keySet());
+    var ongoing = new ArrayList<Outage>();
+    var recovered = new ArrayList<String>();
+    var ids = new HashSet<>(observed.keySet());
+    ids.addAll(storedOutages.keySet());
     for (var id : ids.stream().sorted().toList()) {
       // An origin that was never observed counts as down from now on.
-      var stretch = seen.getOrDefault(id, new Stretch(false, now));
-      var known = noted.get(id);
-      if (stretch.here() && known == null) {
+      var availability = observed.getOrDefault(id, new Availability(false, now));
+      var stored = storedOutages.get(id);
+      if (availability.up() && stored == null) {
         continue;
       }
-      if (stretch.here() && isOver(stretch.since(), settling(policy), now)) {
-        back.add(id);
+      if (availability.up() && hasElapsed(availability.since(), stabilizationTime(policy), now)) {
+        recovered.add(id);
         continue;
       }
-      var state = state(policy, stretch, known, now);
+      var state = classify(policy, availability, stored, now);
       states.put(id, state);
-      away.add(
-          new Absence(
+      ongoing.add(
+          new Outage(
               id,
-              known == null ? now : known.since(),
-              known != null && known.declared(),
-              state.isAbsent()));
+              stored == null ? now : stored.since(),
+              stored != null && stored.markedLost(),
+              state.isOut()));
     }
-    return new Decision(states, away, back);
+    return new Decision(states, ongoing, recovered);
   }
 
-  private static State state(
-      HealPolicy policy, Stretch stretch, @Nullable Absence known, Instant now) {
-    if (stretch.here()) {
+  private static State classify(
+      HealPolicy policy, Availability availability, @Nullable Outage stored, Instant now) {
+    if (availability.up()) {
       return State.RETURNING;
     }
-    if (known == null) {
+    if (stored == null) {
       return State.AWAY;
     }
-    if (known.declared()) {
+    if (stored.markedLost()) {
       return State.LOST;
     }
-    if (policy.rebuildAfter() == HealPolicy.NEVER) {
+    if (policy.effectiveRebuildAfterMillis() == HealPolicy.NEVER) {
       return State.AWAY;
     }
-    var after = Duration.ofMillis(policy.rebuildAfter());
-    var unbroken = after.compareTo(UNBROKEN_MAX) < 0 ? after : UNBROKEN_MAX;
-    boolean absent = isOver(known.since(), after, now) && isOver(stretch.since(), unbroken, now);
-    return absent ? State.ABSENT : State.AWAY;
+    var rebuildAfter = Duration.ofMillis(policy.effectiveRebuildAfterMillis());
+    var requiredDowntime =
+        rebuildAfter.compareTo(MAX_CONTINUOUS_DOWNTIME) < 0
+            ? rebuildAfter
+            : MAX_CONTINUOUS_DOWNTIME;
+    boolean out =
+        hasElapsed(stored.since(), rebuildAfter, now)
+            && hasElapsed(availability.since(), requiredDowntime, now);
+    return out ? State.ABSENT : State.AWAY;
   }
 
-  private static Duration settling(HealPolicy policy) {
-    var after = Duration.ofMillis(policy.rebuildAfter());
-    boolean never = policy.rebuildAfter() == HealPolicy.NEVER;
-    return never || after.compareTo(SETTLING_MAX) > 0 ? SETTLING_MAX : after;
+  private static Duration stabilizationTime(HealPolicy policy) {
+    var rebuildAfter = Duration.ofMillis(policy.effectiveRebuildAfterMillis());
+    boolean never = policy.effectiveRebuildAfterMillis() == HealPolicy.NEVER;
+    return never || rebuildAfter.compareTo(MAX_STABILIZATION_TIME) > 0
+        ? MAX_STABILIZATION_TIME
+        : rebuildAfter;
   }
 
-  private static boolean isOver(Instant since, Duration time, Instant now) {
+  private static boolean hasElapsed(Instant since, Duration time, Instant now) {
     return !now.isBefore(since.plus(time));
   }
 }

@@ -3,21 +3,21 @@ package io.kintsugi.heal.backfill;
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
+import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueMoves;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueRemovedShards;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesOpened;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.OpenDeparted;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.OpenMoves;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Place;
 import io.kintsugi.contract.origin.OriginContract.Placement;
-import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.heal.queue.HealClaim;
@@ -46,50 +46,51 @@ import org.slf4j.LoggerFactory;
 /// bounded batches.
 public final class RebalanceCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(RebalanceCoordinator.class);
-  private static final Duration LOOK = Duration.ofSeconds(2);
-  private static final Duration DEPARTED_AGAIN = Duration.ofMinutes(30);
-  private static final int DEPARTED_SEGMENTS = 5_000;
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
+  private static final Duration REMOVED_SWEEP_INTERVAL = Duration.ofMinutes(30);
+  private static final int REMOVED_SWEEP_PAGE_SIZE = 5_000;
 
   /// The usage query is slow on large pools, so it is followed by a pause this many times as long.
-  private static final int PAUSE_PER_COUNT = 10;
+  private static final int USAGE_QUERY_PAUSE_FACTOR = 10;
 
-  private static final int OPENED_MAX = 500;
+  private static final int MAX_QUEUED_MOVES = 500;
 
   /// A rebalance completes after this many consecutive rounds without a move.
-  private static final int FRUITLESS_MAX = 3;
+  private static final int MAX_ROUNDS_WITHOUT_PROGRESS = 3;
 
   private final RuntimeEnvironment env;
-  private final Runnable wake;
+  private final Runnable onTasksQueued;
   private final BooleanSupplier idle;
   private Set<String> removed = Set.of();
-  private Set<String> leaving = Set.of();
+  private Set<String> draining = Set.of();
 
   /// Segments that cannot be drained because they have no spare failure domain.
-  private long waiting;
+  private long blockedSegments;
 
-  private PoolImbalance balance = PoolImbalance.EVEN;
-  private Instant departedFrom = Instant.EPOCH;
+  private PoolImbalance imbalance = PoolImbalance.BALANCED;
+  private Instant nextRemovedSweepAt = Instant.EPOCH;
 
-  private @Nullable String departedAfter;
+  private @Nullable String removedSweepCursor;
 
-  private Instant evenedFrom = Instant.EPOCH;
-  private int fruitless;
+  private Instant nextRebalanceAt = Instant.EPOCH;
+  private int roundsWithoutProgress;
 
-  private long movedBefore = -1;
+  private long lastMovedSegments = -1;
 
-  private boolean looking;
+  private boolean checking;
   private boolean closed;
 
   /// @param idle whether no heal is running
-  public RebalanceCoordinator(RuntimeEnvironment env, Runnable wake, BooleanSupplier idle) {
+  public RebalanceCoordinator(
+      RuntimeEnvironment env, Runnable onTasksQueued, BooleanSupplier idle) {
     this.env = env;
-    this.wake = wake;
+    this.onTasksQueued = onTasksQueued;
     this.idle = idle;
   }
 
   public void start() {
-    env.every(LOOK, this::look);
-    look();
+    env.every(CHECK_INTERVAL, this::checkForWork);
+    checkForWork();
   }
 
   public void close() {
@@ -101,190 +102,202 @@ public final class RebalanceCoordinator {
     return removed.contains(originId);
   }
 
-  public boolean isLeaving(String originId) {
-    return leaving.contains(originId);
+  public boolean isDraining(String originId) {
+    return draining.contains(originId);
   }
 
   /// Returns `otherProblem` if set, otherwise a description of a blocked drain, or null.
-  public @Nullable String complaint(@Nullable String told) {
-    return told != null || waiting == 0
-        ? told
+  public @Nullable String problem(@Nullable String otherProblem) {
+    return otherProblem != null || blockedSegments == 0
+        ? otherProblem
         : "%s: %d segments cannot be drained from %s; add an origin in another failure domain"
-            .formatted(BackfillBlockReason.NO_SPARE_DOMAIN, waiting, leaving);
+            .formatted(BackfillBlockReason.NO_SPARE_DOMAIN, blockedSegments, draining);
   }
 
   /// Chooses the best rebalancing move for a segment and deducts it from the imbalance. Returns
   /// null if no move helps.
-  public PoolImbalance.@Nullable Move choose(
+  public PoolImbalance.@Nullable Move reserveMove(
       Collection<ShardObservation> shards, Collection<OriginState> origins, long bytes) {
-    var move = balance.choose(shards, origins, bytes);
+    var move = imbalance.chooseMove(shards, origins, bytes);
     if (move != null) {
       shards.stream()
           .filter(shard -> shard.index() == move.index())
-          .forEach(
-              shard -> balance = balance.less(shard.location().originId(), move.to().id(), bytes));
+          .forEach(shard ->
+              imbalance = imbalance.afterMove(shard.location().originId(), move.to().id(), bytes));
     }
     return move;
   }
 
-  private void look() {
-    if (closed || looking) {
+  private void checkForWork() {
+    if (closed || checking) {
       return;
     }
-    looking = true;
+    checking = true;
     env.bus()
         .request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows())
         .compose(rows -> {
-          var gone = new HashSet<String>();
+          var removedIds = new HashSet<String>();
           rows.rows().stream()
               .filter(row -> row.state().equals("removed"))
-              .forEach(row -> gone.add(row.originId()));
-          if (!gone.equals(removed)) {
-            departedFrom = Instant.EPOCH;
-            departedAfter = null;
+              .forEach(row -> removedIds.add(row.originId()));
+          if (!removedIds.equals(removed)) {
+            nextRemovedSweepAt = Instant.EPOCH;
+            removedSweepCursor = null;
           }
-          removed = gone;
-          return departed();
+          removed = removedIds;
+          return sweepRemovedOrigins();
         })
         .compose(_ -> env.bus().request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false)))
-        .compose(drains -> move(drains.drains()))
-        .onFailure(
-            cause -> LOG.debug("Failed to check drains and rebalancing error={}", KintsugiException.from(cause).text()))
-        .onComplete(_ -> looking = false);
+        .compose(drains -> advanceDrains(drains.drains()))
+        .onFailure(cause ->
+            LOG.debug(
+                "Failed to check drains and rebalancing error={}",
+                KintsugiException.from(cause).text()))
+        .onComplete(_ -> checking = false);
   }
 
   /// Processes one page per check, which is still faster than the queued segments can be rebuilt.
-  private Future<Void> departed() {
+  private Future<Void> sweepRemovedOrigins() {
     var now = env.clock().instant();
-    if (removed.isEmpty() || now.isBefore(departedFrom)) {
+    if (removed.isEmpty() || now.isBefore(nextRemovedSweepAt)) {
       return Future.succeededFuture();
     }
     return env.bus()
         .request(
-            CatalogRegistryContract.OPEN_DEPARTED,
-            new OpenDeparted(departedAfter, DEPARTED_SEGMENTS))
-        .map(found -> {
-          if (found.opened() > 0) {
-            LOG.info("Queued rebuilds for removed origins segments={}", found.opened());
-            wake.run();
+            CatalogRegistryContract.ENQUEUE_REMOVED_SHARDS,
+            new EnqueueRemovedShards(removedSweepCursor, REMOVED_SWEEP_PAGE_SIZE))
+        .map(response -> {
+          if (response.enqueued() > 0) {
+            LOG.info("Queued rebuilds for removed origins segments={}", response.enqueued());
+            onTasksQueued.run();
           }
-          departedAfter = found.nextAfter();
-          if (departedAfter == null) {
-            departedFrom = now.plus(DEPARTED_AGAIN);
+          removedSweepCursor = response.nextAfter();
+          if (removedSweepCursor == null) {
+            nextRemovedSweepAt = now.plus(REMOVED_SWEEP_INTERVAL);
           }
           return null;
         });
   }
 
-  private Future<?> move(List<Drain> drains) {
+  private Future<?> advanceDrains(List<Drain> drains) {
     var running = drains.stream().filter(drain -> drain.state().equals("running")).toList();
-    leaving =
+    draining =
         running.stream()
             .map(Drain::originId)
             .filter(id -> !id.equals(CatalogRegistryContract.REBALANCE))
             .collect(Collectors.toUnmodifiableSet());
-    var evening =
+    var rebalance =
         running.stream()
             .filter(drain -> drain.originId().equals(CatalogRegistryContract.REBALANCE))
             .findFirst();
-    if (leaving.isEmpty()) {
-      waiting = 0;
+    if (draining.isEmpty()) {
+      blockedSegments = 0;
     }
     if (running.isEmpty()) {
       return Future.succeededFuture();
     }
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(found ->
-            drain(found.origins())
+        .compose(response ->
+            queueDrainMoves(response.origins())
                 .compose(_ ->
-                    evening.isEmpty()
+                    rebalance.isEmpty()
                         ? Future.succeededFuture()
-                        : even(evening.get(), found.origins())));
+                        : advanceRebalance(rebalance.get(), response.origins())));
   }
 
-  private Future<?> drain(List<OriginState> origins) {
-    if (leaving.isEmpty()) {
+  private Future<?> queueDrainMoves(List<OriginState> origins) {
+    if (draining.isEmpty()) {
       return Future.succeededFuture();
     }
-    return enough()
-        .compose(enough ->
-            open(
+    return fetchMinCopies()
+        .compose(minCopies ->
+            queueMoves(
                 HealClaim.DRAIN,
-                leaving,
+                draining,
                 origins,
-                o -> OriginRank.takesShards(o) && !leaving.contains(o.id()),
-                enough))
-        .onSuccess(found -> waiting = found.waiting());
+                origin -> OriginRank.acceptsShards(origin) && !draining.contains(origin.id()),
+                minCopies))
+        .onSuccess(response -> blockedSegments = response.waiting());
   }
 
   /// Returns the minimum copy count of the Replicated strategy, or null if it is unavailable.
-  private Future<@Nullable Integer> enough() {
+  private Future<@Nullable Integer> fetchMinCopies() {
     return env.bus()
         .request(
-            OriginContract.PLACE,
-            new Place(0, List.of(), PlacementConstraints.REPLICATED, 0, 0, null, true))
-        .map(Placement::acks)
+            OriginContract.PLACE_SHARDS,
+            new PlacementRequest(0, List.of(), PlacementConstraints.REPLICATED, 0, 0, null, true))
+        .map(Placement::requiredAcks)
         .otherwiseEmpty();
   }
 
-  private Future<MovesOpened> open(
+  private Future<MovesEnqueued> queueMoves(
       String cause,
       Collection<String> from,
       List<OriginState> origins,
       Predicate<OriginState> usable,
-      @Nullable Integer enough) {
-    var spots = origins.stream().map(o -> new Spot(o.id(), o.domain(), usable.test(o))).toList();
+      @Nullable Integer minCopies) {
+    var candidates =
+        origins.stream()
+            .map(origin -> new CandidateOrigin(origin.id(), origin.domain(), usable.test(origin)))
+            .toList();
     return env.bus()
         .request(
-            CatalogRegistryContract.OPEN_MOVES,
-            new OpenMoves(cause, List.copyOf(from), spots, OPENED_MAX, enough))
-        .onSuccess(found -> {
-          if (found.opened() > 0) {
-            LOG.info("Queued shard moves segments={} cause={} from={}", found.opened(), cause, from);
-            wake.run();
+            CatalogRegistryContract.ENQUEUE_MOVES,
+            new EnqueueMoves(cause, List.copyOf(from), candidates, MAX_QUEUED_MOVES, minCopies))
+        .onSuccess(response -> {
+          if (response.enqueued() > 0) {
+            LOG.info(
+                "Queued shard moves segments={} cause={} from={}",
+                response.enqueued(),
+                cause,
+                from);
+            onTasksQueued.run();
           }
         });
   }
 
-  private Future<?> even(Drain evening, List<OriginState> origins) {
+  private Future<?> advanceRebalance(Drain rebalance, List<OriginState> origins) {
     var now = env.clock().instant();
-    if (now.isBefore(evenedFrom) || !idle.getAsBoolean()) {
+    if (now.isBefore(nextRebalanceAt) || !idle.getAsBoolean()) {
       return Future.succeededFuture();
     }
-    long began = env.nanos();
+    long startNanos = env.nanos();
     return env.bus()
         .request(CatalogRegistryContract.COUNT_USAGE, new CountUsage())
         .compose(counted -> {
-          evenedFrom = now.plusNanos((env.nanos() - began) * PAUSE_PER_COUNT);
-          var usage = new HashMap<String, Usage>();
+          nextRebalanceAt = now.plusNanos((env.nanos() - startNanos) * USAGE_QUERY_PAUSE_FACTOR);
+          var usage = new HashMap<String, SpaceUsage>();
           counted.origins().forEach(origin -> usage.put(origin.originId(), origin.usage()));
-          balance = PoolImbalance.of(origins, usage, evening.towards());
-          return balance.isEven() ? Future.succeededFuture(0L) : even(origins);
+          imbalance = PoolImbalance.compute(origins, usage, rebalance.targetOriginId());
+          return imbalance.isBalanced() ? Future.succeededFuture(0L) : queueRebalanceMoves(origins);
         })
-        .compose(opened -> {
+        .compose(queued -> {
           // Queued tasks alone are not progress: shards too large to improve the balance never
           // move.
-          boolean moved = evening.movedSegments() != movedBefore;
-          movedBefore = evening.movedSegments();
-          fruitless = opened > 0 && moved ? 0 : fruitless + 1;
-          return fruitless < FRUITLESS_MAX ? Future.succeededFuture() : evened(evening);
+          boolean moved = rebalance.movedSegments() != lastMovedSegments;
+          lastMovedSegments = rebalance.movedSegments();
+          roundsWithoutProgress = queued > 0 && moved ? 0 : roundsWithoutProgress + 1;
+          return roundsWithoutProgress < MAX_ROUNDS_WITHOUT_PROGRESS
+              ? Future.succeededFuture()
+              : completeRebalance(rebalance);
         });
   }
 
-  private Future<Long> even(List<OriginState> origins) {
-    Map<String, Long> lack = balance.lack();
-    var from = balance.excess().keySet();
-    return open(HealClaim.REBALANCE, from, origins, o -> lack.containsKey(o.id()), null)
-        .map(MovesOpened::opened);
+  private Future<Long> queueRebalanceMoves(List<OriginState> origins) {
+    Map<String, Long> deficit = imbalance.deficit();
+    var from = imbalance.excess().keySet();
+    return queueMoves(
+            HealClaim.REBALANCE, from, origins, origin -> deficit.containsKey(origin.id()), null)
+        .map(MovesEnqueued::enqueued);
   }
 
-  private Future<?> evened(Drain evening) {
-    fruitless = 0;
-    LOG.info("Rebalance completed movedSegments={}", evening.movedSegments());
+  private Future<?> completeRebalance(Drain rebalance) {
+    roundsWithoutProgress = 0;
+    LOG.info("Rebalance completed movedSegments={}", rebalance.movedSegments());
     return env.bus()
         .request(
             CatalogRegistryContract.SAVE_DRAIN,
-            new SaveDrain(CatalogRegistryContract.REBALANCE, "done", evening.towards()));
+            new SaveDrain(CatalogRegistryContract.REBALANCE, "done", rebalance.targetOriginId()));
   }
 }

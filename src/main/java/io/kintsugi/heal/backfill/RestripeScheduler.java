@@ -1,8 +1,8 @@
 package io.kintsugi.heal.backfill;
 
-import io.kintsugi.contract.catalog.CatalogOutageContract.Spot;
+import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
-import io.kintsugi.contract.catalog.CatalogRestripeContract.OpenRelays;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -21,44 +21,51 @@ final class RestripeScheduler {
   private static final int PAGE_SEGMENTS = 5_000;
 
   private final RuntimeEnvironment env;
-  private final BooleanSupplier over;
+  private final BooleanSupplier cancelled;
 
-  RestripeScheduler(RuntimeEnvironment env, BooleanSupplier over) {
+  RestripeScheduler(RuntimeEnvironment env, BooleanSupplier cancelled) {
     this.env = env;
-    this.over = over;
+    this.cancelled = cancelled;
   }
 
   /// @param usable matches origins that accept new shards
-  Future<Void> consider(List<OriginState> origins, Predicate<OriginState> usable) {
-    var spots =
+  Future<Void> queueRestripes(List<OriginState> origins, Predicate<OriginState> usable) {
+    var candidates =
         origins.stream()
-            .map(o ->
-                new Spot(
-                    o.id(),
-                    o.domain(),
-                    usable.test(o),
-                    o.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES))
+            .map(origin ->
+                new CandidateOrigin(
+                    origin.id(),
+                    origin.domain(),
+                    usable.test(origin),
+                    origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES))
             .toList();
-    int domains = (int) spots.stream().filter(Spot::usable).map(Spot::domain).distinct().count();
-    return page(domains, spots, null, 0)
-        .map(opened -> {
-          if (opened > 0) {
-            LOG.info("Queued restripes segments={}", opened);
+    int domains =
+        (int)
+            candidates.stream()
+                .filter(CandidateOrigin::writable)
+                .map(CandidateOrigin::domain)
+                .distinct()
+                .count();
+    return queuePages(domains, candidates, null, 0)
+        .map(queued -> {
+          if (queued > 0) {
+            LOG.info("Queued restripes segments={}", queued);
           }
           return null;
         });
   }
 
-  private Future<Long> page(int domains, List<Spot> spots, @Nullable String after, long sum) {
+  private Future<Long> queuePages(
+      int domains, List<CandidateOrigin> candidates, @Nullable String after, long total) {
     return env.bus()
         .request(
-            CatalogRestripeContract.OPEN_RELAYS,
-            new OpenRelays(domains, after, PAGE_SEGMENTS, spots))
+            CatalogRestripeContract.ENQUEUE_RESTRIPES,
+            new EnqueueRestripes(domains, after, PAGE_SEGMENTS, candidates))
         .compose(page -> {
-          long opened = sum + page.opened();
-          return page.nextAfter() == null || over.getAsBoolean()
-              ? Future.succeededFuture(opened)
-              : page(domains, spots, page.nextAfter(), opened);
+          long queued = total + page.enqueued();
+          return page.nextAfter() == null || cancelled.getAsBoolean()
+              ? Future.succeededFuture(queued)
+              : queuePages(domains, candidates, page.nextAfter(), queued);
         });
   }
 }

@@ -4,18 +4,18 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.MendMany;
-import io.kintsugi.contract.catalog.CatalogHealContract.Mended;
-import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.heal.pack.PackRepairVerifier.Wanted;
-import io.kintsugi.heal.queue.HealClaim.End;
+import io.kintsugi.heal.pack.PackRepairVerifier.RecordRef;
+import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
 import io.kintsugi.heal.repair.HealResultFactory;
 import io.kintsugi.heal.repair.RepairContext;
 import io.kintsugi.heal.repair.SegmentRepair;
@@ -42,225 +42,239 @@ public final class PackRepairBatch {
   private static final Logger LOG = LoggerFactory.getLogger(PackRepairBatch.class);
 
   /// Limits the record bytes held in memory at once.
-  private static final long BYTES_MAX = 4L << 20;
+  private static final long MAX_CHUNK_BYTES = 4L << 20;
 
   private static final Comparator<PackRepairItem> BY_SOURCE =
       Comparator.comparing((PackRepairItem item) -> item.source.originId())
-          .thenComparing(item -> item.place().pack())
-          .thenComparingLong(item -> item.place().offset());
+          .thenComparing(item -> item.sourcePackLocation().pack())
+          .thenComparingLong(item -> item.sourcePackLocation().offset());
 
-  private final RepairContext bench;
+  private final RepairContext context;
   private final RuntimeEnvironment env;
   private final boolean readBack;
   private final List<SegmentRepair> repairs;
-  private final Map<SegmentRepair, End> ends = new LinkedHashMap<>();
-  private final PackRepairVerifier looks;
+  private final Map<SegmentRepair, RepairOutcome> outcomes = new LinkedHashMap<>();
+  private final PackRepairVerifier verifier;
   private final PackRepairTransfer transfer;
   private Map<String, OriginState> origins = Map.of();
 
-  public PackRepairBatch(RepairContext bench, boolean readBack, List<SegmentRepair> repairs) {
-    this.bench = bench;
-    env = bench.env();
+  public PackRepairBatch(RepairContext context, boolean readBack, List<SegmentRepair> repairs) {
+    this.context = context;
+    env = context.env();
     this.readBack = readBack;
     this.repairs = List.copyOf(repairs);
-    looks = new PackRepairVerifier(bench);
-    transfer = new PackRepairTransfer(bench);
+    verifier = new PackRepairVerifier(context);
+    transfer = new PackRepairTransfer(context);
   }
 
   /// Returns the repairs that succeeded and were committed. Never fails.
-  public Future<Map<SegmentRepair, End>> run() {
+  public Future<Map<SegmentRepair, RepairOutcome>> run() {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(found -> {
-          var known = new HashMap<String, OriginState>();
-          found.origins().forEach(origin -> known.put(origin.id(), origin));
-          origins = known;
-          return mend();
+        .compose(response -> {
+          var originsById = new HashMap<String, OriginState>();
+          response.origins().forEach(origin -> originsById.put(origin.id(), origin));
+          origins = originsById;
+          return repairAll();
         })
         .recover(cause -> {
           LOG.info("Pack repair batch failed error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         })
-        .map(_ -> ends);
+        .map(_ -> outcomes);
   }
 
-  private Future<Void> mend() {
-    long began = env.nanos();
+  private Future<Void> repairAll() {
+    long startNanos = env.nanos();
     var items = new ArrayList<PackRepairItem>();
     for (var repair : repairs) {
-      if (!repair.isBrokenOff()) {
+      if (!repair.isAborted()) {
         items.add(new PackRepairItem(repair));
       }
     }
-    var proven = new ArrayList<PackRepairItem>();
-    return lookAtLost(items)
-        .compose(this::lookAtOthers)
-        .compose(left -> copy(pieces(left).iterator(), proven))
+    var verified = new ArrayList<PackRepairItem>();
+    return confirmDamage(items)
+        .compose(this::checkRemainingCopies)
+        .compose(remaining -> copyChunks(splitIntoChunks(remaining).iterator(), verified))
         .compose(_ -> {
-          CrashPoint.HEAL_PROVEN.pass();
-          return settle(proven, began);
+          CrashPoint.HEAL_PROVEN.hit();
+          return commit(verified, startNanos);
         })
-        .onComplete(_ -> release(items));
+        .onComplete(_ -> releaseAttempts(items));
   }
 
   /// Sorts by source position so that each pack is read sequentially.
-  private static List<List<PackRepairItem>> pieces(List<PackRepairItem> items) {
+  private static List<List<PackRepairItem>> splitIntoChunks(List<PackRepairItem> items) {
     var sorted = new ArrayList<>(items);
     sorted.sort(BY_SOURCE);
-    var pieces = new ArrayList<List<PackRepairItem>>();
-    long bytes = BYTES_MAX;
+    var chunks = new ArrayList<List<PackRepairItem>>();
+    long bytes = MAX_CHUNK_BYTES;
     for (var item : sorted) {
-      long next = item.recordBytes() * item.lost.size();
-      if (bytes + next > BYTES_MAX) {
-        pieces.add(new ArrayList<>());
+      long itemBytes = item.recordBytes() * item.damagedIndexes.size();
+      if (bytes + itemBytes > MAX_CHUNK_BYTES) {
+        chunks.add(new ArrayList<>());
         bytes = 0;
       }
-      pieces.getLast().add(item);
-      bytes += next;
+      chunks.getLast().add(item);
+      bytes += itemBytes;
     }
-    return pieces;
+    return chunks;
   }
 
   /// Adds to `verified` the items whose new copies are durable and have been verified.
-  private Future<Void> copy(Iterator<List<PackRepairItem>> pieces, List<PackRepairItem> proven) {
-    if (!pieces.hasNext()) {
+  private Future<Void> copyChunks(
+      Iterator<List<PackRepairItem>> chunks, List<PackRepairItem> verified) {
+    if (!chunks.hasNext()) {
       return Future.succeededFuture();
     }
     return transfer
-        .read(pieces.next(), !readBack)
-        .compose(found -> {
-          CrashPoint.HEAL_READ.pass();
-          return transfer.write(found, origins);
+        .readAndRebuild(chunks.next(), !readBack)
+        .compose(rebuilt -> {
+          CrashPoint.HEAL_READ.hit();
+          return transfer.write(rebuilt, origins);
         })
         .compose(written -> {
-          CrashPoint.HEAL_BUILT.pass();
-          return readBack ? lookAtWritten(written) : Future.succeededFuture(written);
+          CrashPoint.HEAL_BUILT.hit();
+          return readBack ? verifyWritten(written) : Future.succeededFuture(written);
         })
-        .compose(sound -> {
-          proven.addAll(sound);
-          return copy(pieces, proven);
+        .compose(intact -> {
+          verified.addAll(intact);
+          return copyChunks(chunks, verified);
         });
   }
 
-  private void release(List<PackRepairItem> items) {
+  private void releaseAttempts(List<PackRepairItem> items) {
     for (var item : items) {
-      item.written.forEach(to -> bench.session().release(to.attemptId()));
+      item.written.forEach(target -> context.session().release(target.attemptId()));
     }
   }
 
   /// Keeps the items whose reported copies are confirmed damaged and whose origins are writable.
-  private Future<List<PackRepairItem>> lookAtLost(List<PackRepairItem> items) {
-    var wanted = new ArrayList<Wanted>();
-    var certain = new HashMap<Wanted, ShardObservation>();
+  private Future<List<PackRepairItem>> confirmDamage(List<PackRepairItem> items) {
+    var refs = new ArrayList<RecordRef>();
+    var inferred = new HashMap<RecordRef, ShardObservation>();
     for (var item : items) {
-      for (var at : item.lostPlaces()) {
-        var want = new Wanted(item.segment, at);
-        var known = ShardObservation.withoutLook(at, origins.get(at.originId()));
-        if (known == null) {
-          wanted.add(want);
+      for (var location : item.damagedLocations()) {
+        var ref = new RecordRef(item.segment, location);
+        var observation =
+            ShardObservation.inferFromMetadata(location, origins.get(location.originId()));
+        if (observation == null) {
+          refs.add(ref);
         } else {
-          certain.put(want, known);
+          inferred.put(ref, observation);
         }
       }
     }
-    return looks
-        .look(wanted, Depth.DEEP)
-        .map(seen -> {
-          seen.putAll(certain);
-          var left = new ArrayList<PackRepairItem>();
+    return verifier
+        .verify(refs, VerifyDepth.DEEP)
+        .map(observations -> {
+          observations.putAll(inferred);
+          var remaining = new ArrayList<PackRepairItem>();
           for (var item : items) {
-            if (takeIn(item, seen)) {
-              left.add(item);
+            if (acceptIfRepairable(item, observations)) {
+              remaining.add(item);
             }
           }
-          return left;
+          return remaining;
         });
   }
 
-  private boolean takeIn(PackRepairItem item, Map<Wanted, ShardObservation> seen) {
-    for (var at : item.lostPlaces()) {
-      var known = seen.get(new Wanted(item.segment, at));
-      var home = origins.get(at.originId());
-      boolean goes =
-          known != null && known.isDamaged() && home != null && OriginRank.takesShards(home);
-      if (!goes) {
+  private boolean acceptIfRepairable(
+      PackRepairItem item, Map<RecordRef, ShardObservation> observations) {
+    for (var location : item.damagedLocations()) {
+      var observation = observations.get(new RecordRef(item.segment, location));
+      var origin = origins.get(location.originId());
+      boolean repairable =
+          observation != null
+              && observation.isDamaged()
+              && origin != null
+              && OriginRank.acceptsShards(origin);
+      if (!repairable) {
         return false;
       }
-      item.found.put(at.index(), requireNonNull(known));
+      item.damagedCopies.put(location.index(), requireNonNull(observation));
     }
     return true;
   }
 
   /// Checks only existence and size of the unreported copies. The source is verified when it is
   /// read.
-  private Future<List<PackRepairItem>> lookAtOthers(List<PackRepairItem> items) {
-    var wanted = new ArrayList<Wanted>();
-    var away = new HashSet<PackRepairItem>();
+  private Future<List<PackRepairItem>> checkRemainingCopies(List<PackRepairItem> items) {
+    var refs = new ArrayList<RecordRef>();
+    var unavailable = new HashSet<PackRepairItem>();
     for (var item : items) {
-      for (var at : item.segment.locations()) {
-        if (item.lost.contains(at.index())) {
+      for (var location : item.segment.locations()) {
+        if (item.damagedIndexes.contains(location.index())) {
           continue;
         }
-        if (ShardObservation.withoutLook(at, origins.get(at.originId())) == null) {
-          wanted.add(new Wanted(item.segment, at));
+        if (ShardObservation.inferFromMetadata(location, origins.get(location.originId()))
+            == null) {
+          refs.add(new RecordRef(item.segment, location));
         } else {
-          away.add(item);
+          unavailable.add(item);
         }
       }
     }
-    return looks
-        .look(wanted, Depth.QUICK)
-        .map(seen -> {
-          var bad = new HashSet<String>();
-          seen.forEach((want, known) -> {
-            if (!known.isHealthy()) {
-              bad.add(want.segment().writeId());
+    return verifier
+        .verify(refs, VerifyDepth.QUICK)
+        .map(observations -> {
+          var unhealthyWriteIds = new HashSet<String>();
+          observations.forEach((ref, observation) -> {
+            if (!observation.isHealthy()) {
+              unhealthyWriteIds.add(ref.segment().writeId());
             }
           });
           return items.stream()
-              .filter(item -> !away.contains(item) && !bad.contains(item.segment.writeId()))
+              .filter(item ->
+                  !unavailable.contains(item)
+                      && !unhealthyWriteIds.contains(item.segment.writeId()))
               .toList();
         });
   }
 
-  private Future<List<PackRepairItem>> lookAtWritten(List<PackRepairItem> items) {
-    var wanted = new ArrayList<Wanted>();
+  private Future<List<PackRepairItem>> verifyWritten(List<PackRepairItem> items) {
+    var refs = new ArrayList<RecordRef>();
     for (var item : items) {
-      item.written.forEach(to -> wanted.add(new Wanted(item.segment, to)));
+      item.written.forEach(target -> refs.add(new RecordRef(item.segment, target)));
     }
-    return looks
-        .look(wanted, Depth.FORENSIC)
-        .map(seen ->
+    return verifier
+        .verify(refs, VerifyDepth.FORENSIC)
+        .map(observations ->
             items.stream()
                 .filter(item ->
                     item.written.stream()
-                        .allMatch(to -> {
-                          var known = seen.get(new Wanted(item.segment, to));
-                          return known != null && known.isHealthy();
+                        .allMatch(target -> {
+                          var observation = observations.get(new RecordRef(item.segment, target));
+                          return observation != null && observation.isHealthy();
                         }))
                 .toList());
   }
 
-  private Future<Void> settle(List<PackRepairItem> items, long began) {
+  private Future<Void> commit(List<PackRepairItem> items, long startNanos) {
     var byTask = new HashMap<Long, PackRepairItem>();
-    var mended = new ArrayList<Mended>();
-    var results = new HashMap<PackRepairItem, End>();
-    var times = new HealResultFactory.Times(env.nanos() - began, 1, readBack ? 1 : 0);
+    var healed = new ArrayList<HealedSegment>();
+    var results = new HashMap<PackRepairItem, RepairOutcome>();
+    var timings = new HealResultFactory.Timings(env.nanos() - startNanos, 1, readBack ? 1 : 0);
     String owner = null;
     for (var item : items) {
       var claim = item.repair.claim();
-      if (item.repair.isBrokenOff()) {
+      if (item.repair.isAborted()) {
         continue;
       }
       owner = claim.owner();
       byTask.put(claim.task().taskId(), item);
       var layout = item.segment.layout();
-      var result = HealResultFactory.of(layout, item.found.values(), layout.shards(), false, times);
-      long bytes = item.lost.size() * item.segment.shardBytes();
-      results.put(item, new End(End.HEALED, result, null, 0, false, bytes));
-      var moves = item.written.stream().map(to -> new Move(item.replacedBy(to), to)).toList();
-      mended.add(
-          new Mended(
+      var result =
+          HealResultFactory.create(
+              layout, item.damagedCopies.values(), layout.shards(), false, timings);
+      long bytes = item.damagedIndexes.size() * item.segment.shardBytes();
+      results.put(item, new RepairOutcome(RepairOutcome.HEALED, result, null, 0, false, bytes));
+      var moves =
+          item.written.stream()
+              .map(target -> new ShardMove(item.replacedAttemptId(target), target))
+              .toList();
+      healed.add(
+          new HealedSegment(
               claim.task().taskId(),
               claim.task().attempt(),
               item.segment.writeId(),
@@ -271,21 +285,21 @@ public final class PackRepairBatch {
       return Future.succeededFuture();
     }
     var session = owner;
-    return ShardLocationCommitter.insist(
-            env, CatalogHealContract.MEND_MANY, new MendMany(session, mended))
+    return ShardLocationCommitter.requestWithRetry(
+            env, CatalogHealContract.COMPLETE_HEALS, new CompleteHeals(session, healed))
         .<Void>map(response -> {
-          CrashPoint.HEAL_MOVED.pass();
+          CrashPoint.HEAL_MOVED.hit();
           for (long id : response.taskIds()) {
             var item = byTask.get(id);
             if (item != null) {
-              ends.put(item.repair, requireNonNull(results.get(item)));
+              outcomes.put(item.repair, requireNonNull(results.get(item)));
             }
           }
           return null;
         })
         .onFailure(cause -> {
           if ("session".equals(KintsugiException.from(cause).detail("what"))) {
-            bench.session().lost(session);
+            context.session().onSessionLost(session);
           }
         });
   }

@@ -17,39 +17,41 @@ import java.util.Set;
 final class PackRepairItem {
   final SegmentRepair repair;
   final Segment segment;
-  final Set<Integer> lost;
+  final Set<Integer> damagedIndexes;
   final ShardLocation source;
 
-  final Map<Integer, ShardObservation> found = new HashMap<>();
+  final Map<Integer, ShardObservation> damagedCopies = new HashMap<>();
 
   /// Locations of the new copies.
   final List<ShardLocation> written = new ArrayList<>();
 
   /// New records by shard index; cleared once they have been sent.
-  Map<Integer, byte[]> built = Map.of();
+  Map<Integer, byte[]> rebuiltRecords = Map.of();
 
   PackRepairItem(SegmentRepair repair) {
     this.repair = repair;
     segment = repair.claim().task().segment();
-    lost = PackRepairPlan.lost(repair.claim());
-    source = PackRepairPlan.source(repair.claim());
+    damagedIndexes = PackRepairPlan.damagedIndexes(repair.claim());
+    source = PackRepairPlan.chooseSource(repair.claim());
   }
 
-  PackLocation place() {
+  PackLocation sourcePackLocation() {
     return requireNonNull(source.packed());
   }
 
   long recordBytes() {
-    return place().sizeBytes();
+    return sourcePackLocation().sizeBytes();
   }
 
-  List<ShardLocation> lostPlaces() {
-    return segment.locations().stream().filter(at -> lost.contains(at.index())).toList();
+  List<ShardLocation> damagedLocations() {
+    return segment.locations().stream()
+        .filter(location -> damagedIndexes.contains(location.index()))
+        .toList();
   }
 
-  String replacedBy(ShardLocation written) {
-    return lostPlaces().stream()
-        .filter(at -> at.index() == written.index())
+  String replacedAttemptId(ShardLocation written) {
+    return damagedLocations().stream()
+        .filter(location -> location.index() == written.index())
         .findFirst()
         .orElseThrow()
         .attemptId();

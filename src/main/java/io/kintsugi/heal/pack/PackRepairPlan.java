@@ -28,33 +28,33 @@ public final class PackRepairPlan {
 
   /// Returns whether the segment is small, replicated and fully packed, with some but not all
   /// copies reported as damaged.
-  public static boolean is(HealClaim claim) {
+  public static boolean isBatchable(HealClaim claim) {
     var segment = claim.task().segment();
     var layout = segment.layout();
     boolean small = layout.k() == 1 && segment.sizeBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
-    if (!claim.isPlain() || !small || segment.locations().size() != layout.shards()) {
+    if (!claim.isRoutineRepair() || !small || segment.locations().size() != layout.shards()) {
       return false;
     }
     var indexes = new HashSet<Integer>();
     for (var location : segment.locations()) {
-      if (!location.landed() || location.packed() == null) {
+      if (!location.durable() || location.packed() == null) {
         return false;
       }
       indexes.add(location.index());
     }
-    int lost = lost(claim).size();
-    return indexes.size() == layout.shards() && lost > 0 && lost < layout.shards();
+    int damagedCount = damagedIndexes(claim).size();
+    return indexes.size() == layout.shards() && damagedCount > 0 && damagedCount < layout.shards();
   }
 
-  static Set<Integer> lost(HealClaim claim) {
-    return claim.task().known().stream().map(Damage::shardIndex).collect(Collectors.toSet());
+  static Set<Integer> damagedIndexes(HealClaim claim) {
+    return claim.task().knownDamage().stream().map(Damage::shardIndex).collect(Collectors.toSet());
   }
 
   /// Returns the first copy that was not reported as damaged.
-  static ShardLocation source(HealClaim claim) {
-    var lost = lost(claim);
+  static ShardLocation chooseSource(HealClaim claim) {
+    var damagedIndexes = damagedIndexes(claim);
     return claim.task().segment().locations().stream()
-        .filter(location -> !lost.contains(location.index()))
+        .filter(location -> !damagedIndexes.contains(location.index()))
         .findFirst()
         .orElseThrow();
   }
@@ -66,37 +66,38 @@ public final class PackRepairPlan {
   ///
   /// @param record header, block and footer of the source; modified in place
   static @Nullable Map<Integer, byte[]> rebuild(
-      Segment segment, int source, byte[] record, Set<Integer> lost, KeyRing keys) {
+      Segment segment, int source, byte[] record, Set<Integer> damagedIndexes, KeyRing keys) {
     var header = FooterLocator.header(segment, source);
-    int footerAt = (int) PackRecord.offset(header.striping().footerOffset());
-    int blockBytes = footerAt - ShardHeader.BYTES;
-    boolean sound =
-        record.length == PackRecord.bytes(header)
+    int footerOffset = (int) PackRecord.toRecordOffset(header.layout().footerOffset());
+    int blockBytes = footerOffset - ShardHeader.BYTES;
+    boolean intact =
+        record.length == PackRecord.recordBytes(header)
             && Arrays.equals(header.encode(), 0, ShardHeader.BYTES, record, 0, ShardHeader.BYTES)
-            && ShardDigest.ofFooter(record, footerAt, record.length - footerAt)
+            && ShardDigest.ofFooter(record, footerOffset, record.length - footerOffset)
                 .equals(segment.footerSha256())
-            && ShardFooter.isSealed(record, footerAt, record.length - footerAt, keys)
+            && ShardFooter.isAuthentic(record, footerOffset, record.length - footerOffset, keys)
             && (blockBytes == 0
                 || ShardBlock.verify(record, ShardHeader.BYTES, blockBytes, header, 0)
-                    == ShardBlock.Verdict.GOOD);
-    if (!sound) {
+                    == ShardBlock.BlockStatus.GOOD);
+    if (!intact) {
       return null;
     }
-    var built = new HashMap<Integer, byte[]>();
-    for (int index : lost) {
+    var rebuilt = new HashMap<Integer, byte[]>();
+    for (int index : damagedIndexes) {
       // The last copy reuses the source array.
-      var copy = built.size() == lost.size() - 1 ? record : record.clone();
-      readdress(copy, header, index, blockBytes);
-      built.put(index, copy);
+      var copy = rebuilt.size() == damagedIndexes.size() - 1 ? record : record.clone();
+      rewriteShardIndex(copy, header, index, blockBytes);
+      rebuilt.put(index, copy);
     }
-    return built;
+    return rebuilt;
   }
 
   /// Copies share their payload and differ only in the shard index in their headers.
-  private static void readdress(byte[] copy, ShardHeader header, int index, int blockBytes) {
+  private static void rewriteShardIndex(
+      byte[] copy, ShardHeader header, int index, int blockBytes) {
     System.arraycopy(header.withIndex(index).encode(), 0, copy, 0, ShardHeader.BYTES);
     if (blockBytes > 0) {
-      ShardBlock.encodeHead(
+      ShardBlock.encodeHeader(
           copy,
           ShardHeader.BYTES,
           header.writeId(),
@@ -104,17 +105,17 @@ public final class PackRepairPlan {
           header.k(),
           header.m(),
           0,
-          header.striping().cellBytes(0));
+          header.layout().cellBytes(0));
     }
   }
 
   /// Returns whether every copy matches its SHA-256 in the manifest.
-  static boolean sums(Segment segment, Map<Integer, byte[]> copies) {
+  static boolean checksumsMatch(Segment segment, Map<Integer, byte[]> copies) {
     for (var copy : copies.entrySet()) {
       var header = FooterLocator.header(segment, copy.getKey());
-      int footerAt = (int) PackRecord.offset(header.striping().footerOffset());
+      int footerOffset = (int) PackRecord.toRecordOffset(header.layout().footerOffset());
       var digest = new ShardDigest(header);
-      digest.update(copy.getValue(), ShardHeader.BYTES, footerAt - ShardHeader.BYTES);
+      digest.update(copy.getValue(), ShardHeader.BYTES, footerOffset - ShardHeader.BYTES);
       if (!digest.finish().equals(segment.shardSha256().get(copy.getKey()))) {
         return false;
       }

@@ -29,140 +29,153 @@ import org.slf4j.LoggerFactory;
 final class PackRepairTransfer {
   private static final Logger LOG = LoggerFactory.getLogger(PackRepairTransfer.class);
 
-  private final RepairContext bench;
+  private final RepairContext context;
   private final RuntimeEnvironment env;
 
-  private record Outgoing(PackRepairItem item, ShardLocation to, InlineBytes bytes) {}
+  private record PendingRecord(PackRepairItem item, ShardLocation target, InlineBytes bytes) {}
 
-  PackRepairTransfer(RepairContext bench) {
-    this.bench = bench;
-    env = bench.env();
+  PackRepairTransfer(RepairContext context) {
+    this.context = context;
+    env = context.env();
   }
 
   /// Reads the sources and returns the items whose copies could be rebuilt.
   ///
   /// @param verifyChecksums false if the caller verifies the copies by reading them back
-  Future<List<PackRepairItem>> read(List<PackRepairItem> piece, boolean summed) {
-    var items = piece.stream().filter(item -> !item.repair.isBrokenOff()).toList();
+  Future<List<PackRepairItem>> readAndRebuild(List<PackRepairItem> chunk, boolean verifyChecksums) {
+    var items = chunk.stream().filter(item -> !item.repair.isAborted()).toList();
     var byOrigin = new LinkedHashMap<String, List<PackRepairItem>>();
     for (var item : items) {
       byOrigin.computeIfAbsent(item.source.originId(), _ -> new ArrayList<>()).add(item);
     }
     var reads = new ArrayList<Future<Void>>();
     var bytes = new HashMap<PackRepairItem, byte[]>();
-    byOrigin.forEach((origin, there) -> reads.add(read(origin, there, bytes)));
-    return Future.all(reads).compose(_ -> env.compute(() -> build(items, bytes, summed)));
+    byOrigin.forEach((origin, originItems) -> reads.add(read(origin, originItems, bytes)));
+    return Future.all(reads)
+        .compose(_ -> env.compute(() -> rebuild(items, bytes, verifyChecksums)));
   }
 
   private Future<Void> read(
-      String origin, List<PackRepairItem> items, Map<PackRepairItem, byte[]> into) {
-    var places = items.stream().map(PackRepairItem::place).toList();
-    long sum = places.stream().mapToLong(place -> place.sizeBytes()).sum();
-    var request = new ReadRecords(items.getFirst().source.incarnation(), places);
-    return bench
-        .turns()
-        .take(origin, sum)
+      String origin, List<PackRepairItem> items, Map<PackRepairItem, byte[]> recordsByItem) {
+    var packLocations = items.stream().map(PackRepairItem::sourcePackLocation).toList();
+    long totalBytes =
+        packLocations.stream().mapToLong(packLocation -> packLocation.sizeBytes()).sum();
+    var request = new ReadRecords(items.getFirst().source.incarnation(), packLocations);
+    return context
+        .rateLimiter()
+        .acquire(origin, totalBytes)
         .compose(_ -> env.bus().request(OriginContract.READ_RECORDS.at(origin), request))
         .otherwise(cause -> {
-          LOG.info("Failed to read pack records origin={} error={}", origin, KintsugiException.from(cause).text());
+          LOG.info(
+              "Failed to read pack records origin={} error={}",
+              origin,
+              KintsugiException.from(cause).text());
           return new RecordsRead(List.of());
         })
         .map(response -> {
           for (int i = 0; i < response.records().size(); i++) {
             var record = new byte[response.records().get(i).sizeBytes()];
             response.records().get(i).view().get(record);
-            into.put(items.get(i), record);
+            recordsByItem.put(items.get(i), record);
           }
           return null;
         });
   }
 
-  private List<PackRepairItem> build(
-      List<PackRepairItem> items, Map<PackRepairItem, byte[]> bytes, boolean summed) {
-    var built = new ArrayList<PackRepairItem>();
+  private List<PackRepairItem> rebuild(
+      List<PackRepairItem> items, Map<PackRepairItem, byte[]> bytes, boolean verifyChecksums) {
+    var rebuilt = new ArrayList<PackRepairItem>();
     for (var item : items) {
       var record = bytes.get(item);
       var copies =
           record == null
               ? null
               : PackRepairPlan.rebuild(
-                  item.segment, item.source.index(), record, item.lost, bench.keys());
-      if (copies != null && (!summed || PackRepairPlan.sums(item.segment, copies))) {
-        item.built = copies;
-        built.add(item);
+                  item.segment, item.source.index(), record, item.damagedIndexes, context.keys());
+      if (copies != null
+          && (!verifyChecksums || PackRepairPlan.checksumsMatch(item.segment, copies))) {
+        item.rebuiltRecords = copies;
+        rebuilt.add(item);
       }
     }
-    return built;
+    return rebuilt;
   }
 
   /// Writes the rebuilt copies and returns the items whose copies are all durable.
   Future<List<PackRepairItem>> write(List<PackRepairItem> items, Map<String, OriginState> origins) {
-    var byOrigin = new LinkedHashMap<String, List<Outgoing>>();
+    var byOrigin = new LinkedHashMap<String, List<PendingRecord>>();
     for (var item : items) {
-      if (item.repair.isBrokenOff()) {
+      if (item.repair.isAborted()) {
         continue;
       }
-      for (var at : item.lostPlaces()) {
-        var origin = requireNonNull(origins.get(at.originId()));
-        var attempt = bench.session().nextAttempt(item.repair.claim().owner());
-        var to =
+      for (var location : item.damagedLocations()) {
+        var origin = requireNonNull(origins.get(location.originId()));
+        var attempt = context.session().nextAttemptId(item.repair.claim().owner());
+        var target =
             new ShardLocation(
-                at.index(), attempt, origin.id(), String.valueOf(origin.incarnation()), true);
-        var bytes = InlineBytes.of(requireNonNull(item.built.get(at.index())));
+                location.index(), attempt, origin.id(), String.valueOf(origin.incarnation()), true);
+        var bytes = InlineBytes.of(requireNonNull(item.rebuiltRecords.get(location.index())));
         byOrigin
             .computeIfAbsent(origin.id(), _ -> new ArrayList<>())
-            .add(new Outgoing(item, to, bytes));
+            .add(new PendingRecord(item, target, bytes));
       }
-      item.built = Map.of();
+      item.rebuiltRecords = Map.of();
     }
     var writes = new ArrayList<Future<Void>>();
     byOrigin.forEach((origin, records) -> writes.add(write(origin, records)));
     return Future.all(writes)
-        .map(_ -> items.stream().filter(item -> item.written.size() == item.lost.size()).toList());
+        .map(_ ->
+            items.stream()
+                .filter(item -> item.written.size() == item.damagedIndexes.size())
+                .toList());
   }
 
-  private Future<Void> write(String origin, List<Outgoing> outgoing) {
+  private Future<Void> write(String origin, List<PendingRecord> pendingRecords) {
     var records = new ArrayList<ShardRecord>();
-    long sum = 0;
-    for (var out : outgoing) {
-      var name = PackRepairVerifier.name(out.item().segment, out.to());
-      records.add(new ShardRecord(name, out.bytes()));
-      sum += out.bytes().sizeBytes();
+    long totalBytes = 0;
+    for (var pending : pendingRecords) {
+      var name = PackRepairVerifier.shardName(pending.item().segment, pending.target());
+      records.add(new ShardRecord(name, pending.bytes()));
+      totalBytes += pending.bytes().sizeBytes();
     }
-    var request = new WriteRecords(outgoing.getFirst().to().incarnation(), records);
-    return bench
-        .turns()
-        .take(origin, sum)
+    var request = new WriteRecords(pendingRecords.getFirst().target().incarnation(), records);
+    return context
+        .rateLimiter()
+        .acquire(origin, totalBytes)
         .compose(_ -> env.bus().request(OriginContract.WRITE_RECORDS.at(origin), request))
         .otherwise(cause -> {
           LOG.info(
-              "Failed to write pack records origin={} error={}", origin, KintsugiException.from(cause).text());
+              "Failed to write pack records origin={} error={}",
+              origin,
+              KintsugiException.from(cause).text());
           return new RecordsWritten(List.of());
         })
         .map(response -> {
-          for (int i = 0; i < outgoing.size(); i++) {
-            written(
-                outgoing.get(i), i < response.records().size() ? response.records().get(i) : null);
+          for (int i = 0; i < pendingRecords.size(); i++) {
+            onRecordWritten(
+                pendingRecords.get(i),
+                i < response.records().size() ? response.records().get(i) : null);
           }
           return null;
         });
   }
 
-  private void written(Outgoing out, @Nullable RecordWritten record) {
-    var to = out.to();
-    if (record == null || record.failedCode() != null || record.packed() == null) {
-      bench.session().release(to.attemptId());
+  private void onRecordWritten(PendingRecord pending, @Nullable RecordWritten record) {
+    var target = pending.target();
+    if (record == null || record.failureCode() != null || record.packLocation() == null) {
+      context.session().release(target.attemptId());
       return;
     }
-    out.item()
+    pending
+        .item()
         .written
         .add(
             new ShardLocation(
-                to.index(),
-                to.attemptId(),
-                to.originId(),
-                to.incarnation(),
+                target.index(),
+                target.attemptId(),
+                target.originId(),
+                target.incarnation(),
                 true,
-                record.packed()));
+                record.packLocation()));
   }
 }

@@ -7,10 +7,10 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.RecordFindings;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyRecords;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.StoragePaths;
@@ -27,13 +27,13 @@ import java.util.Map;
 
 /// Verifies the packed records of many segments with one request per pack.
 final class PackRepairVerifier {
-  private final RepairContext bench;
+  private final RepairContext context;
 
-  PackRepairVerifier(RepairContext bench) {
-    this.bench = bench;
+  PackRepairVerifier(RepairContext context) {
+    this.context = context;
   }
 
-  record Wanted(Segment segment, ShardLocation location) {
+  record RecordRef(Segment segment, ShardLocation location) {
     PackLocation packed() {
       return requireNonNull(location.packed());
     }
@@ -45,87 +45,93 @@ final class PackRepairVerifier {
     }
   }
 
-  private record Pack(String originId, String incarnation, String name) {}
+  private record PackKey(String originId, String incarnation, String name) {}
 
-  static String name(Segment segment, ShardLocation location) {
-    return StoragePaths.shard(
+  static String shardName(Segment segment, ShardLocation location) {
+    return StoragePaths.shardPath(
         WriteId.parse(segment.writeId()), location.index(), WriteId.parse(location.attemptId()));
   }
 
   /// Returns an observation for every record. A record is UNREACHABLE if the request fails or the
   /// origin's marker cannot be verified. Never fails.
-  Future<Map<Wanted, ShardObservation>> look(List<Wanted> wanted, Depth depth) {
-    var packs = new LinkedHashMap<Pack, List<Wanted>>();
-    for (var want : wanted) {
-      var at = want.location();
-      var pack = new Pack(at.originId(), at.incarnation(), want.packed().pack());
-      packs.computeIfAbsent(pack, _ -> new ArrayList<>()).add(want);
+  Future<Map<RecordRef, ShardObservation>> verify(List<RecordRef> refs, VerifyDepth depth) {
+    var packs = new LinkedHashMap<PackKey, List<RecordRef>>();
+    for (var ref : refs) {
+      var location = ref.location();
+      var pack = new PackKey(location.originId(), location.incarnation(), ref.packed().pack());
+      packs.computeIfAbsent(pack, _ -> new ArrayList<>()).add(ref);
     }
-    var seen = new HashMap<Wanted, ShardObservation>();
-    var looks = new ArrayList<Future<?>>();
-    packs.forEach((pack, there) -> looks.add(look(pack, there, depth, seen)));
-    return Future.join(looks).otherwiseEmpty().map(_ -> seen);
+    var observations = new HashMap<RecordRef, ShardObservation>();
+    var checks = new ArrayList<Future<?>>();
+    packs.forEach(
+        (pack, packRecords) -> checks.add(verifyPack(pack, packRecords, depth, observations)));
+    return Future.join(checks).otherwiseEmpty().map(_ -> observations);
   }
 
-  private Future<Void> look(
-      Pack pack, List<Wanted> there, Depth depth, Map<Wanted, ShardObservation> into) {
-    there.sort(Comparator.comparingLong(want -> want.packed().offset()));
-    long bytes = there.stream().mapToLong(want -> want.packed().sizeBytes()).sum();
-    var turn =
-        depth == Depth.QUICK
+  private Future<Void> verifyPack(
+      PackKey pack,
+      List<RecordRef> packRecords,
+      VerifyDepth depth,
+      Map<RecordRef, ShardObservation> observations) {
+    packRecords.sort(Comparator.comparingLong(ref -> ref.packed().offset()));
+    long bytes = packRecords.stream().mapToLong(ref -> ref.packed().sizeBytes()).sum();
+    var permit =
+        depth == VerifyDepth.QUICK
             ? Future.<Void>succeededFuture()
-            : bench.turns().take(pack.originId(), bytes);
-    var records = there.stream().map(PackRepairVerifier::expected).toList();
+            : context.rateLimiter().acquire(pack.originId(), bytes);
+    var records = packRecords.stream().map(PackRepairVerifier::toExpectedRecord).toList();
     var request = new VerifyRecords(pack.name(), pack.incarnation(), depth, 0, records);
-    return turn.compose(_ ->
-            bench.env().bus().request(OriginContract.VERIFY_RECORDS.at(pack.originId()), request))
+    return permit
+        .compose(_ ->
+            context.env().bus().request(OriginContract.VERIFY_RECORDS.at(pack.originId()), request))
         .map(response -> {
-          learn(there, response, depth, into);
+          recordFindings(packRecords, response, depth, observations);
           return null;
         })
         .otherwise(cause -> {
-          unreachable(there, KintsugiException.from(cause).text(), into);
+          markUnreachable(packRecords, KintsugiException.from(cause).text(), observations);
           return null;
         })
         .mapEmpty();
   }
 
-  private static ExpectedRecord expected(Wanted want) {
-    var packed = want.packed();
+  private static ExpectedRecord toExpectedRecord(RecordRef ref) {
+    var packed = ref.packed();
     return new ExpectedRecord(
-        name(want.segment(), want.location()),
+        shardName(ref.segment(), ref.location()),
         packed.offset(),
         packed.sizeBytes(),
-        want.segment().footerSha256());
+        ref.segment().footerSha256());
   }
 
   /// The response lists only unhealthy records.
-  private static void learn(
-      List<Wanted> there,
+  private static void recordFindings(
+      List<RecordRef> packRecords,
       RecordFindings response,
-      Depth depth,
-      Map<Wanted, ShardObservation> into) {
+      VerifyDepth depth,
+      Map<RecordRef, ShardObservation> observations) {
     if (!response.markerVerified()) {
-      unreachable(there, "origin marker could not be verified", into);
+      markUnreachable(packRecords, "origin marker could not be verified", observations);
       return;
     }
     var findings = new HashMap<String, ShardFinding>();
     response.findings().forEach(finding -> findings.put(finding.name(), finding));
-    for (var want : there) {
-      var at = want.location();
-      var finding = findings.get(name(want.segment(), at));
-      into.put(
-          want,
+    for (var ref : packRecords) {
+      var location = ref.location();
+      var finding = findings.get(shardName(ref.segment(), location));
+      observations.put(
+          ref,
           finding == null
-              ? ShardObservation.of(at, ShardStatus.HEALTHY, depth != Depth.QUICK, "")
-              : ShardObservation.of(want.segment(), at, finding, depth));
+              ? ShardObservation.of(location, ShardStatus.HEALTHY, depth != VerifyDepth.QUICK, "")
+              : ShardObservation.of(ref.segment(), location, finding, depth));
     }
   }
 
-  private static void unreachable(
-      List<Wanted> there, String why, Map<Wanted, ShardObservation> into) {
-    for (var want : there) {
-      into.put(want, ShardObservation.of(want.location(), ShardStatus.UNREACHABLE, false, why));
+  private static void markUnreachable(
+      List<RecordRef> packRecords, String reason, Map<RecordRef, ShardObservation> observations) {
+    for (var ref : packRecords) {
+      observations.put(
+          ref, ShardObservation.of(ref.location(), ShardStatus.UNREACHABLE, false, reason));
     }
   }
 }

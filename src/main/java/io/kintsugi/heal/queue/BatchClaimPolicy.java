@@ -9,29 +9,31 @@ import org.jspecify.annotations.Nullable;
 /// The search reads thousands of rows and costs about as much as one heal, so it pauses after an
 /// empty result.
 public final class BatchClaimPolicy {
-  private static final int MAX = 512;
+  private static final int MAX_BATCH_SIZE = 512;
 
   private static final Duration PAUSE = Duration.ofSeconds(2);
 
   private final RuntimeEnvironment env;
-  private boolean inVain;
-  private long lastNanos;
+  private boolean lastSearchEmpty;
+  private long lastSearchNanos;
 
   public BatchClaimPolicy(RuntimeEnvironment env) {
     this.env = env;
   }
 
   /// Returns how many small segments to claim, or null to skip the search.
-  public @Nullable Integer max() {
-    return inVain && env.nanos() - lastNanos < PAUSE.toNanos() ? null : (Integer) MAX;
+  public @Nullable Integer maxBatchSize() {
+    return lastSearchEmpty && env.nanos() - lastSearchNanos < PAUSE.toNanos()
+        ? null
+        : (Integer) MAX_BATCH_SIZE;
   }
 
-  public void found(int segments) {
-    inVain = segments == 0;
-    lastNanos = env.nanos();
+  public void recordSearch(int segments) {
+    lastSearchEmpty = segments == 0;
+    lastSearchNanos = env.nanos();
   }
 
-  public void damageReported() {
-    inVain = false;
+  public void onDamageReported() {
+    lastSearchEmpty = false;
   }
 }

@@ -13,26 +13,26 @@ public final class ClaimPrefetchPolicy {
   /// first.
   public static final Duration TIMEOUT = Duration.ofSeconds(1);
 
-  static final int MAX = 32;
+  static final int MAX_PREFETCH = 32;
 
   /// With a lower worker limit, strict priority order matters more than throughput.
-  private static final int WORKERS_MIN = 4;
+  private static final int MIN_WORKERS = 4;
 
-  private static final Duration LATELY = Duration.ofMillis(250);
+  private static final Duration WINDOW = Duration.ofMillis(250);
 
-  private final ArrayDeque<Long> begunNanos = new ArrayDeque<>();
+  private final ArrayDeque<Long> recentStartsNanos = new ArrayDeque<>();
 
-  public void begun(long nowNanos) {
-    if (begunNanos.size() == MAX) {
-      begunNanos.remove();
+  public void recordStart(long nowNanos) {
+    if (recentStartsNanos.size() == MAX_PREFETCH) {
+      recentStartsNanos.remove();
     }
-    begunNanos.add(nowNanos);
+    recentStartsNanos.add(nowNanos);
   }
 
-  public int tasks(int workers, long nowNanos) {
-    begunNanos.removeIf(begun -> nowNanos - begun > LATELY.toNanos());
+  public int prefetchCount(int workers, long nowNanos) {
+    recentStartsNanos.removeIf(startNanos -> nowNanos - startNanos > WINDOW.toNanos());
     // One start per worker does not show that heals are fast.
-    boolean quick = begunNanos.size() > Math.min(workers, MAX - 1);
-    return workers >= WORKERS_MIN && quick ? begunNanos.size() : 0;
+    boolean healsAreFast = recentStartsNanos.size() > Math.min(workers, MAX_PREFETCH - 1);
+    return workers >= MIN_WORKERS && healsAreFast ? recentStartsNanos.size() : 0;
   }
 }

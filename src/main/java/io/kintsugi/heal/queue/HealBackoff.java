@@ -8,23 +8,23 @@ import java.time.Duration;
 @Pure
 public final class HealBackoff {
   /// Unrecoverable segments are rechecked because an origin may return with their shards.
-  public static final Duration UNRECOVERABLE = Duration.ofHours(1);
+  public static final Duration UNRECOVERABLE_DELAY = Duration.ofHours(1);
 
-  private static final Duration FIRST = Duration.ofSeconds(5);
-  private static final Duration SECOND = Duration.ofSeconds(30);
-  private static final Duration THIRD = Duration.ofMinutes(1);
-  private static final int DOUBLINGS_MAX = 6;
+  private static final Duration FIRST_DELAY = Duration.ofSeconds(5);
+  private static final Duration SECOND_DELAY = Duration.ofSeconds(30);
+  private static final Duration BASE_DELAY = Duration.ofMinutes(1);
+  private static final int MAX_DOUBLINGS = 6;
 
   private HealBackoff() {}
 
   /// @param failures failed attempts so far, from 1; attempts ended by a process exit do not count
-  public static Duration after(int failures) {
+  public static Duration delayAfter(int failures) {
     if (failures <= 1) {
-      return FIRST;
+      return FIRST_DELAY;
     }
     if (failures == 2) {
-      return SECOND;
+      return SECOND_DELAY;
     }
-    return THIRD.multipliedBy(1L << Math.min(failures - 3, DOUBLINGS_MAX));
+    return BASE_DELAY.multipliedBy(1L << Math.min(failures - 3, MAX_DOUBLINGS));
   }
 }

@@ -15,10 +15,10 @@ public record HealClaim(HealTask task, String owner) {
   /// The outcome of one repair attempt.
   ///
   /// @param kind healed, healthy, retry, unrecoverable, gone or interrupted; `lost` if the claim
-  ///     was lost
+  ///   was lost
   /// @param verified whether every block of every shard was verified
-  public record End(
-      String word,
+  public record RepairOutcome(
+      String kind,
       @Nullable HealResult result,
       @Nullable String reason,
       long retryMillis,
@@ -32,12 +32,12 @@ public record HealClaim(HealTask task, String owner) {
     public static final String INTERRUPTED = "interrupted";
     public static final String LOST = "lost";
 
-    public static End retry(String reason, long millis, long bytesWritten) {
-      return new End(RETRY, null, reason, millis, false, bytesWritten);
+    public static RepairOutcome retry(String reason, long retryMillis, long bytesWritten) {
+      return new RepairOutcome(RETRY, null, reason, retryMillis, false, bytesWritten);
     }
 
-    public static End of(String word, String reason) {
-      return new End(word, null, reason, 0, false, 0);
+    public static RepairOutcome of(String kind, String reason) {
+      return new RepairOutcome(kind, null, reason, 0, false, 0);
     }
 
     public int shardsRepaired() {
@@ -52,15 +52,15 @@ public record HealClaim(HealTask task, String owner) {
   static final String ABSENT = "absent";
 
   public static final String SURPLUS = "surplus";
-  public static final String RELAY = "relay";
+  public static final String RESTRIPE = "relay";
   public static final String DRAIN = "drain";
   public static final String REBALANCE = "rebalance";
 
-  private static final Set<String> DAMAGES = Set.of("scan", "read", "write", "replace");
+  private static final Set<String> DAMAGE_CAUSES = Set.of("scan", "read", "write", "replace");
 
   /// Returns whether the task repairs reported damage in the background, with no caller waiting.
-  public boolean isPlain() {
-    return DAMAGES.contains(task.cause()) && !isEmergency() && !isOnDemand(task);
+  public boolean isRoutineRepair() {
+    return DAMAGE_CAUSES.contains(task.cause()) && !isEmergency() && !isOnDemand(task);
   }
 
   public boolean isEmergency() {
@@ -73,26 +73,26 @@ public record HealClaim(HealTask task, String owner) {
   }
 
   /// Returns whether every origin should hold a full copy of the segment.
-  public boolean isEverywhere() {
+  public boolean isFullyReplicated() {
     return PlacementConstraints.REPLICATED.equals(task.strategy())
         && task.segment().layout().k() == 1;
   }
 
   /// Returns whether the task has no damage report and must therefore verify every shard.
-  public boolean isCheckOfAll() {
-    return task.known().isEmpty() && !isSurplus() && !isRelay() && !isMove();
+  public boolean isFullCheck() {
+    return task.knownDamage().isEmpty() && !isTrim() && !isRestripe() && !isMove();
   }
 
   /// Returns whether this copy was reported as damaged, as opposed to being on an out origin.
   public boolean isReported(ShardObservation copy) {
-    return task.known().stream()
+    return task.knownDamage().stream()
         .anyMatch(damage ->
             damage.attemptId().equals(copy.location().attemptId())
                 && damage.evidence() != ShardStatus.ABSENT);
   }
 
-  public boolean isRelay() {
-    return task.cause().equals(RELAY);
+  public boolean isRestripe() {
+    return task.cause().equals(RESTRIPE);
   }
 
   /// Returns whether the task moves intact shards for a drain or rebalance.
@@ -105,11 +105,11 @@ public record HealClaim(HealTask task, String owner) {
   }
 
   /// Returns whether the task removes excess copies.
-  public boolean isSurplus() {
+  public boolean isTrim() {
     return task.cause().equals(SURPLUS);
   }
 
-  boolean isForAbsent() {
+  boolean isBackfill() {
     return task.cause().equals(ABSENT);
   }
 }

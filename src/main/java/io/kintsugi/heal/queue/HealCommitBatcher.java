@@ -1,10 +1,10 @@
 package io.kintsugi.heal.queue;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
-import io.kintsugi.contract.catalog.CatalogHealContract.MendMany;
-import io.kintsugi.contract.catalog.CatalogHealContract.Mended;
-import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.LingerTimer;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -28,80 +28,83 @@ import org.slf4j.LoggerFactory;
 public final class HealCommitBatcher {
   private static final Logger LOG = LoggerFactory.getLogger(HealCommitBatcher.class);
 
-  private static final int HELD_MAX = 64;
+  private static final int MAX_PENDING = 64;
 
   /// Batching does not pay off with fewer repairs.
-  private static final int COMPANY_MIN = 4;
+  private static final int MIN_CONCURRENT_REPAIRS = 4;
 
-  private static final Duration TIMEOUT = Duration.ofMillis(200);
+  private static final Duration MAX_LINGER = Duration.ofMillis(200);
 
-  private record Ending(String owner, Mended mended, Promise<Boolean> recorded) {}
+  private record PendingCommit(String owner, HealedSegment heal, Promise<Boolean> recorded) {}
 
   private final RuntimeEnvironment env;
-  private final IntSupplier working;
-  private final Runnable freed;
+  private final IntSupplier activeRepairs;
+  private final Runnable onWorkerFreed;
   private final LingerTimer linger;
-  private final List<Ending> waiting = new ArrayList<>();
-  private int held;
+  private final List<PendingCommit> waiting = new ArrayList<>();
+  private int pendingCount;
 
   /// @param activeRepairs the number of repairs that occupy a worker slot
-  public HealCommitBatcher(RuntimeEnvironment env, IntSupplier working, Runnable freed) {
+  public HealCommitBatcher(
+      RuntimeEnvironment env, IntSupplier activeRepairs, Runnable onWorkerFreed) {
     this.env = env;
-    this.working = working;
-    this.freed = freed;
-    linger = new LingerTimer(env, this::send);
+    this.activeRepairs = activeRepairs;
+    this.onWorkerFreed = onWorkerFreed;
+    linger = new LingerTimer(env, this::flush);
   }
 
   /// Returns the number of repairs waiting for or in a transaction.
-  public int held() {
-    return held;
+  public int pendingCount() {
+    return pendingCount;
   }
 
-  public boolean isWorthwhile() {
-    return held + working.getAsInt() >= COMPANY_MIN && held < HELD_MAX;
+  public boolean shouldBatch() {
+    return pendingCount + activeRepairs.getAsInt() >= MIN_CONCURRENT_REPAIRS
+        && pendingCount < MAX_PENDING;
   }
 
   /// Returns true once the locations are updated and the task is complete. On false the result may
   /// be unknown, and the caller must commit individually, which is idempotent. Never fails.
-  public Future<Boolean> record(HealClaim claim, List<Move> moves, HealResult result) {
+  public Future<Boolean> commit(HealClaim claim, List<ShardMove> moves, HealResult result) {
     var task = claim.task();
-    var mended = new Mended(task.taskId(), task.attempt(), task.segment().writeId(), moves, result);
-    var ending = new Ending(claim.owner(), mended, Promise.promise());
-    waiting.add(ending);
-    held++;
-    if (working.getAsInt() == 0 || 2 * waiting.size() >= HELD_MAX) {
-      linger.end();
+    var heal =
+        new HealedSegment(task.taskId(), task.attempt(), task.segment().writeId(), moves, result);
+    var commit = new PendingCommit(claim.owner(), heal, Promise.promise());
+    waiting.add(commit);
+    pendingCount++;
+    if (activeRepairs.getAsInt() == 0 || 2 * waiting.size() >= MAX_PENDING) {
+      linger.flushNow();
     } else {
-      linger.atMost(TIMEOUT);
+      linger.flushWithin(MAX_LINGER);
     }
-    freed.run();
-    return ending.recorded().future();
+    onWorkerFreed.run();
+    return commit.recorded().future();
   }
 
-  private void send() {
-    var bySession = waiting.stream().collect(Collectors.groupingBy(Ending::owner));
+  private void flush() {
+    var bySession = waiting.stream().collect(Collectors.groupingBy(PendingCommit::owner));
     waiting.clear();
     bySession.forEach(this::send);
   }
 
-  private void send(String owner, List<Ending> endings) {
-    var request = new MendMany(owner, endings.stream().map(Ending::mended).toList());
-    ShardLocationCommitter.insist(env, CatalogHealContract.MEND_MANY, request)
+  private void send(String owner, List<PendingCommit> commits) {
+    var request = new CompleteHeals(owner, commits.stream().map(PendingCommit::heal).toList());
+    ShardLocationCommitter.requestWithRetry(env, CatalogHealContract.COMPLETE_HEALS, request)
         .map(response -> {
-          CrashPoint.HEAL_MOVED.pass();
+          CrashPoint.HEAL_MOVED.hit();
           return response.taskIds();
         })
         .otherwise(cause -> {
           LOG.info(
               "Batch commit failed, committing individually heals={} error={}",
-              endings.size(),
+              commits.size(),
               KintsugiException.from(cause).text());
           return List.of();
         })
-        .onSuccess(ended -> {
-          for (var ending : endings) {
-            held--;
-            ending.recorded().complete(ended.contains(ending.mended().taskId()));
+        .onSuccess(committedTaskIds -> {
+          for (var commit : commits) {
+            pendingCount--;
+            commit.recorded().complete(committedTaskIds.contains(commit.heal().taskId()));
           }
         });
   }

@@ -4,7 +4,7 @@ import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.HealEnded;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.heal.queue.HealClaim.End;
+import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -14,7 +14,7 @@ public final class HealEventPublisher {
 
   private HealEventPublisher() {}
 
-  static void log(HealTask task, End end) {
+  static void log(HealTask task, RepairOutcome outcome) {
     LOG.atInfo()
         .addKeyValue("task", task.taskId())
         .addKeyValue("bucket", task.bucket())
@@ -22,19 +22,19 @@ public final class HealEventPublisher {
         .log(
             "Heal ended writeId={} outcome={} shards={} reason={}",
             task.segment().writeId(),
-            end.word(),
-            end.shardsRepaired(),
-            end.reason());
+            outcome.kind(),
+            outcome.shardsRepaired(),
+            outcome.reason());
   }
 
   /// Logs one line per batch. Each heal still publishes its own event.
-  public static void log(int mended) {
-    if (mended > 0) {
-      LOG.info("Heal batch ended outcome=healed segments={}", mended);
+  public static void logBatch(int healed) {
+    if (healed > 0) {
+      LOG.info("Heal batch ended outcome=healed segments={}", healed);
     }
   }
 
-  public static void tell(RuntimeEnvironment env, HealTask task, End end) {
+  public static void publish(RuntimeEnvironment env, HealTask task, RepairOutcome outcome) {
     env.bus()
         .publish(
             HealContract.HEAL_ENDED,
@@ -43,9 +43,9 @@ public final class HealEventPublisher {
                 task.bucket(),
                 task.key(),
                 task.segment().writeId(),
-                end.word(),
-                end.result(),
-                end.reason(),
+                outcome.kind(),
+                outcome.result(),
+                outcome.reason(),
                 env.clock().instant()));
   }
 }

@@ -5,7 +5,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.heal.queue.HealClaim.End;
+import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
 import io.kintsugi.heal.repair.SegmentRepair;
 import java.time.Duration;
 import java.util.Collection;
@@ -15,21 +15,21 @@ import java.util.List;
 public final class HealLeaseRenewer {
   public static final long LEASE_MILLIS = 60_000;
 
-  private static final int RENEWALS = 3;
+  private static final int RENEWALS_PER_LEASE = 3;
 
   /// Younger claims are skipped; their lease leaves time for two more renewal rounds.
-  private static final Duration FRESH = Duration.ofMillis(LEASE_MILLIS / 6);
+  private static final Duration MIN_RENEWAL_AGE = Duration.ofMillis(LEASE_MILLIS / 6);
 
   private HealLeaseRenewer() {}
 
   /// @param claimed a live view of the claimed repairs
-  public static void keep(RuntimeEnvironment env, Collection<SegmentRepair> claimed) {
-    env.every(Duration.ofMillis(LEASE_MILLIS / RENEWALS), () -> renew(env, claimed));
+  public static void start(RuntimeEnvironment env, Collection<SegmentRepair> claimed) {
+    env.every(Duration.ofMillis(LEASE_MILLIS / RENEWALS_PER_LEASE), () -> renew(env, claimed));
   }
 
   private static void renew(RuntimeEnvironment env, Collection<SegmentRepair> claimed) {
     for (var repair : List.copyOf(claimed)) {
-      if (repair.age().compareTo(FRESH) < 0) {
+      if (repair.age().compareTo(MIN_RENEWAL_AGE) < 0) {
         continue;
       }
       var task = repair.claim().task();
@@ -40,7 +40,7 @@ public final class HealLeaseRenewer {
           .onFailure(cause -> {
             var failure = KintsugiException.from(cause);
             if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND)) {
-              repair.breakOff(End.of(End.LOST, failure.text()));
+              repair.abort(RepairOutcome.of(RepairOutcome.LOST, failure.text()));
             }
           });
     }

@@ -1,11 +1,11 @@
 package io.kintsugi.heal.queue;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.heal.queue.HealClaim.End;
+import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
 import io.kintsugi.heal.repair.SegmentRepair;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -17,10 +17,10 @@ import org.slf4j.LoggerFactory;
 /// Stores repair outcomes in the heal queue, retrying while the catalog is unavailable.
 public final class HealResultReporter {
   private static final Logger LOG = LoggerFactory.getLogger(HealResultReporter.class);
-  private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
   /// After the last attempt the lease expires and the task is claimed again.
-  private static final int TRIES = 10;
+  private static final int MAX_ATTEMPTS = 10;
 
   private final RuntimeEnvironment env;
   private final BooleanSupplier closed;
@@ -32,49 +32,51 @@ public final class HealResultReporter {
   }
 
   /// Returns whether the outcome was stored. Never fails.
-  public Future<Boolean> settle(SegmentRepair repair, End end) {
+  public Future<Boolean> report(SegmentRepair repair, RepairOutcome outcome) {
     var claim = repair.claim();
     if (repair.isRecorded()) {
-      HealEventPublisher.log(claim.task(), end);
+      HealEventPublisher.log(claim.task(), outcome);
       return Future.succeededFuture(true);
     }
-    if (end.word().equals(End.LOST)) {
+    if (outcome.kind().equals(RepairOutcome.LOST)) {
       LOG.atWarn()
           .addKeyValue("task", claim.task().taskId())
-          .log("Heal claim lost attempt={} reason={}", claim.task().attempt(), end.reason());
+          .log("Heal claim lost attempt={} reason={}", claim.task().attempt(), outcome.reason());
       return Future.succeededFuture(false);
     }
-    return settle(claim, end, TRIES);
+    return report(claim, outcome, MAX_ATTEMPTS);
   }
 
-  private Future<Boolean> settle(HealClaim claim, End end, int tries) {
+  private Future<Boolean> report(HealClaim claim, RepairOutcome outcome, int attemptsLeft) {
     var task = claim.task();
     var request =
-        new SettleHeal(
+        new CompleteHeal(
             task.taskId(),
             task.attempt(),
             claim.owner(),
-            end.word(),
-            end.result(),
-            end.reason(),
-            end.retryMillis(),
-            end.verified());
+            outcome.kind(),
+            outcome.result(),
+            outcome.reason(),
+            outcome.retryMillis(),
+            outcome.verified());
     return env.bus()
-        .request(CatalogHealContract.SETTLE_HEAL, request)
+        .request(CatalogHealContract.COMPLETE_HEAL, request)
         .map(_ -> {
-          HealEventPublisher.log(task, end);
+          HealEventPublisher.log(task, outcome);
           return true;
         })
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
-          boolean again = failure.is(FailureCode.TIMEOUT) || failure.is(FailureCode.UNAVAILABLE);
+          boolean retriable =
+              failure.is(FailureCode.TIMEOUT) || failure.is(FailureCode.UNAVAILABLE);
           if (closed.getAsBoolean()) {
             return Future.succeededFuture(false);
           }
-          if (again && tries > 1) {
-            var later = Promise.<Boolean>promise();
-            env.after(TRY_AGAIN, () -> settle(claim, end, tries - 1).onComplete(later));
-            return later.future();
+          if (retriable && attemptsLeft > 1) {
+            var retry = Promise.<Boolean>promise();
+            env.after(
+                RETRY_DELAY, () -> report(claim, outcome, attemptsLeft - 1).onComplete(retry));
+            return retry.future();
           }
           LOG.atWarn()
               .addKeyValue("task", task.taskId())

@@ -2,7 +2,7 @@ package io.kintsugi.heal.queue;
 
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.HastenHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -18,64 +18,66 @@ public final class HealRetryTrigger {
   private static final Logger LOG = LoggerFactory.getLogger(HealRetryTrigger.class);
 
   /// Coalesces origins that return together and limits the resets caused by a flapping origin.
-  private static final Duration SETTLING = Duration.ofSeconds(2);
+  private static final Duration DEBOUNCE_DELAY = Duration.ofSeconds(2);
 
-  private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
-  private static final int ROWS = 1_000;
-  private static final int ROUNDS_MAX = 10_000;
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
+  private static final int TASKS_PER_ROUND = 1_000;
+  private static final int MAX_ROUNDS = 10_000;
 
   private final RuntimeEnvironment env;
-  private final Runnable done;
+  private final Runnable onTasksDue;
   private final Map<String, Boolean> usable = new HashMap<>();
   private boolean pending;
   private boolean closed;
 
-  public HealRetryTrigger(RuntimeEnvironment env, Runnable done) {
+  public HealRetryTrigger(RuntimeEnvironment env, Runnable onTasksDue) {
     this.env = env;
-    this.done = done;
+    this.onTasksDue = onTasksDue;
   }
 
-  public void begin() {
-    soon();
+  public void start() {
+    scheduleReset();
   }
 
-  public void meet(OriginState state) {
-    boolean now = OriginRank.takesShards(state);
-    var before = usable.put(state.id(), now);
-    if (now && !Boolean.TRUE.equals(before)) {
-      soon();
+  public void onOriginChanged(OriginState state) {
+    boolean isUsable = OriginRank.acceptsShards(state);
+    var wasUsable = usable.put(state.id(), isUsable);
+    if (isUsable && !Boolean.TRUE.equals(wasUsable)) {
+      scheduleReset();
     }
-    done.run();
+    onTasksDue.run();
   }
 
   public void close() {
     closed = true;
   }
 
-  private void soon() {
+  private void scheduleReset() {
     if (!pending && !closed) {
       pending = true;
-      env.after(SETTLING, () -> hasten(1));
+      env.after(DEBOUNCE_DELAY, () -> resetBackoff(1));
     }
   }
 
-  private void hasten(int round) {
+  private void resetBackoff(int round) {
     if (closed) {
       return;
     }
     env.bus()
-        .request(CatalogHealContract.HASTEN_HEALS, new HastenHeals(ROWS))
-        .onSuccess(hastened -> {
-          done.run();
-          if (hastened.rows() == ROWS && round < ROUNDS_MAX) {
-            hasten(round + 1);
+        .request(CatalogHealContract.RESET_HEAL_BACKOFF, new ResetHealBackoff(TASKS_PER_ROUND))
+        .onSuccess(response -> {
+          onTasksDue.run();
+          if (response.tasks() == TASKS_PER_ROUND && round < MAX_ROUNDS) {
+            resetBackoff(round + 1);
           } else {
             pending = false;
           }
         })
         .onFailure(cause -> {
-          LOG.info("Failed to reset heal backoff, retrying error={}", KintsugiException.from(cause).text());
-          env.after(TRY_AGAIN, () -> hasten(round));
+          LOG.info(
+              "Failed to reset heal backoff, retrying error={}",
+              KintsugiException.from(cause).text());
+          env.after(RETRY_DELAY, () -> resetBackoff(round));
         });
   }
 }

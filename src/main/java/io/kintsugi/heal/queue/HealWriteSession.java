@@ -21,17 +21,17 @@ import org.slf4j.LoggerFactory;
 /// shards it writes.
 public final class HealWriteSession {
   private static final Logger LOG = LoggerFactory.getLogger(HealWriteSession.class);
-  private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
-  private static final int RENEWALS = 3;
+  private static final int RENEWALS_PER_LEASE = 3;
 
   private final RuntimeEnvironment env;
-  private final String life;
-  private final Runnable changed;
+  private final String instanceId;
+  private final Runnable onChanged;
   private final TreeSet<Long> inUse = new TreeSet<>();
   private @Nullable String id;
 
-  private @Nullable String trouble;
+  private @Nullable String lastError;
 
   /// Not reset for a new session, so a repair still running under a lost one cannot reuse a name.
   private long counter;
@@ -39,10 +39,10 @@ public final class HealWriteSession {
   private boolean closed;
 
   /// @param onChanged called when a session is opened or lost
-  public HealWriteSession(RuntimeEnvironment env, String life, Runnable changed) {
+  public HealWriteSession(RuntimeEnvironment env, String instanceId, Runnable onChanged) {
     this.env = env;
-    this.life = life;
-    this.changed = changed;
+    this.instanceId = instanceId;
+    this.onChanged = onChanged;
   }
 
   /// Returns the session id, or null if no session is open.
@@ -51,8 +51,8 @@ public final class HealWriteSession {
   }
 
   /// Returns why no session could be opened, or null.
-  public @Nullable String trouble() {
-    return id == null ? trouble : null;
+  public @Nullable String lastError() {
+    return id == null ? lastError : null;
   }
 
   /// Opens a session, retrying until it succeeds.
@@ -61,23 +61,25 @@ public final class HealWriteSession {
       return;
     }
     env.bus()
-        .request(CatalogContract.OPEN_SESSION, new OpenSession(env.node() + "/heal", life))
-        .onSuccess(this::opened)
+        .request(CatalogContract.OPEN_SESSION, new OpenSession(env.node() + "/heal", instanceId))
+        .onSuccess(this::onOpened)
         .onFailure(cause -> {
-          trouble = "cannot open a write session: " + KintsugiException.from(cause).text();
-          LOG.info("Failed to open write session, retrying error={}", KintsugiException.from(cause).text());
-          env.after(TRY_AGAIN, this::open);
+          lastError = "cannot open a write session: " + KintsugiException.from(cause).text();
+          LOG.info(
+              "Failed to open write session, retrying error={}",
+              KintsugiException.from(cause).text());
+          env.after(RETRY_DELAY, this::open);
         });
   }
 
-  private void opened(Session session) {
+  private void onOpened(Session session) {
     id = session.sessionId();
-    renewLater(session);
-    changed.run();
+    scheduleRenewal(session);
+    onChanged.run();
   }
 
-  private void renewLater(Session session) {
-    env.after(Duration.ofMillis(session.leaseMillis() / RENEWALS), () -> renew(session));
+  private void scheduleRenewal(Session session) {
+    env.after(Duration.ofMillis(session.leaseMillis() / RENEWALS_PER_LEASE), () -> renew(session));
   }
 
   private void renew(Session session) {
@@ -88,30 +90,30 @@ public final class HealWriteSession {
     long lowWater = inUse.isEmpty() ? counter + 1 : inUse.first();
     env.bus()
         .request(CatalogContract.RENEW_SESSION, new RenewSession(session.sessionId(), lowWater))
-        .onSuccess(_ -> renewLater(session))
+        .onSuccess(_ -> scheduleRenewal(session))
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
           if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND)) {
-            lost(session.sessionId());
+            onSessionLost(session.sessionId());
           } else {
-            env.after(TRY_AGAIN, () -> renew(session));
+            env.after(RETRY_DELAY, () -> renew(session));
           }
         });
   }
 
   /// Replaces a session that the catalog has closed.
-  public void lost(String sessionId) {
+  public void onSessionLost(String sessionId) {
     if (sessionId.equals(id)) {
       LOG.warn("Write session lost session={}", sessionId);
       id = null;
-      changed.run();
+      onChanged.run();
       open();
     }
   }
 
   /// Allocates an attempt id. The caller must [#release] it after committing or abandoning the
   /// write.
-  public String nextAttempt(String session) {
+  public String nextAttemptId(String session) {
     long number = ++counter;
     inUse.add(number);
     return new WriteId(HexFormat.fromHexDigitsToLong(session), number).toString();
@@ -123,12 +125,12 @@ public final class HealWriteSession {
 
   public Future<Void> close() {
     closed = true;
-    var open = id;
+    var sessionId = id;
     id = null;
-    return open == null
+    return sessionId == null
         ? Future.succeededFuture()
         : env.bus()
-            .request(CatalogContract.CLOSE_SESSION, new CloseSession(open))
+            .request(CatalogContract.CLOSE_SESSION, new CloseSession(sessionId))
             .<Void>mapEmpty()
             .otherwiseEmpty();
   }

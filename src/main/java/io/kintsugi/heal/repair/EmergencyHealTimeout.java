@@ -14,8 +14,11 @@ final class EmergencyHealTimeout {
   private EmergencyHealTimeout() {}
 
   /// Aborts a slow emergency pass so that the repair can continue with other sources.
-  static RuntimeEnvironment.Timer brake(
-      RuntimeEnvironment env, HealPolicy policy, HealClaim claim, ShardReconstructor work) {
+  static RuntimeEnvironment.Timer schedule(
+      RuntimeEnvironment env,
+      HealPolicy policy,
+      HealClaim claim,
+      ShardReconstructor reconstructor) {
     if (!claim.isEmergency()) {
       return () -> false;
     }
@@ -23,7 +26,7 @@ final class EmergencyHealTimeout {
         Duration.ofMillis(policy.emergencyHealTimeoutMillis()),
         () -> {
           LOG.warn("Emergency heal pass timed out task={}", claim.task().taskId());
-          work.breakOff();
+          reconstructor.abort();
         });
   }
 }

@@ -1,6 +1,6 @@
 package io.kintsugi.heal.repair;
 
-import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.WriteId;
 import java.util.ArrayList;
@@ -19,32 +19,34 @@ final class ExcessReplicaPolicy {
   ///
   /// @param copies all copies of one shard
   /// @param includeIntact whether to select redundant intact copies too
-  static List<Trim> of(
+  static List<ShardTrim> selectTrims(
       String writeId,
       List<ShardObservation> copies,
-      boolean sound,
-      Predicate<String> settled,
-      Predicate<String> leaving) {
-    var good = copies.stream().filter(ShardObservation::isHealthy).toList();
-    if (copies.size() < 2 || good.isEmpty()) {
+      boolean includeIntact,
+      Predicate<String> isStable,
+      Predicate<String> isDraining) {
+    var healthy = copies.stream().filter(ShardObservation::isHealthy).toList();
+    if (copies.size() < 2 || healthy.isEmpty()) {
       return List.of();
     }
-    var kept =
-        good.stream()
-            .filter(copy -> settled.test(copy.location().originId()))
-            .min(bestFirst(writeId, leaving));
-    if (kept.isEmpty()) {
+    var best =
+        healthy.stream()
+            .filter(copy -> isStable.test(copy.location().originId()))
+            .min(bestFirst(writeId, isDraining));
+    if (best.isEmpty()) {
       return List.of();
     }
-    var stays = kept.get();
-    var trims = new ArrayList<Trim>();
+    var retained = best.get();
+    var trims = new ArrayList<ShardTrim>();
     for (var copy : copies) {
-      boolean here = settled.test(copy.location().originId());
-      boolean bad = copy.isDamaged() && (!copy.isAbsent() || (here && stays.deep()));
-      boolean spare = sound && copy.isHealthy() && stays.deep() && here && !copy.equals(stays);
-      if (bad || spare) {
+      boolean stable = isStable.test(copy.location().originId());
+      boolean damaged = copy.isDamaged() && (!copy.isAbsent() || (stable && retained.deep()));
+      boolean redundant =
+          includeIntact && copy.isHealthy() && retained.deep() && stable && !copy.equals(retained);
+      if (damaged || redundant) {
         trims.add(
-            new Trim(copy.index(), copy.location().attemptId(), stays.location().attemptId()));
+            new ShardTrim(
+                copy.index(), copy.location().attemptId(), retained.location().attemptId()));
       }
     }
     return trims;
@@ -54,7 +56,7 @@ final class ExcessReplicaPolicy {
   /// while any remain, because success clears their damage reports.
   ///
   /// @param reported matches copies reported as damaged; a report holds until the copy is verified
-  static List<ShardObservation> damaged(
+  static List<ShardObservation> damagedCopies(
       List<ShardObservation> copies, Predicate<ShardObservation> reported) {
     return copies.stream().noneMatch(ShardObservation::isHealthy)
         ? List.of()
@@ -66,10 +68,11 @@ final class ExcessReplicaPolicy {
 
   /// Prefers a fully verified copy, then one on an origin that is not draining, then the original
   /// over a backfilled copy.
-  private static Comparator<ShardObservation> bestFirst(String writeId, Predicate<String> leaving) {
+  private static Comparator<ShardObservation> bestFirst(
+      String writeId, Predicate<String> isDraining) {
     long session = WriteId.parse(writeId).session();
     return Comparator.comparing((ShardObservation copy) -> !copy.deep())
-        .thenComparing(copy -> leaving.test(copy.location().originId()))
+        .thenComparing(copy -> isDraining.test(copy.location().originId()))
         .thenComparing(copy -> WriteId.parse(copy.location().attemptId()).session() != session)
         .thenComparing(copy -> copy.location().attemptId());
   }

@@ -1,7 +1,7 @@
 package io.kintsugi.heal.repair;
 
-import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
-import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.heal.queue.HealClaim;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -10,72 +10,78 @@ import java.util.List;
 /// Removes a segment's excess shard copies from the catalog. Garbage collection deletes the files
 /// later.
 final class ExcessReplicaRemover {
-  private final RepairContext bench;
+  private final RepairContext context;
   private final HealClaim claim;
   private final SegmentShardSet shards;
-  private final ShardLocationCommitter moving;
+  private final ShardLocationCommitter committer;
 
   ExcessReplicaRemover(
-      RepairContext bench, HealClaim claim, SegmentShardSet shards, ShardLocationCommitter moving) {
-    this.bench = bench;
+      RepairContext context,
+      HealClaim claim,
+      SegmentShardSet shards,
+      ShardLocationCommitter committer) {
+    this.context = context;
     this.claim = claim;
     this.shards = shards;
-    this.moving = moving;
+    this.committer = committer;
   }
 
   /// Drops the excess copies and returns the damaged ones that could not be dropped yet.
-  Future<List<ShardObservation>> drop() {
-    var trims = spare(claim.isSurplus());
-    return trims.isEmpty() ? Future.succeededFuture(damaged()) : drop(trims).map(_ -> damaged());
+  Future<List<ShardObservation>> dropExcess() {
+    var trims = selectTrims(claim.isTrim());
+    return trims.isEmpty()
+        ? Future.succeededFuture(damagedCopies())
+        : drop(trims).map(_ -> damagedCopies());
   }
 
   /// Drops duplicated shards so that a missing shard can use their failure domain. Returns whether
   /// placement should be retried.
-  Future<Boolean> makeRoom(Depth depth) {
-    var twice =
-        shards.known().stream()
+  Future<Boolean> freeFailureDomain(VerifyDepth depth) {
+    var duplicated =
+        shards.observations().stream()
             .map(ShardObservation::index)
             .filter(index ->
                 shards.copies(index).stream().filter(ShardObservation::isHealthy).count() > 1)
             .toList();
     return shards
-        .lookAll(twice, depth)
+        .verifyAll(duplicated, depth)
         .compose(_ -> {
-          var trims = twice.isEmpty() ? List.<Trim>of() : spare(true);
+          var trims = duplicated.isEmpty() ? List.<ShardTrim>of() : selectTrims(true);
           return trims.isEmpty() ? Future.succeededFuture(false) : drop(trims);
         });
   }
 
-  private List<Trim> spare(boolean sound) {
-    var trims = new ArrayList<Trim>();
-    for (var shard : shards.known()) {
+  private List<ShardTrim> selectTrims(boolean includeIntact) {
+    var trims = new ArrayList<ShardTrim>();
+    for (var shard : shards.observations()) {
       trims.addAll(
-          ExcessReplicaPolicy.of(
+          ExcessReplicaPolicy.selectTrims(
               claim.task().segment().writeId(),
               shards.copies(shard.index()),
-              sound,
-              bench.absences()::isSettled,
-              bench.relocations()::isLeaving));
+              includeIntact,
+              context.outages()::isStable,
+              context.rebalancer()::isDraining));
     }
     return trims;
   }
 
   /// Returns whether the catalog dropped all the given copies.
-  Future<Boolean> drop(List<Trim> trims) {
-    return moving
+  Future<Boolean> drop(List<ShardTrim> trims) {
+    return committer
         .trim(trims)
         .map(dropped -> {
           trims.stream()
               .filter(trim -> dropped.contains(trim.attemptId()))
-              .forEach(trim -> shards.forget(trim.shardIndex(), trim.attemptId()));
+              .forEach(trim -> shards.removeCopy(trim.shardIndex(), trim.attemptId()));
           return trims.stream().allMatch(trim -> dropped.contains(trim.attemptId()));
         });
   }
 
-  private List<ShardObservation> damaged() {
-    return shards.known().stream()
+  private List<ShardObservation> damagedCopies() {
+    return shards.observations().stream()
         .flatMap(shard ->
-            ExcessReplicaPolicy.damaged(shards.copies(shard.index()), claim::isReported).stream())
+            ExcessReplicaPolicy.damagedCopies(shards.copies(shard.index()), claim::isReported)
+                .stream())
         .toList();
   }
 }

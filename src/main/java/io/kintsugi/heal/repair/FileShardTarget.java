@@ -18,11 +18,11 @@ import java.util.List;
 final class FileShardTarget extends ShardTarget {
   private final ByteStreamSink sink;
   private final Future<ShardWritten> response;
-  private boolean begun;
+  private boolean headerWritten;
 
-  FileShardTarget(RepairContext bench, ShardLocation location, String name, ShardHeader header) {
-    super(bench.turns(), location, header);
-    var env = bench.env();
+  FileShardTarget(RepairContext context, ShardLocation location, String name, ShardHeader header) {
+    super(context.rateLimiter(), location, header);
+    var env = context.env();
     sink = env.streams().offer();
     var request = new WriteShard(name, location.incarnation(), header.fileBytes(), sink.offer());
     response =
@@ -36,22 +36,22 @@ final class FileShardTarget extends ShardTarget {
     if (failure() != null) {
       return Future.succeededFuture();
     }
-    begin();
-    blocks.forEach(block -> write(BlockBufferPool.lend(block, 0, block.length)));
+    writeHeaderOnce();
+    blocks.forEach(block -> write(BlockBufferPool.lease(block, 0, block.length)));
     if (!sink.writeQueueFull()) {
       return Future.succeededFuture();
     }
-    var room = Promise.<Void>promise();
-    sink.drainHandler(_ -> room.tryComplete());
-    response.onComplete(_ -> room.tryComplete());
-    return room.future();
+    var drained = Promise.<Void>promise();
+    sink.drainHandler(_ -> drained.tryComplete());
+    response.onComplete(_ -> drained.tryComplete());
+    return drained.future();
   }
 
   /// The header is deferred until the first data so that the origin writes both together.
-  private void begin() {
-    if (!begun) {
-      begun = true;
-      write(ZeroCopyBuffers.of(header.encodeFileHead()));
+  private void writeHeaderOnce() {
+    if (!headerWritten) {
+      headerWritten = true;
+      write(ZeroCopyBuffers.wrap(header.encodePadded()));
     }
   }
 
@@ -64,15 +64,18 @@ final class FileShardTarget extends ShardTarget {
     if (failure() != null) {
       return Future.succeededFuture();
     }
-    begin();
-    write(ZeroCopyBuffers.of(footer));
+    writeHeaderOnce();
+    write(ZeroCopyBuffers.wrap(footer));
     sink.end().onFailure(cause -> fail(KintsugiException.from(cause)));
     return response
         .compose(written ->
             written.sizeBytes() == header.fileBytes()
                 ? Future.succeededFuture()
                 : Future.failedFuture(
-                    new IllegalStateException("Origin wrote a shard of unexpected size: " + written.sizeBytes() + " bytes")))
+                    new IllegalStateException(
+                        "Origin wrote a shard of unexpected size: "
+                            + written.sizeBytes()
+                            + " bytes")))
         .<Void>mapEmpty()
         .recover(cause -> {
           fail(KintsugiException.from(cause));

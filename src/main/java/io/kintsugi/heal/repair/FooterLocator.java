@@ -18,7 +18,7 @@ import java.util.Set;
 /// Finds an intact copy of the footer that all shards of a segment share. The footer must match the
 /// hash in the catalog and carry a valid MAC of the cluster key.
 public final class FooterLocator {
-  private final RepairContext bench;
+  private final RepairContext context;
   private final Segment segment;
   private final SegmentShardSet shards;
   private final Set<Integer> suspects = new HashSet<>();
@@ -35,10 +35,10 @@ public final class FooterLocator {
   }
 
   /// The footer matches the committed hash, but its manifest is unusable.
-  record Refused(String reason) implements Result {}
+  record Rejected(String reason) implements Result {}
 
-  FooterLocator(RepairContext bench, Segment segment, SegmentShardSet shards) {
-    this.bench = bench;
+  FooterLocator(RepairContext context, Segment segment, SegmentShardSet shards) {
+    this.context = context;
     this.segment = segment;
     this.shards = shards;
   }
@@ -57,55 +57,57 @@ public final class FooterLocator {
   Future<Result> find(List<Integer> preferred) {
     var order = new ArrayList<Integer>();
     preferred.stream().filter(index -> shards.get(index).hasFooter()).forEach(order::add);
-    shards.known().stream()
+    shards.observations().stream()
         .filter(shard -> shard.hasFooter() && !order.contains(shard.index()))
         .forEach(shard -> order.add(shard.index()));
-    return next(order, 0);
+    return readFrom(order, 0);
   }
 
-  private Future<Result> next(List<Integer> order, int at) {
-    if (at == order.size()) {
+  private Future<Result> readFrom(List<Integer> order, int position) {
+    if (position == order.size()) {
       return Future.succeededFuture(new Suspect(suspects));
     }
-    int index = order.get(at);
+    int index = order.get(position);
     var location = shards.get(index).location();
-    var bytes =
+    var reader =
         SourceShardReader.open(
-            bench,
+            context,
             location,
-            shards.name(location),
-            header(segment, index).striping().footerOffset(),
+            shards.shardName(location),
+            header(segment, index).layout().footerOffset(),
             segment.footerBytes(),
             StreamTransport.SHARD_WINDOW_BYTES);
-    return bytes
-        .next(segment.footerBytes())
-        .onComplete(_ -> bytes.cancel())
+    return reader
+        .read(segment.footerBytes())
+        .onComplete(_ -> reader.cancel())
         .transform(read -> {
           if (read.succeeded()) {
             var footer = read.result();
             if (ShardDigest.ofFooter(footer).equals(segment.footerSha256())) {
-              return Future.succeededFuture(judge(footer));
+              return Future.succeededFuture(validate(footer));
             }
           }
           suspects.add(index);
-          return next(order, at + 1);
+          return readFrom(order, position + 1);
         });
   }
 
-  private Result judge(byte[] footer) {
-    return switch (ShardFooter.decode(footer, bench.keys())) {
+  private Result validate(byte[] footer) {
+    return switch (ShardFooter.decode(footer, context.keys())) {
       case ShardFooter.Decoded.Ok(var manifest) ->
           manifest.shardSha256().equals(segment.shardSha256())
-                  && manifest.describes(header(segment, 0))
+                  && manifest.matches(header(segment, 0))
               ? new Found(Buffer.buffer(footer))
-              : new Refused("the manifest does not match the catalog");
+              : new Rejected("the manifest does not match the catalog");
       case ShardFooter.Decoded.UnknownKey _ ->
-          new Refused("the manifest was sealed with a key that this node does not have");
-      case ShardFooter.Decoded.UnknownFormat() -> new Refused("the manifest has a newer format than this node supports");
-      case ShardFooter.Decoded.BadChecksum() -> new Refused("the committed manifest is damaged");
-      case ShardFooter.Decoded.BadMac() -> new Refused("the committed manifest has an invalid MAC");
+          new Rejected("the manifest was sealed with a key that this node does not have");
+      case ShardFooter.Decoded.UnknownFormat() ->
+          new Rejected("the manifest has a newer format than this node supports");
+      case ShardFooter.Decoded.BadChecksum() -> new Rejected("the committed manifest is damaged");
+      case ShardFooter.Decoded.BadMac() ->
+          new Rejected("the committed manifest has an invalid MAC");
       case ShardFooter.Decoded.Malformed(var reason) ->
-          new Refused("the committed manifest cannot be read: " + reason);
+          new Rejected("the committed manifest cannot be read: " + reason);
     };
   }
 }

@@ -13,41 +13,41 @@ import java.util.Collection;
 public final class HealResultFactory {
   private HealResultFactory() {}
 
-  public record Times(long wholeNanos, long rebuildNanos, long readBackNanos) {}
+  public record Timings(long totalNanos, long rebuildNanos, long readBackNanos) {}
 
   /// @param repaired the repaired shards as observed before the repair
-  public static HealResult of(
+  public static HealResult create(
       ErasureLayout layout,
       Collection<ShardObservation> repaired,
-      long present,
-      boolean allDeep,
-      Times times) {
+      long healthyCount,
+      boolean fullyVerified,
+      Timings timings) {
     int total = layout.shards();
     var validations = new ArrayList<Validation>();
-    if (!repaired.isEmpty() || allDeep) {
+    if (!repaired.isEmpty() || fullyVerified) {
       validations.add(
           new Validation(
-              "Checksum", true, "Object checksum verified", millis(times.rebuildNanos())));
+              "Checksum", true, "Object checksum verified", toMillis(timings.rebuildNanos())));
     }
     validations.add(
         new Validation(
             "ShardCount",
-            present == total,
-            present == total
+            healthyCount == total,
+            healthyCount == total
                 ? "All " + total + " shards present"
-                : present + " of " + total + " shards present",
+                : healthyCount + " of " + total + " shards present",
             0));
-    if (times.readBackNanos() > 0) {
+    if (timings.readBackNanos() > 0) {
       validations.add(
           new Validation(
-              "ReadBack", true, "Read back and verified", millis(times.readBackNanos())));
+              "ReadBack", true, "Read back and verified", toMillis(timings.readBackNanos())));
     }
-    var strategy = RepairStrategyClassifier.name(layout, repaired);
+    var strategy = RepairStrategyClassifier.classify(layout, repaired);
     return new HealResult(
-        true, repaired.size(), total, millis(times.wholeNanos()), strategy, validations);
+        true, repaired.size(), total, toMillis(timings.totalNanos()), strategy, validations);
   }
 
-  private static long millis(long nanos) {
+  private static long toMillis(long nanos) {
     return Duration.ofNanos(nanos).toMillis();
   }
 }

@@ -21,9 +21,9 @@ final class PackShardTarget extends ShardTarget {
   private final String name;
   private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
 
-  PackShardTarget(RepairContext bench, ShardLocation location, String name, ShardHeader header) {
-    super(bench.turns(), location, header);
-    env = bench.env();
+  PackShardTarget(RepairContext context, ShardLocation location, String name, ShardHeader header) {
+    super(context.rateLimiter(), location, header);
+    env = context.env();
     this.name = name;
     bytes.writeBytes(header.encode());
   }
@@ -46,7 +46,7 @@ final class PackShardTarget extends ShardTarget {
             OriginContract.WRITE_RECORDS.at(location().originId()),
             new WriteRecords(location().incarnation(), List.of(record)))
         .<Void>map(response -> {
-          written(response);
+          onWritten(response);
           return null;
         })
         .recover(cause -> {
@@ -55,27 +55,30 @@ final class PackShardTarget extends ShardTarget {
         });
   }
 
-  private void written(RecordsWritten response) {
+  private void onWritten(RecordsWritten response) {
     if (response.records().size() != 1) {
-      fail(KintsugiException.of(FailureCode.INTERNAL_ERROR, "Origin returned an unexpected number of results for a single pack record"));
+      fail(
+          KintsugiException.of(
+              FailureCode.INTERNAL_ERROR,
+              "Origin returned an unexpected number of results for a single pack record"));
       return;
     }
     var record = response.records().getFirst();
-    if (record.failedCode() != null) {
+    if (record.failureCode() != null) {
       fail(
           KintsugiException.of(
-              FailureCode.UNAVAILABLE, record.failedCode() + ": " + record.failedText()));
+              FailureCode.UNAVAILABLE, record.failureCode() + ": " + record.failureMessage()));
       return;
     }
-    var to = location();
-    lies(
+    var target = location();
+    setLocation(
         new ShardLocation(
-            to.index(),
-            to.attemptId(),
-            to.originId(),
-            to.incarnation(),
-            to.landed(),
-            record.packed()));
+            target.index(),
+            target.attemptId(),
+            target.originId(),
+            target.incarnation(),
+            target.durable(),
+            record.packLocation()));
   }
 
   @Override

@@ -18,28 +18,30 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public record PlacementConstraints(String strategy, long spread, @Nullable Long sizeBytes) {
   public static final String REPLICATED = "Replicated";
-  private static final String BY_KEY = "ConsistentHash";
+  private static final String CONSISTENT_HASH = "ConsistentHash";
 
   /// @param footer the segment's committed footer
-  static PlacementConstraints of(HealTask task, byte[] footer, KeyRing keys) {
+  static PlacementConstraints forTask(HealTask task, byte[] footer, KeyRing keys) {
     var segment = task.segment();
     var strategy = Objects.requireNonNullElse(task.strategy(), "");
-    long own = WriteId.parse(segment.writeId()).counter();
+    long writeCounter = WriteId.parse(segment.writeId()).counter();
     boolean small =
         segment.layout().k() == 1 && segment.sizeBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
     return new PlacementConstraints(
-        strategy, strategy.equals(BY_KEY) ? ofKey(footer, keys, own) : own, small ? 0L : null);
+        strategy,
+        strategy.equals(CONSISTENT_HASH) ? hashObjectKey(footer, keys, writeCounter) : writeCounter,
+        small ? 0L : null);
   }
 
   /// Completing a multipart upload renumbers its segments, so the original number must come from
   /// the manifest.
-  private static long ofKey(byte[] footer, KeyRing keys, long otherwise) {
+  private static long hashObjectKey(byte[] footer, KeyRing keys, long fallback) {
     if (!(ShardFooter.decode(footer, keys) instanceof ShardFooter.Decoded.Ok(var manifest))) {
-      return otherwise;
+      return fallback;
     }
     var draft = manifest.draft();
     var upload = draft.upload();
-    int number = draft.segment().ordinal() + (upload == null ? 0 : upload.part());
-    return PlacementHash.of(draft.bucket(), draft.key(), number);
+    int segmentNumber = draft.segment().ordinal() + (upload == null ? 0 : upload.part());
+    return PlacementHash.of(draft.bucket(), draft.key(), segmentNumber);
   }
 }

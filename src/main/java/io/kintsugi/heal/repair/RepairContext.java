@@ -14,13 +14,20 @@ public record RepairContext(
     RuntimeEnvironment env,
     HealWriteSession session,
     KeyRing keys,
-    HealRateLimiter turns,
-    HealMemoryBudget portions,
-    OutageMonitor absences,
-    RebalanceCoordinator relocations,
-    HealCommitBatcher endings) {
-  RepairContext atOnce() {
+    HealRateLimiter rateLimiter,
+    HealMemoryBudget memoryBudget,
+    OutageMonitor outages,
+    RebalanceCoordinator rebalancer,
+    HealCommitBatcher commitBatcher) {
+  RepairContext withoutRateLimit() {
     return new RepairContext(
-        env, session, keys, HealRateLimiter.AT_ONCE, portions, absences, relocations, endings);
+        env,
+        session,
+        keys,
+        HealRateLimiter.UNLIMITED,
+        memoryBudget,
+        outages,
+        rebalancer,
+        commitBatcher);
   }
 }

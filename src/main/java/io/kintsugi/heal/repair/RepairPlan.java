@@ -1,7 +1,7 @@
 package io.kintsugi.heal.repair;
 
 import io.kintsugi.common.OriginRank;
-import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
@@ -25,17 +25,17 @@ sealed interface RepairPlan {
   }
 
   /// All shards are reachable and undamaged.
-  record NothingWrong() implements RepairPlan {}
+  record Healthy() implements RepairPlan {}
 
   /// Verify these shards fully, then decide again.
-  record LookFirst(List<Integer> indexes) implements RepairPlan {
-    public LookFirst {
+  record VerifyFirst(List<Integer> indexes) implements RepairPlan {
+    public VerifyFirst {
       indexes = List.copyOf(indexes);
     }
   }
 
   /// Some shards are unavailable; retry later.
-  record NotNow(String reason) implements RepairPlan {}
+  record Deferred(String reason) implements RepairPlan {}
 
   /// Too many shards are lost, even if all unavailable ones return.
   record Unrecoverable(String reason) implements RepairPlan {}
@@ -46,53 +46,53 @@ sealed interface RepairPlan {
       Function<ShardObservation, OriginRank> ranks) {
     return Comparator.comparing((ShardObservation shard) -> !shard.isHealthy())
         .thenComparing(shard -> !shard.deep())
-        .thenComparing(ranks, OriginRank::compareGrade)
+        .thenComparing(ranks, OriginRank::compareIgnoringLatency)
         .thenComparingInt(ShardObservation::index);
   }
 
   /// Decides with all origins ranked equally.
-  static RepairPlan of(
-      ErasureLayout layout, Collection<ShardObservation> shards, Set<Integer> distrusted) {
-    return of(layout, shards, distrusted, _ -> OriginRank.of(null));
+  static RepairPlan decide(
+      ErasureLayout layout, Collection<ShardObservation> shards, Set<Integer> excludedShards) {
+    return decide(layout, shards, excludedShards, _ -> OriginRank.of(null));
   }
 
   /// Decides the next step.
   ///
   /// @param shards one observation per shard index
   /// @param excludedShards shards that verify but failed to read in this attempt; not used as
-  ///     sources
+  ///   sources
   /// @param ranks the read preference of a shard's origin
-  static RepairPlan of(
+  static RepairPlan decide(
       ErasureLayout layout,
       Collection<ShardObservation> shards,
-      Set<Integer> distrusted,
+      Set<Integer> excludedShards,
       Function<ShardObservation, OriginRank> ranks) {
     var targets = new ArrayList<Integer>();
     var usable = new ArrayList<ShardObservation>();
-    var unclear = new ArrayList<Integer>();
-    int away = 0;
-    int absent = 0;
+    var unconfirmed = new ArrayList<Integer>();
+    int unavailable = 0;
+    int out = 0;
     int footers = 0;
     for (var shard : shards) {
-      boolean trusted = !distrusted.contains(shard.index());
+      boolean trusted = !excludedShards.contains(shard.index());
       if (shard.isDamaged()) {
         targets.add(shard.index());
-        absent += shard.isAbsent() ? 1 : 0;
+        out += shard.isAbsent() ? 1 : 0;
       } else if (!shard.isHealthy() || !trusted) {
-        away++;
+        unavailable++;
       }
-      if (shard.evidence() == ShardStatus.CORRUPT && !shard.deep()) {
-        unclear.add(shard.index());
+      if (shard.status() == ShardStatus.CORRUPT && !shard.deep()) {
+        unconfirmed.add(shard.index());
       }
-      if (shard.hasBlocks() && trusted) {
+      if (shard.hasUsableBlocks() && trusted) {
         usable.add(shard);
       }
       footers += shard.hasFooter() && trusted ? 1 : 0;
     }
     if (targets.isEmpty()) {
-      return away == 0
-          ? new NothingWrong()
-          : new NotNow(count(away) + " cannot be read now; no damage was found");
+      return unavailable == 0
+          ? new Healthy()
+          : new Deferred(formatShards(unavailable) + " cannot be read now; no damage was found");
     }
     if (usable.size() >= layout.k() && footers > 0) {
       usable.sort(bestSourceFirst(ranks));
@@ -101,34 +101,35 @@ sealed interface RepairPlan {
       return new Rebuild(sources, targets.stream().sorted().toList());
     }
     // Origins that are out may still return.
-    return shortage(layout, usable.size(), away + absent, unclear);
+    return decideWithTooFewSources(layout, usable.size(), unavailable + out, unconfirmed);
   }
 
-  private static RepairPlan shortage(
-      ErasureLayout layout, int usable, int away, List<Integer> unclear) {
-    if (!unclear.isEmpty()) {
-      return new LookFirst(unclear);
+  private static RepairPlan decideWithTooFewSources(
+      ErasureLayout layout, int usable, int unavailable, List<Integer> unconfirmed) {
+    if (!unconfirmed.isEmpty()) {
+      return new VerifyFirst(unconfirmed);
     }
-    boolean blocks = usable >= layout.k();
+    boolean enoughBlocks = usable >= layout.k();
     var reason =
-        blocks
-            ? "no reachable shard has an intact footer; upload the object again if it is still readable"
+        enoughBlocks
+            ? "no reachable shard has an intact footer; upload the object again if it is still"
+                + " readable"
             : "only %d of the %d required shards are readable".formatted(usable, layout.k());
-    boolean hope = blocks ? away > 0 : usable + away >= layout.k();
-    return hope
-        ? new NotNow(reason + "; " + count(away) + " cannot be read now")
+    boolean mayRecover = enoughBlocks ? unavailable > 0 : usable + unavailable >= layout.k();
+    return mayRecover
+        ? new Deferred(reason + "; " + formatShards(unavailable) + " cannot be read now")
         : new Unrecoverable(reason);
   }
 
-  private static String count(int shards) {
+  private static String formatShards(int shards) {
     return shards + (shards == 1 ? " shard" : " shards");
   }
 
   /// Returns whether the moves finish the repair with nothing else to record: each replaces a file
   /// on the same origin, all other shards are healthy and not duplicated, and the segment was not
   /// fully verified (a full verification must be recorded separately).
-  static boolean isWholeAfter(
-      Segment segment, Collection<ShardObservation> shards, List<Move> moves) {
+  static boolean isCompleteAfter(
+      Segment segment, Collection<ShardObservation> shards, List<ShardMove> moves) {
     var others =
         shards.stream()
             .filter(shard -> moves.stream().noneMatch(move -> isInPlace(move, shard)))
@@ -139,7 +140,7 @@ sealed interface RepairPlan {
         && !others.stream().allMatch(ShardObservation::deep);
   }
 
-  private static boolean isInPlace(Move move, ShardObservation shard) {
+  private static boolean isInPlace(ShardMove move, ShardObservation shard) {
     var from = shard.location();
     var to = move.location();
     return from.index() == to.index()

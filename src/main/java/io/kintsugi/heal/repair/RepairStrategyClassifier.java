@@ -19,7 +19,7 @@ final class RepairStrategyClassifier {
 
   /// Returns null if nothing was repaired. Header or footer damage counts only if no blocks were
   /// lost.
-  static @Nullable String name(ErasureLayout layout, Collection<ShardObservation> repaired) {
+  static @Nullable String classify(ErasureLayout layout, Collection<ShardObservation> repaired) {
     if (repaired.isEmpty()) {
       return null;
     }
@@ -30,11 +30,11 @@ final class RepairStrategyClassifier {
     if (layout.k() == 1) {
       return REPLICA;
     }
-    boolean data = lost.stream().anyMatch(shard -> shard.index() < layout.k());
-    boolean parity = lost.stream().anyMatch(shard -> shard.index() >= layout.k());
-    if (data && parity) {
+    boolean dataLost = lost.stream().anyMatch(shard -> shard.index() < layout.k());
+    boolean parityLost = lost.stream().anyMatch(shard -> shard.index() >= layout.k());
+    if (dataLost && parityLost) {
       return HYBRID;
     }
-    return parity ? DATA : PARITY;
+    return parityLost ? DATA : PARITY;
   }
 }

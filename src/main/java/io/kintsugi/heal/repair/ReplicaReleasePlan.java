@@ -1,6 +1,6 @@
 package io.kintsugi.heal.repair;
 
-import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
 import io.kintsugi.core.Pure;
 import java.util.Collection;
 import java.util.Comparator;
@@ -12,51 +12,54 @@ import org.jspecify.annotations.Nullable;
 /// applies when every other origin already holds a replica.
 @Pure
 sealed interface ReplicaReleasePlan {
-  record GiveUp(List<Trim> trims) implements ReplicaReleasePlan {
-    public GiveUp {
+  record Drop(List<ShardTrim> trims) implements ReplicaReleasePlan {
+    public Drop {
       trims = List.copyOf(trims);
     }
   }
 
   /// Verify these remaining replicas fully before dropping any other.
-  record LookFirst(List<Integer> indexes) implements ReplicaReleasePlan {
-    public LookFirst {
+  record VerifyFirst(List<Integer> indexes) implements ReplicaReleasePlan {
+    public VerifyFirst {
       indexes = List.copyOf(indexes);
     }
   }
 
-  record NotNow(String reason) implements ReplicaReleasePlan {}
+  record Deferred(String reason) implements ReplicaReleasePlan {}
 
   /// @param minCopies the number of replicas that must remain, or null if unknown
-  static ReplicaReleasePlan of(
-      Collection<ShardObservation> leaving,
-      Collection<ShardObservation> staying,
-      @Nullable Integer enough,
-      Predicate<String> settled) {
-    if (staying.stream().anyMatch(copy -> !copy.isHealthy() && !copy.isAbsent())) {
-      return new NotNow("a remaining copy is not known to be intact");
+  static ReplicaReleasePlan decide(
+      Collection<ShardObservation> departing,
+      Collection<ShardObservation> remaining,
+      @Nullable Integer minCopies,
+      Predicate<String> isStable) {
+    if (remaining.stream().anyMatch(copy -> !copy.isHealthy() && !copy.isAbsent())) {
+      return new Deferred("a remaining copy is not known to be intact");
     }
-    var sound =
-        staying.stream()
-            .filter(copy -> copy.isHealthy() && settled.test(copy.location().originId()))
+    var intact =
+        remaining.stream()
+            .filter(copy -> copy.isHealthy() && isStable.test(copy.location().originId()))
             .sorted(
                 Comparator.comparing((ShardObservation copy) -> !copy.deep())
                     .thenComparingInt(ShardObservation::index))
             .toList();
-    long copies = sound.stream().map(copy -> copy.location().originId()).distinct().count();
-    if (enough == null || copies < Math.max(1, enough)) {
-      return new NotNow(
+    long copies = intact.stream().map(copy -> copy.location().originId()).distinct().count();
+    if (minCopies == null || copies < Math.max(1, minCopies)) {
+      return new Deferred(
           "%d copies would remain, but %s are required (replication_factor, min_healthy_backends)"
-              .formatted(copies, enough));
+              .formatted(copies, minCopies));
     }
-    var unseen = sound.stream().limit(Math.max(1, enough)).filter(copy -> !copy.deep()).toList();
-    if (!unseen.isEmpty()) {
-      return new LookFirst(unseen.stream().map(ShardObservation::index).distinct().toList());
+    var unverified =
+        intact.stream().limit(Math.max(1, minCopies)).filter(copy -> !copy.deep()).toList();
+    if (!unverified.isEmpty()) {
+      return new VerifyFirst(unverified.stream().map(ShardObservation::index).distinct().toList());
     }
-    var kept = sound.getFirst().location().attemptId();
-    return new GiveUp(
-        leaving.stream()
-            .map(copy -> new Trim(copy.index(), copy.location().attemptId(), kept, enough))
+    var retainedAttemptId = intact.getFirst().location().attemptId();
+    return new Drop(
+        departing.stream()
+            .map(copy ->
+                new ShardTrim(
+                    copy.index(), copy.location().attemptId(), retainedAttemptId, minCopies))
             .toList());
   }
 }

@@ -1,11 +1,11 @@
 package io.kintsugi.heal.repair;
 
 import io.kintsugi.contract.PolicyContract.HealPolicy;
-import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -14,7 +14,7 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.heal.backfill.BackfillBlockReason;
 import io.kintsugi.heal.queue.HealBackoff;
 import io.kintsugi.heal.queue.HealClaim;
-import io.kintsugi.heal.queue.HealClaim.End;
+import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashSet;
@@ -36,40 +36,40 @@ public final class SegmentRepair {
   private static final Logger LOG = LoggerFactory.getLogger(SegmentRepair.class);
 
   /// An attempt may run one reconstruction pass per shard plus this many before it is requeued.
-  private static final int SPARE_PASSES = 3;
+  private static final int EXTRA_PASSES = 3;
 
-  private final RepairContext bench;
+  private final RepairContext context;
   private final RuntimeEnvironment env;
   private final HealPolicy policy;
   private final HealClaim claim;
   private final Segment segment;
   private final SegmentShardSet shards;
-  private final ShardLocationCommitter moving;
-  private final ExcessReplicaRemover doubles;
-  private final ShardReadBackVerifier readBack;
-  private final Set<Integer> distrusted = new HashSet<>();
-  private final Set<String> refused = new HashSet<>();
+  private final ShardLocationCommitter committer;
+  private final ExcessReplicaRemover excessRemover;
+  private final ShardReadBackVerifier readBackVerifier;
+  private final Set<Integer> excludedShards = new HashSet<>();
+  private final Set<String> failedOrigins = new HashSet<>();
   private final Map<Integer, ShardObservation> repaired = new TreeMap<>();
-  private final long beginNanos;
-  private long waitedNanos;
+  private final long claimedNanos;
+  private long queuedNanos;
   private long rebuildNanos;
   private int passes;
-  private boolean forensic;
-  private boolean proven;
-  private @Nullable End verdict;
-  private @Nullable ShardReconstructor pass;
+  private boolean sourcesRehashed;
+  private boolean verifiedForRestripe;
+  private @Nullable RepairOutcome abortOutcome;
+  private @Nullable ShardReconstructor activeReconstructor;
 
-  public SegmentRepair(RepairContext shared, HealPolicy policy, HealClaim claim) {
-    bench = claim.isEmergency() ? shared.atOnce() : shared;
-    env = bench.env();
+  public SegmentRepair(RepairContext sharedContext, HealPolicy policy, HealClaim claim) {
+    context = claim.isEmergency() ? sharedContext.withoutRateLimit() : sharedContext;
+    env = context.env();
     this.policy = policy;
     this.claim = claim;
     segment = claim.task().segment();
-    shards = new SegmentShardSet(bench, segment);
-    moving = new ShardLocationCommitter(bench, claim);
-    doubles = new ExcessReplicaRemover(bench, claim, shards, moving);
-    readBack = new ShardReadBackVerifier(env, claim, shards);
-    beginNanos = env.nanos();
+    shards = new SegmentShardSet(context, segment);
+    committer = new ShardLocationCommitter(context, claim);
+    excessRemover = new ExcessReplicaRemover(context, claim, shards, committer);
+    readBackVerifier = new ShardReadBackVerifier(env, claim, shards);
+    claimedNanos = env.nanos();
   }
 
   public HealClaim claim() {
@@ -78,332 +78,370 @@ public final class SegmentRepair {
 
   /// Returns the time since the task was claimed.
   public Duration age() {
-    return Duration.ofNanos(env.nanos() - beginNanos);
+    return Duration.ofNanos(env.nanos() - claimedNanos);
   }
 
   /// Runs the repair. Never fails; errors become outcomes.
-  public Future<End> run() {
-    if (verdict != null) {
-      return Future.succeededFuture(verdict);
+  public Future<RepairOutcome> run() {
+    if (abortOutcome != null) {
+      return Future.succeededFuture(abortOutcome);
     }
-    waitedNanos = age().toNanos();
-    return shards.look(claim.task()).compose(_ -> step()).otherwise(this::trouble);
+    queuedNanos = age().toNanos();
+    return shards
+        .verifyInitially(claim.task())
+        .compose(_ -> planAndExecute())
+        .otherwise(this::toFailureOutcome);
   }
 
   /// Stops the repair as soon as possible with the given outcome, unless it completes first.
-  public void breakOff(End end) {
-    if (verdict == null) {
-      verdict = end;
+  public void abort(RepairOutcome outcome) {
+    if (abortOutcome == null) {
+      abortOutcome = outcome;
     }
-    if (pass != null) {
-      pass.breakOff();
+    if (activeReconstructor != null) {
+      activeReconstructor.abort();
     }
   }
 
-  public boolean isBrokenOff() {
-    return verdict != null;
+  public boolean isAborted() {
+    return abortOutcome != null;
   }
 
   /// Returns whether a batched commit has already stored the outcome.
   public boolean isRecorded() {
-    return moving.hasEnded();
+    return committer.isTaskCompleted();
   }
 
-  private End trouble(Throwable cause) {
+  private RepairOutcome toFailureOutcome(Throwable cause) {
     var failure = KintsugiException.from(cause);
-    if (verdict != null) {
-      return verdict;
+    if (abortOutcome != null) {
+      return abortOutcome;
     }
     if (failure.is(FailureCode.INTERNAL_ERROR)) {
       LOG.error("Heal failed unexpectedly task={}", claim.task().taskId(), cause);
     }
-    return retry(failure.text());
+    return retryLater(failure.text());
   }
 
-  private End retry(String reason) {
+  private RepairOutcome retryLater(String reason) {
     int failures = claim.task().failures() + 1;
-    return End.retry(reason, HealBackoff.after(failures).toMillis(), bytesWritten());
+    return RepairOutcome.retry(reason, HealBackoff.delayAfter(failures).toMillis(), bytesWritten());
   }
 
   private long bytesWritten() {
     return repaired.size() * segment.shardBytes();
   }
 
-  private Future<End> step() {
-    if (verdict != null) {
-      return Future.succeededFuture(verdict);
+  private Future<RepairOutcome> planAndExecute() {
+    if (abortOutcome != null) {
+      return Future.succeededFuture(abortOutcome);
     }
-    return switch (RepairPlan.of(segment.layout(), shards.known(), distrusted, shards::rank)) {
-      case RepairPlan.NothingWrong() -> trimmed(() -> claim.isRelay() ? relay() : relocate());
-      case RepairPlan.NotNow(var reason) -> trimmed(() -> notNow(reason));
+    return switch (RepairPlan.decide(
+        segment.layout(), shards.observations(), excludedShards, shards::rank)) {
+      case RepairPlan.Healthy() -> trimThen(() -> claim.isRestripe() ? restripe() : moveShards());
+      case RepairPlan.Deferred(var reason) -> trimThen(() -> onDeferred(reason));
       case RepairPlan.Unrecoverable(var reason) ->
           Future.succeededFuture(
-              new End(
-                  End.UNRECOVERABLE,
+              new RepairOutcome(
+                  RepairOutcome.UNRECOVERABLE,
                   null,
                   reason,
-                  HealBackoff.UNRECOVERABLE.toMillis(),
+                  HealBackoff.UNRECOVERABLE_DELAY.toMillis(),
                   false,
                   bytesWritten()));
-      case RepairPlan.LookFirst(var indexes) ->
-          shards.lookAll(indexes, depth()).compose(_ -> step());
+      case RepairPlan.VerifyFirst(var indexes) ->
+          shards.verifyAll(indexes, verifyDepth()).compose(_ -> planAndExecute());
       case RepairPlan.Rebuild(var sources, var targets) -> rebuild(sources, targets, null);
     };
   }
 
-  private Future<End> relocate() {
-    return switch (ShardMovePlan.next(claim, shards, distrusted, repaired.isEmpty())) {
-      case ShardMovePlan.Copy(var indexes, var places) -> rebuild(indexes, indexes, places);
-      case ShardMovePlan.Stuck(var reason) -> Future.succeededFuture(retry(reason));
-      case ShardMovePlan.Nothing() -> done(null);
+  private Future<RepairOutcome> moveShards() {
+    return switch (ShardMovePlan.decide(claim, shards, excludedShards, repaired.isEmpty())) {
+      case ShardMovePlan.Copy(var indexes, var destinations) ->
+          rebuild(indexes, indexes, destinations);
+      case ShardMovePlan.Blocked(var reason) -> Future.succeededFuture(retryLater(reason));
+      case ShardMovePlan.Done() -> succeed(null);
     };
   }
 
   /// Succeeds despite unreachable shards if none of them was reported and no damage remains.
-  private Future<End> notNow(String reason) {
+  private Future<RepairOutcome> onDeferred(String reason) {
     if (claim.isMove()) {
-      return relocate();
+      return moveShards();
     }
-    boolean damaged = shards.known().stream().anyMatch(ShardObservation::isDamaged);
-    boolean reportedSound =
-        !claim.isCheckOfAll()
-            && claim.task().known().stream()
+    boolean damaged = shards.observations().stream().anyMatch(ShardObservation::isDamaged);
+    boolean reportedAreHealthy =
+        !claim.isFullCheck()
+            && claim.task().knownDamage().stream()
                 .allMatch(damage -> shards.get(damage.shardIndex()).isHealthy());
-    return damaged || !reportedSound ? Future.succeededFuture(retry(reason)) : done(null);
+    return damaged || !reportedAreHealthy
+        ? Future.succeededFuture(retryLater(reason))
+        : succeed(null);
   }
 
   /// Ends a task that only lacks a destination for shards on out origins. [OutageMonitor] queues it
   /// again when the pool changes.
-  private Future<End> noSpare() {
+  private Future<RepairOutcome> onNoSpareDomain() {
     var reason =
-        BackfillBlockReason.NO_SPARE_DOMAIN + ": no spare failure domain for the shards of out origins";
-    return claim.isCheckOfAll()
-        ? Future.succeededFuture(retry(reason))
-        : trimmed(() -> done(reason));
+        BackfillBlockReason.NO_SPARE_DOMAIN
+            + ": no spare failure domain for the shards of out origins";
+    return claim.isFullCheck()
+        ? Future.succeededFuture(retryLater(reason))
+        : trimThen(() -> succeed(reason));
   }
 
-  private HealResultFactory.Times times() {
-    return new HealResultFactory.Times(
-        age().toNanos() - waitedNanos, rebuildNanos, readBack.nanos());
+  private HealResultFactory.Timings timings() {
+    return new HealResultFactory.Timings(
+        age().toNanos() - queuedNanos, rebuildNanos, readBackVerifier.elapsedNanos());
   }
 
-  private Future<End> done(@Nullable String reason) {
+  private Future<RepairOutcome> succeed(@Nullable String reason) {
     var result =
-        HealResultFactory.of(
-            shards.kept(), repaired.values(), shards.present(), shards.allDeep(), times());
+        HealResultFactory.create(
+            shards.effectiveLayout(),
+            repaired.values(),
+            shards.healthyCount(),
+            shards.isFullyVerified(),
+            timings());
     return Future.succeededFuture(
-        new End(
-            repaired.isEmpty() ? End.HEALTHY : End.HEALED,
+        new RepairOutcome(
+            repaired.isEmpty() ? RepairOutcome.HEALTHY : RepairOutcome.HEALED,
             result,
             reason,
             0,
-            shards.allDeep(),
+            shards.isFullyVerified(),
             bytesWritten()));
   }
 
   /// Drops excess copies, then continues. A damaged copy that cannot be dropped yet keeps the task
   /// open, because success would clear its damage report.
-  private Future<End> trimmed(Supplier<Future<End>> next) {
-    return doubles
-        .drop()
-        .compose(left ->
-            left.isEmpty()
+  private Future<RepairOutcome> trimThen(Supplier<Future<RepairOutcome>> next) {
+    return excessRemover
+        .dropExcess()
+        .compose(damagedCopies ->
+            damagedCopies.isEmpty()
                 ? next.get()
-                : Future.succeededFuture(retry("a damaged excess copy cannot be dropped yet")));
+                : Future.succeededFuture(
+                    retryLater("a damaged excess copy cannot be dropped yet")));
   }
 
   /// Verifies every shard against its manifest hash first. Restriping computes new checksums, which
   /// would hide existing corruption permanently.
-  private Future<End> relay() {
-    if (proven) {
-      return new RestripeTask(bench, claim, shards.sound()).run(() -> done(null));
+  private Future<RepairOutcome> restripe() {
+    if (verifiedForRestripe) {
+      return new RestripeTask(context, claim, shards.withHealthyLocations())
+          .run(() -> succeed(null));
     }
-    proven = true;
-    var all = shards.known().stream().map(ShardObservation::index).toList();
-    return shards.lookAll(all, Depth.FORENSIC).compose(_ -> step());
+    verifiedForRestripe = true;
+    var all = shards.observations().stream().map(ShardObservation::index).toList();
+    return shards.verifyAll(all, VerifyDepth.FORENSIC).compose(_ -> planAndExecute());
   }
 
   /// Never decreases, so that a shallower check cannot override the finding of a deeper one.
-  private Depth depth() {
-    return proven || forensic ? Depth.FORENSIC : Depth.DEEP;
+  private VerifyDepth verifyDepth() {
+    return verifiedForRestripe || sourcesRehashed ? VerifyDepth.FORENSIC : VerifyDepth.DEEP;
   }
 
   /// @param destinations origins by target index, or null to use normal placement
-  private Future<End> rebuild(
-      List<Integer> sources, List<Integer> targets, @Nullable Map<Integer, OriginState> places) {
-    if (++passes > segment.layout().shards() + SPARE_PASSES) {
-      return Future.succeededFuture(retry("the repair did not finish in " + passes + " passes"));
+  private Future<RepairOutcome> rebuild(
+      List<Integer> sources,
+      List<Integer> targets,
+      @Nullable Map<Integer, OriginState> destinations) {
+    if (++passes > segment.layout().shards() + EXTRA_PASSES) {
+      return Future.succeededFuture(
+          retryLater("the repair did not finish in " + passes + " passes"));
     }
-    var footers = new FooterLocator(bench, segment, shards);
-    return footers
+    var footerLocator = new FooterLocator(context, segment, shards);
+    return footerLocator
         .find(sources)
         .compose(found ->
             switch (found) {
               case FooterLocator.Found(var footer) ->
-                  places == null
-                      ? placeAndBuild(sources, targets, footer.getBytes())
-                      : build(sources, places, footer.getBytes());
+                  destinations == null
+                      ? placeAndReconstruct(sources, targets, footer.getBytes())
+                      : reconstruct(sources, destinations, footer.getBytes());
               case FooterLocator.Suspect(var indexes) when indexes.isEmpty() ->
-                  Future.succeededFuture(retry("no intact footer is readable"));
-              case FooterLocator.Suspect(var indexes) -> suspect(indexes);
-              case FooterLocator.Refused(var reason) -> Future.succeededFuture(retry(reason));
+                  Future.succeededFuture(retryLater("no intact footer is readable"));
+              case FooterLocator.Suspect(var indexes) -> recheckSources(indexes);
+              case FooterLocator.Rejected(var reason) -> Future.succeededFuture(retryLater(reason));
             });
   }
 
   /// Verifies shards that failed to read. Those that verify are excluded from this attempt.
-  private Future<End> suspect(Set<Integer> indexes) {
+  private Future<RepairOutcome> recheckSources(Set<Integer> indexes) {
     return shards
-        .lookAll(indexes, depth())
+        .verifyAll(indexes, verifyDepth())
         .compose(_ -> {
-          indexes.stream().filter(index -> shards.get(index).hasBlocks()).forEach(distrusted::add);
-          return step();
+          indexes.stream()
+              .filter(index -> shards.get(index).hasUsableBlocks())
+              .forEach(excludedShards::add);
+          return planAndExecute();
         });
   }
 
-  private Future<End> placeAndBuild(List<Integer> sources, List<Integer> targets, byte[] footer) {
+  private Future<RepairOutcome> placeAndReconstruct(
+      List<Integer> sources, List<Integer> targets, byte[] footer) {
     return shards
-        .place(targets, refused, PlacementConstraints.of(claim.task(), footer, bench.keys()))
-        .compose(places ->
-            places.isEmpty()
-                ? doubles.makeRoom(depth()).compose(made -> made ? step() : homeless(targets))
-                : build(sources, places, footer));
+        .chooseDestinations(
+            targets,
+            failedOrigins,
+            PlacementConstraints.forTask(claim.task(), footer, context.keys()))
+        .compose(destinations ->
+            destinations.isEmpty()
+                ? excessRemover
+                    .freeFailureDomain(verifyDepth())
+                    .compose(freed -> freed ? planAndExecute() : onNoDestination(targets))
+                : reconstruct(sources, destinations, footer));
   }
 
-  private Future<End> homeless(List<Integer> targets) {
-    if (claim.isEverywhere() && !shards.departing().isEmpty()) {
-      return release();
+  private Future<RepairOutcome> onNoDestination(List<Integer> targets) {
+    if (claim.isFullyReplicated() && !shards.departingCopies().isEmpty()) {
+      return releaseReplicas();
     }
-    return !claim.isMove() && targets.stream().allMatch(shards::isAway)
-        ? noSpare()
+    return !claim.isMove() && targets.stream().allMatch(shards::isOnOutOrigin)
+        ? onNoSpareDomain()
         : Future.succeededFuture(
-            retry("no origin is available for " + targets.size() + " rebuilt shards"));
+            retryLater("no origin is available for " + targets.size() + " rebuilt shards"));
   }
 
-  private Future<End> release() {
-    return switch (shards.release()) {
-      case ReplicaReleasePlan.GiveUp(var trims) ->
-          doubles
+  private Future<RepairOutcome> releaseReplicas() {
+    return switch (shards.planReplicaRelease()) {
+      case ReplicaReleasePlan.Drop(var trims) ->
+          excessRemover
               .drop(trims)
-              .compose(all ->
-                  all ? step() : Future.succeededFuture(retry("a replica cannot be dropped yet")));
-      case ReplicaReleasePlan.LookFirst(var indexes) ->
-          shards.lookAll(indexes, depth()).compose(_ -> step());
-      case ReplicaReleasePlan.NotNow(var reason) -> Future.succeededFuture(retry(reason));
+              .compose(allDropped ->
+                  allDropped
+                      ? planAndExecute()
+                      : Future.succeededFuture(retryLater("a replica cannot be dropped yet")));
+      case ReplicaReleasePlan.VerifyFirst(var indexes) ->
+          shards.verifyAll(indexes, verifyDepth()).compose(_ -> planAndExecute());
+      case ReplicaReleasePlan.Deferred(var reason) -> Future.succeededFuture(retryLater(reason));
     };
   }
 
-  private Future<End> build(
-      List<Integer> sources, Map<Integer, OriginState> places, byte[] footer) {
-    if (verdict != null) {
-      return Future.succeededFuture(verdict);
+  private Future<RepairOutcome> reconstruct(
+      List<Integer> sources, Map<Integer, OriginState> destinations, byte[] footer) {
+    if (abortOutcome != null) {
+      return Future.succeededFuture(abortOutcome);
     }
     var header = FooterLocator.header(segment, 0);
-    var portion = bench.portions().take(sources.size() + places.size());
-    int window =
-        bench.turns().isFree() ? portion.windowBytes() : StreamTransport.SHARD_WINDOW_BYTES;
-    var inputs = SourceShardReader.open(bench, shards, header, sources, window);
-    var targets = ShardTarget.open(bench, shards, header, places, claim.owner());
-    long began = env.nanos();
-    var work =
+    var reservation = context.memoryBudget().reserve(sources.size() + destinations.size());
+    int windowBytes =
+        context.rateLimiter().isUnlimited()
+            ? reservation.windowBytes()
+            : StreamTransport.SHARD_WINDOW_BYTES;
+    var readers = SourceShardReader.openAll(context, shards, header, sources, windowBytes);
+    var targets = ShardTarget.openAll(context, shards, header, destinations, claim.owner());
+    long startNanos = env.nanos();
+    var reconstructor =
         new ShardReconstructor(
             env,
             header,
-            inputs,
+            readers,
             targets,
             footer,
             segment.shardSha256(),
-            () -> bench.turns().isFree() ? portion.blocks() : 1);
-    pass = work;
-    var emergency = EmergencyHealTimeout.brake(env, policy, claim, work);
-    return work.run()
-        .onComplete(_ -> bench.portions().giveBack(portion))
+            () -> context.rateLimiter().isUnlimited() ? reservation.blocks() : 1);
+    activeReconstructor = reconstructor;
+    var emergencyTimer = EmergencyHealTimeout.schedule(env, policy, claim, reconstructor);
+    return reconstructor
+        .run()
+        .onComplete(_ -> context.memoryBudget().release(reservation))
         .compose(outcome -> {
-          emergency.cancel();
-          pass = null;
-          rebuildNanos += env.nanos() - began;
-          return finish(sources, targets, outcome);
+          emergencyTimer.cancel();
+          activeReconstructor = null;
+          rebuildNanos += env.nanos() - startNanos;
+          return verifyRebuilt(sources, targets, outcome);
         })
-        .onComplete(_ -> targets.forEach(to -> bench.session().release(to.location().attemptId())));
+        .onComplete(_ ->
+            targets.forEach(target -> context.session().release(target.location().attemptId())));
   }
 
-  private Future<End> finish(
+  private Future<RepairOutcome> verifyRebuilt(
       List<Integer> sources, List<ShardTarget> targets, ShardReconstructor.Outcome outcome) {
-    if (verdict != null) {
-      return Future.succeededFuture(verdict);
+    if (abortOutcome != null) {
+      return Future.succeededFuture(abortOutcome);
     }
     targets.stream()
         .filter(target -> outcome.failedTargets().contains(target.index()))
-        .forEach(target -> refused.add(target.location().originId()));
+        .forEach(target -> failedOrigins.add(target.location().originId()));
     if (!outcome.badSources().isEmpty()) {
-      return suspect(outcome.badSources());
+      return recheckSources(outcome.badSources());
     }
     if (!outcome.mismatched().isEmpty()) {
-      return mismatch(sources, outcome);
+      return onChecksumMismatch(sources, outcome);
     }
-    CrashPoint.HEAL_BUILT.pass();
+    CrashPoint.HEAL_BUILT.hit();
     var written = outcome.written();
     return policy.healVerificationRequired()
-        ? readBack.of(written, refused::add).compose(this::move)
-        : move(written);
+        ? readBackVerifier.verify(written, failedOrigins::add).compose(this::commit)
+        : commit(written);
   }
 
   /// Valid blocks with a wrong shard hash mean that a source was written incorrectly. Rehashes the
   /// sources to identify it; if none is identified, nothing is committed.
-  private Future<End> mismatch(List<Integer> sources, ShardReconstructor.Outcome outcome) {
+  private Future<RepairOutcome> onChecksumMismatch(
+      List<Integer> sources, ShardReconstructor.Outcome outcome) {
     LOG.error(
         "Rebuilt shards do not match the manifest hashes task={} writeId={} shards={}",
         claim.task().taskId(),
         segment.writeId(),
         outcome.mismatched());
-    if (forensic) {
+    if (sourcesRehashed) {
       return Future.succeededFuture(
-          retry("the rebuilt shards do not match the manifest hashes"));
+          retryLater("the rebuilt shards do not match the manifest hashes"));
     }
-    forensic = true;
-    return shards.lookAll(sources, Depth.FORENSIC).compose(_ -> step());
+    sourcesRehashed = true;
+    return shards.verifyAll(sources, VerifyDepth.FORENSIC).compose(_ -> planAndExecute());
   }
 
-  private Future<End> move(List<ShardTarget> good) {
-    if (verdict != null) {
-      return Future.succeededFuture(verdict);
+  private Future<RepairOutcome> commit(List<ShardTarget> verified) {
+    if (abortOutcome != null) {
+      return Future.succeededFuture(abortOutcome);
     }
-    if (good.isEmpty()) {
-      return step();
+    if (verified.isEmpty()) {
+      return planAndExecute();
     }
-    CrashPoint.HEAL_PROVEN.pass();
+    CrashPoint.HEAL_PROVEN.hit();
     var moves =
-        good.stream()
-            .map(target -> new Move(shards.replaced(target.index()), target.location()))
+        verified.stream()
+            .map(target ->
+                new ShardMove(shards.replacedAttemptId(target.index()), target.location()))
             .toList();
     return repaired.isEmpty()
-        ? moving.swapAndEnd(shards, moves, times(), () -> swap(good, moves))
-        : swap(good, moves);
+        ? committer.commitBatched(
+            shards, moves, timings(), () -> commitIndividually(verified, moves))
+        : commitIndividually(verified, moves);
   }
 
-  private Future<End> swap(List<ShardTarget> good, List<Move> moves) {
-    return moving
-        .swap(moves)
+  private Future<RepairOutcome> commitIndividually(
+      List<ShardTarget> verified, List<ShardMove> moves) {
+    return committer
+        .commit(moves)
         .compose(moved -> {
-          CrashPoint.HEAL_MOVED.pass();
-          for (var target : good) {
+          CrashPoint.HEAL_MOVED.hit();
+          for (var target : verified) {
             if (moved.movedIndexes().contains(target.index())) {
               repaired.put(target.index(), shards.get(target.index()));
-              boolean seen = policy.healVerificationRequired();
-              shards.learn(ShardObservation.of(target.location(), ShardStatus.HEALTHY, seen, ""));
+              boolean wasReadBack = policy.healVerificationRequired();
+              shards.recordRepair(
+                  ShardObservation.of(target.location(), ShardStatus.HEALTHY, wasReadBack, ""));
             }
           }
-          return moved.movedIndexes().size() == good.size() ? step() : notMoved();
+          return moved.movedIndexes().size() == verified.size()
+              ? planAndExecute()
+              : onCommitConflict();
         })
-        .recover(moving::refused);
+        .recover(committer::onCommitFailure);
   }
 
   /// The compare-and-set failed because the segment was deleted or its shards were moved.
-  private Future<End> notMoved() {
-    return moving
-        .isAlive()
+  private Future<RepairOutcome> onCommitConflict() {
+    return committer
+        .segmentExists()
         .map(alive ->
             alive
-                ? retry("the shard locations were changed concurrently")
-                : End.of(End.GONE, "the object was overwritten or deleted"));
+                ? retryLater("the shard locations were changed concurrently")
+                : RepairOutcome.of(RepairOutcome.GONE, "the object was overwritten or deleted"));
   }
 }

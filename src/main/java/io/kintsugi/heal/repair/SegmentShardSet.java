@@ -7,10 +7,10 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -36,38 +36,38 @@ import org.jspecify.annotations.Nullable;
 /// and chooses destinations for new copies.
 final class SegmentShardSet {
   private final RuntimeEnvironment env;
-  private final HealRateLimiter turns;
+  private final HealRateLimiter rateLimiter;
   private final Segment segment;
-  private final OutageMonitor absences;
-  private final RebalanceCoordinator relocations;
+  private final OutageMonitor outages;
+  private final RebalanceCoordinator rebalancer;
   private final Map<Integer, List<ShardLocation>> locations = new TreeMap<>();
-  private final Map<Integer, ShardObservation> known = new TreeMap<>();
+  private final Map<Integer, ShardObservation> observations = new TreeMap<>();
   private final Map<Integer, List<ShardObservation>> copies = new TreeMap<>();
   private final Map<String, OriginState> origins = new HashMap<>();
 
   /// Attempt ids of the copies that the task reported as ABSENT.
-  private final Set<String> absent = new HashSet<>();
+  private final Set<String> outAttemptIds = new HashSet<>();
 
-  private @Nullable Integer enough;
+  private @Nullable Integer minCopies;
 
-  SegmentShardSet(RepairContext bench, Segment segment) {
-    env = bench.env();
-    turns = bench.turns();
+  SegmentShardSet(RepairContext context, Segment segment) {
+    env = context.env();
+    rateLimiter = context.rateLimiter();
     this.segment = segment;
-    absences = bench.absences();
-    relocations = bench.relocations();
+    outages = context.outages();
+    rebalancer = context.rebalancer();
     segment
         .locations()
         .forEach(location ->
             locations.computeIfAbsent(location.index(), _ -> new ArrayList<>()).add(location));
   }
 
-  Collection<ShardObservation> known() {
-    return known.values();
+  Collection<ShardObservation> observations() {
+    return observations.values();
   }
 
   ShardObservation get(int index) {
-    var shard = known.get(index);
+    var shard = observations.get(index);
     if (shard == null) {
       throw new IllegalStateException("No observation for shard " + index);
     }
@@ -76,25 +76,25 @@ final class SegmentShardSet {
 
   /// Returns the attempt id that a new copy replaces, or null for an ABSENT shard, which is kept in
   /// addition to the new copy.
-  @Nullable String replaced(int index) {
+  @Nullable String replacedAttemptId(int index) {
     var shard = get(index);
     return shard.isAbsent() ? null : shard.location().attemptId();
   }
 
   /// Records a committed new copy.
-  void learn(ShardObservation shard) {
+  void recordRepair(ShardObservation shard) {
     var before = get(shard.index());
     var rows = new ArrayList<>(locations.getOrDefault(shard.index(), List.of()));
-    var seen = new ArrayList<>(copies.getOrDefault(shard.index(), List.of()));
+    var observed = new ArrayList<>(copies.getOrDefault(shard.index(), List.of()));
     if (!before.isAbsent()) {
       rows.remove(before.location());
-      seen.remove(before);
+      observed.remove(before);
     }
     rows.add(shard.location());
-    seen.add(shard);
+    observed.add(shard);
     locations.put(shard.index(), rows);
-    copies.put(shard.index(), seen);
-    known.put(shard.index(), shard);
+    copies.put(shard.index(), observed);
+    observations.put(shard.index(), shard);
   }
 
   OriginRank rank(ShardObservation shard) {
@@ -105,25 +105,25 @@ final class SegmentShardSet {
     return List.copyOf(copies.getOrDefault(index, List.of()));
   }
 
-  void forget(int index, String attemptId) {
+  void removeCopy(int index, String attemptId) {
     var rows = new ArrayList<>(locations.getOrDefault(index, List.of()));
-    rows.removeIf(at -> at.attemptId().equals(attemptId));
+    rows.removeIf(location -> location.attemptId().equals(attemptId));
     locations.put(index, rows);
-    var left =
+    var remaining =
         copies(index).stream()
             .filter(copy -> !copy.location().attemptId().equals(attemptId))
-            .sorted(ShardObservation.TELLING_FIRST)
+            .sorted(ShardObservation.BEST_COPY_FIRST)
             .toList();
-    copies.put(index, left);
-    if (left.isEmpty()) {
+    copies.put(index, remaining);
+    if (remaining.isEmpty()) {
       locations.remove(index);
-      known.remove(index);
+      observations.remove(index);
     } else {
-      known.put(index, left.getFirst());
+      observations.put(index, remaining.getFirst());
     }
   }
 
-  Segment sound() {
+  Segment withHealthyLocations() {
     var rows =
         copies.values().stream()
             .flatMap(List::stream)
@@ -133,146 +133,155 @@ final class SegmentShardSet {
     return segment.withLocations(rows);
   }
 
-  String name(ShardLocation location) {
-    return StoragePaths.shard(
+  String shardName(ShardLocation location) {
+    return StoragePaths.shardPath(
         WriteId.parse(segment.writeId()), location.index(), WriteId.parse(location.attemptId()));
   }
 
-  boolean allDeep() {
-    return isComplete() && known.values().stream().allMatch(ShardObservation::deep);
+  boolean isFullyVerified() {
+    return isHealthy() && observations.values().stream().allMatch(ShardObservation::deep);
   }
 
   /// Returns the layout without replicas that were deliberately dropped and are therefore not
   /// missing.
-  ErasureLayout kept() {
+  ErasureLayout effectiveLayout() {
     return segment.layout().k() == 1 && !locations.isEmpty()
         ? new ErasureLayout(1, locations.size() - 1)
         : segment.layout();
   }
 
-  boolean isComplete() {
-    return known.size() == kept().shards()
-        && known.values().stream().allMatch(ShardObservation::isHealthy);
+  boolean isHealthy() {
+    return observations.size() == effectiveLayout().shards()
+        && observations.values().stream().allMatch(ShardObservation::isHealthy);
   }
 
-  long present() {
-    return known.values().stream().filter(ShardObservation::isHealthy).count();
+  long healthyCount() {
+    return observations.values().stream().filter(ShardObservation::isHealthy).count();
   }
 
   /// Fully verifies the reported shards (all shards if none was reported) and checks that the
   /// others exist.
-  Future<Void> look(HealTask task) {
+  Future<Void> verifyInitially(HealTask task) {
     var reported = new HashSet<Integer>();
-    for (var damage : task.known()) {
+    for (var damage : task.knownDamage()) {
       reported.add(damage.shardIndex());
       if (damage.evidence() == ShardStatus.ABSENT) {
-        absent.add(damage.attemptId());
+        outAttemptIds.add(damage.attemptId());
       }
     }
     return refreshOrigins()
         .compose(_ -> {
-          var looks = new ArrayList<Future<Void>>();
-          boolean copied = segment.layout().k() == 1;
+          var checks = new ArrayList<Future<Void>>();
+          boolean replicated = segment.layout().k() == 1;
           for (int index = 0; index < segment.layout().shards(); index++) {
-            if (!copied || locations.containsKey(index)) {
-              looks.add(look(index, isSuspect(task, reported, index) ? Depth.DEEP : Depth.QUICK));
+            if (!replicated || locations.containsKey(index)) {
+              checks.add(
+                  verifyIndex(
+                      index,
+                      needsDeepCheck(task, reported, index)
+                          ? VerifyDepth.DEEP
+                          : VerifyDepth.QUICK));
             }
           }
-          return Future.all(looks).mapEmpty();
+          return Future.all(checks).mapEmpty();
         });
   }
 
   /// A trim verifies all copies of each duplicated shard.
-  private boolean isSuspect(HealTask task, Set<Integer> reported, int index) {
+  private boolean needsDeepCheck(HealTask task, Set<Integer> reported, int index) {
     if (HealClaim.isOnDemand(task)) {
       return true;
     }
     return switch (task.cause()) {
       case HealClaim.SURPLUS ->
           locations.getOrDefault(index, List.of()).size() > 1 || reported.contains(index);
-      case HealClaim.RELAY, HealClaim.DRAIN, HealClaim.REBALANCE -> reported.contains(index);
+      case HealClaim.RESTRIPE, HealClaim.DRAIN, HealClaim.REBALANCE -> reported.contains(index);
       default -> reported.isEmpty() || reported.contains(index);
     };
   }
 
-  Future<Void> lookAll(Collection<Integer> indexes, Depth depth) {
-    var looks = new ArrayList<Future<Void>>();
-    indexes.forEach(index -> looks.add(look(index, depth)));
-    return Future.all(looks).mapEmpty();
+  Future<Void> verifyAll(Collection<Integer> indexes, VerifyDepth depth) {
+    var checks = new ArrayList<Future<Void>>();
+    indexes.forEach(index -> checks.add(verifyIndex(index, depth)));
+    return Future.all(checks).mapEmpty();
   }
 
   private Future<Void> refreshOrigins() {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(found -> {
+        .map(response -> {
           origins.clear();
-          found.origins().forEach(origin -> origins.put(origin.id(), origin));
+          response.origins().forEach(origin -> origins.put(origin.id(), origin));
           return null;
         });
   }
 
-  private Future<Void> look(int index, Depth depth) {
+  private Future<Void> verifyIndex(int index, VerifyDepth depth) {
     var rows = locations.getOrDefault(index, List.of());
     if (rows.isEmpty()) {
       // Without a location row there is nothing to compare-and-set against.
-      var nowhere = new ShardLocation(index, "", "", "", false);
-      known.put(index, ShardObservation.of(nowhere, ShardStatus.UNKNOWN, false, "no location in the catalog"));
+      var placeholder = new ShardLocation(index, "", "", "", false);
+      observations.put(
+          index,
+          ShardObservation.of(
+              placeholder, ShardStatus.UNKNOWN, false, "no location in the catalog"));
       return Future.succeededFuture();
     }
-    var looks = rows.stream().map(location -> lookAt(location, depth)).toList();
-    return Future.all(looks)
+    var checks = rows.stream().map(location -> observe(location, depth)).toList();
+    return Future.all(checks)
         .map(_ -> {
-          var seen =
-              looks.stream().map(Future::result).sorted(ShardObservation.TELLING_FIRST).toList();
-          copies.put(index, seen);
-          known.put(index, seen.getFirst());
+          var observed =
+              checks.stream().map(Future::result).sorted(ShardObservation.BEST_COPY_FIRST).toList();
+          copies.put(index, observed);
+          observations.put(index, observed.getFirst());
           return null;
         });
   }
 
-  private Future<ShardObservation> lookAt(ShardLocation location, Depth depth) {
-    var certain =
-        relocations.isRemoved(location.originId())
+  private Future<ShardObservation> observe(ShardLocation location, VerifyDepth depth) {
+    var inferred =
+        rebalancer.isRemoved(location.originId())
             ? ShardObservation.of(location, ShardStatus.MISSING, true, "origin was removed")
-            : ShardObservation.withoutLook(location, origins.get(location.originId()));
-    var look = certain == null ? verify(location, depth) : Future.succeededFuture(certain);
-    return look.map(shard -> {
-      boolean unseen = !shard.isHealthy() && !shard.isDamaged();
-      boolean away = absences.isAbsent(location.originId(), segment.layout());
-      return unseen && (away || isUnreadable(shard)) ? shard.absent() : shard;
+            : ShardObservation.inferFromMetadata(location, origins.get(location.originId()));
+    var observation = inferred == null ? verify(location, depth) : Future.succeededFuture(inferred);
+    return observation.map(shard -> {
+      boolean unverified = !shard.isHealthy() && !shard.isDamaged();
+      boolean originOut = outages.isOut(location.originId(), segment.layout());
+      return unverified && (originOut || isUnreadable(shard)) ? shard.asAbsent() : shard;
     });
   }
 
   /// Returns whether a shard is persistently unreadable on a stable origin, as with a bad sector.
   private boolean isUnreadable(ShardObservation shard) {
-    return shard.evidence() == ShardStatus.UNREACHABLE
-        && absent.contains(shard.location().attemptId())
-        && absences.isSettled(shard.location().originId());
+    return shard.status() == ShardStatus.UNREACHABLE
+        && outAttemptIds.contains(shard.location().attemptId())
+        && outages.isStable(shard.location().originId());
   }
 
   /// Distinguishes a shard that is ABSENT because of an outage from one on a bad sector.
-  boolean isAway(int index) {
+  boolean isOnOutOrigin(int index) {
     var shard = get(index);
-    return shard.isAbsent() && !absences.isSettled(shard.location().originId());
+    return shard.isAbsent() && !outages.isStable(shard.location().originId());
   }
 
   /// Verifies one copy. A failed request yields UNREACHABLE.
-  Future<ShardObservation> verify(ShardLocation location, Depth depth) {
-    boolean whole = depth == Depth.DEEP || depth == Depth.FORENSIC;
-    var turn =
-        whole
-            ? turns.take(location.originId(), segment.shardBytes())
+  Future<ShardObservation> verify(ShardLocation location, VerifyDepth depth) {
+    boolean readsAllBlocks = depth == VerifyDepth.DEEP || depth == VerifyDepth.FORENSIC;
+    var permit =
+        readsAllBlocks
+            ? rateLimiter.acquire(location.originId(), segment.shardBytes())
             : Future.<Void>succeededFuture();
-    return turn.compose(_ ->
+    return permit
+        .compose(_ ->
             env.bus()
                 .request(
                     OriginContract.VERIFY_SHARD.at(location.originId()),
                     new VerifyShard(
-                        name(location),
+                        shardName(location),
                         location.incarnation(),
                         depth,
                         location.packed(),
-                        turns.bytesPerSecond())))
+                        rateLimiter.bytesPerSecond())))
         .map(finding -> ShardObservation.of(segment, location, finding, depth))
         .otherwise(cause ->
             ShardObservation.of(
@@ -283,74 +292,75 @@ final class SegmentShardSet {
   /// origin without a shard of this segment. Omits targets that have no destination.
   ///
   /// @param failedOrigins origins that failed a write in this attempt
-  Future<Map<Integer, OriginState>> place(
-      List<Integer> targets, Set<String> refused, PlacementConstraints terms) {
+  Future<Map<Integer, OriginState>> chooseDestinations(
+      List<Integer> targets, Set<String> failedOrigins, PlacementConstraints constraints) {
     return refreshOrigins()
         .compose(_ -> {
-          var places = new LinkedHashMap<Integer, OriginState>();
-          var homeless = new ArrayList<Integer>();
+          var destinations = new LinkedHashMap<Integer, OriginState>();
+          var unplaced = new ArrayList<Integer>();
           for (int index : targets) {
-            var home = origins.get(get(index).location().originId());
-            boolean stays =
-                home != null
-                    && OriginRank.takesShards(home)
-                    && !refused.contains(home.id())
-                    && !relocations.isLeaving(home.id());
-            if (home != null && stays && !get(index).isAbsent()) {
-              places.put(index, home);
+            var currentOrigin = origins.get(get(index).location().originId());
+            boolean canStay =
+                currentOrigin != null
+                    && OriginRank.acceptsShards(currentOrigin)
+                    && !failedOrigins.contains(currentOrigin.id())
+                    && !rebalancer.isDraining(currentOrigin.id());
+            if (currentOrigin != null && canStay && !get(index).isAbsent()) {
+              destinations.put(index, currentOrigin);
             } else {
-              homeless.add(index);
+              unplaced.add(index);
             }
           }
-          if (homeless.isEmpty()) {
-            return Future.succeededFuture(places);
+          if (unplaced.isEmpty()) {
+            return Future.succeededFuture(destinations);
           }
-          return placeElsewhere(homeless, refused, terms, places);
+          return placeElsewhere(unplaced, failedOrigins, constraints, destinations);
         });
   }
 
-  List<Integer> leaving() {
-    return known.values().stream()
-        .filter(shard -> shard.isHealthy() && relocations.isLeaving(shard.location().originId()))
+  List<Integer> drainingIndexes() {
+    return observations.values().stream()
+        .filter(shard -> shard.isHealthy() && rebalancer.isDraining(shard.location().originId()))
         .map(ShardObservation::index)
         .toList();
   }
 
   /// Returns the copies on draining or removed origins, whatever their state.
-  List<ShardObservation> departing() {
-    return copies.values().stream().flatMap(List::stream).filter(this::departs).toList();
+  List<ShardObservation> departingCopies() {
+    return copies.values().stream().flatMap(List::stream).filter(this::isDeparting).toList();
   }
 
-  ReplicaReleasePlan release() {
-    var staying =
-        copies.values().stream().flatMap(List::stream).filter(copy -> !departs(copy)).toList();
-    return ReplicaReleasePlan.of(departing(), staying, enough, absences::isSettled);
+  ReplicaReleasePlan planReplicaRelease() {
+    var remaining =
+        copies.values().stream().flatMap(List::stream).filter(copy -> !isDeparting(copy)).toList();
+    return ReplicaReleasePlan.decide(departingCopies(), remaining, minCopies, outages::isStable);
   }
 
-  private boolean departs(ShardObservation copy) {
+  private boolean isDeparting(ShardObservation copy) {
     var origin = copy.location().originId();
-    return relocations.isLeaving(origin) || relocations.isRemoved(origin);
+    return rebalancer.isDraining(origin) || rebalancer.isRemoved(origin);
   }
 
-  boolean isStuck() {
-    return known.values().stream()
+  boolean hasUnreadableDrainingShard() {
+    return observations.values().stream()
         .anyMatch(
-            shard -> !shard.isHealthy() && relocations.isLeaving(shard.location().originId()));
+            shard -> !shard.isHealthy() && rebalancer.isDraining(shard.location().originId()));
   }
 
   /// Returns the best rebalancing move as index and destination, or an empty map.
-  Map<Integer, OriginState> evened() {
-    var move = relocations.choose(known.values(), origins.values(), segment.shardBytes());
+  Map<Integer, OriginState> reserveRebalanceMove() {
+    var move =
+        rebalancer.reserveMove(observations.values(), origins.values(), segment.shardBytes());
     return move == null ? Map.of() : Map.of(move.index(), move.to());
   }
 
   /// ABSENT copies do not occupy a failure domain.
-  private Set<String> occupied(List<Integer> homeless) {
+  private Set<String> occupiedOrigins(List<Integer> unplaced) {
     var occupied = new HashSet<String>();
-    copies.forEach((index, seen) -> {
-      for (var copy : seen) {
-        boolean leaves = homeless.contains(index) && copy.equals(known.get(index));
-        if (!leaves && !copy.isAbsent()) {
+    copies.forEach((index, observed) -> {
+      for (var copy : observed) {
+        boolean isReplaced = unplaced.contains(index) && copy.equals(observations.get(index));
+        if (!isReplaced && !copy.isAbsent()) {
           occupied.add(copy.location().originId());
         }
       }
@@ -359,42 +369,45 @@ final class SegmentShardSet {
   }
 
   private Future<Map<Integer, OriginState>> placeElsewhere(
-      List<Integer> homeless,
-      Set<String> refused,
-      PlacementConstraints terms,
-      Map<Integer, OriginState> places) {
-    var avoid = new HashSet<>(refused);
-    avoid.addAll(occupied(homeless));
+      List<Integer> unplaced,
+      Set<String> failedOrigins,
+      PlacementConstraints constraints,
+      Map<Integer, OriginState> destinations) {
+    var avoid = new HashSet<>(failedOrigins);
+    avoid.addAll(occupiedOrigins(unplaced));
     var request =
-        new Place(
-            homeless.size(),
+        new PlacementRequest(
+            unplaced.size(),
             avoid.stream().sorted().toList(),
-            terms.strategy(),
+            constraints.strategy(),
             segment.shardBytes(),
-            terms.spread(),
-            terms.sizeBytes(),
+            constraints.spread(),
+            constraints.sizeBytes(),
             true);
     return env.bus()
-        .request(OriginContract.PLACE, request)
+        .request(OriginContract.PLACE_SHARDS, request)
         .map(placement -> {
-          enough = placement.acks();
+          minCopies = placement.requiredAcks();
           int next = 0;
           for (var ref : placement.origins()) {
             var origin = origins.get(ref.originId());
-            if (next < homeless.size()
+            if (next < unplaced.size()
                 && origin != null
                 && ref.incarnation().equals(origin.incarnation())) {
-              places.put(homeless.get(next++), origin);
+              destinations.put(unplaced.get(next++), origin);
             }
           }
-          for (int index : homeless.subList(next, homeless.size())) {
-            var home = origins.get(get(index).location().originId());
-            boolean stays = home != null && !isAway(index) && get(index).isStranded(home);
-            if (home != null && stays && !refused.contains(home.id())) {
-              places.put(index, home);
+          for (int index : unplaced.subList(next, unplaced.size())) {
+            var currentOrigin = origins.get(get(index).location().originId());
+            boolean canStay =
+                currentOrigin != null
+                    && !isOnOutOrigin(index)
+                    && get(index).isDamagedOnDrainingOrigin(currentOrigin);
+            if (currentOrigin != null && canStay && !failedOrigins.contains(currentOrigin.id())) {
+              destinations.put(index, currentOrigin);
             }
           }
-          return places;
+          return destinations;
         });
   }
 }

@@ -1,11 +1,11 @@
 package io.kintsugi.heal.repair;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
-import io.kintsugi.contract.catalog.CatalogHealContract.Move;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardsMoved;
 import io.kintsugi.contract.catalog.CatalogOutageContract;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
 import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
 import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.FindShards;
@@ -16,7 +16,7 @@ import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.heal.queue.HealClaim;
-import io.kintsugi.heal.queue.HealClaim.End;
+import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
@@ -28,18 +28,18 @@ import org.slf4j.LoggerFactory;
 /// Updates a segment's shard locations in the catalog, with one compare-and-set per shard.
 public final class ShardLocationCommitter {
   private static final Logger LOG = LoggerFactory.getLogger(ShardLocationCommitter.class);
-  private static final List<Duration> AGAIN =
+  private static final List<Duration> RETRY_DELAYS =
       List.of(Duration.ofMillis(200), Duration.ofMillis(200));
 
-  private final RepairContext bench;
+  private final RepairContext context;
   private final RuntimeEnvironment env;
   private final HealClaim claim;
   private final Segment segment;
-  private boolean ended;
+  private boolean taskCompleted;
 
-  ShardLocationCommitter(RepairContext bench, HealClaim claim) {
-    this.bench = bench;
-    env = bench.env();
+  ShardLocationCommitter(RepairContext context, HealClaim claim) {
+    this.context = context;
+    env = context.env();
     this.claim = claim;
     segment = claim.task().segment();
   }
@@ -48,59 +48,65 @@ public final class ShardLocationCommitter {
   /// repair.
   ///
   /// @param fallback runs if batching does not apply or fails
-  Future<End> swapAndEnd(
+  Future<RepairOutcome> commitBatched(
       SegmentShardSet shards,
-      List<Move> moves,
-      HealResultFactory.Times times,
-      Supplier<Future<End>> alone) {
-    boolean last = claim.isPlain() && RepairPlan.isWholeAfter(segment, shards.known(), moves);
-    if (!last || !bench.endings().isWorthwhile()) {
-      return alone.get();
+      List<ShardMove> moves,
+      HealResultFactory.Timings timings,
+      Supplier<Future<RepairOutcome>> fallback) {
+    boolean finishesRepair =
+        claim.isRoutineRepair()
+            && RepairPlan.isCompleteAfter(segment, shards.observations(), moves);
+    if (!finishesRepair || !context.commitBatcher().shouldBatch()) {
+      return fallback.get();
     }
-    var lost = moves.stream().map(move -> shards.get(move.location().index())).toList();
-    var result = HealResultFactory.of(shards.kept(), lost, shards.kept().shards(), false, times);
-    var end = new End(End.HEALED, result, null, 0, false, lost.size() * segment.shardBytes());
-    return bench
-        .endings()
-        .record(claim, moves, result)
+    var repaired = moves.stream().map(move -> shards.get(move.location().index())).toList();
+    var result =
+        HealResultFactory.create(
+            shards.effectiveLayout(), repaired, shards.effectiveLayout().shards(), false, timings);
+    var outcome =
+        new RepairOutcome(
+            RepairOutcome.HEALED, result, null, 0, false, repaired.size() * segment.shardBytes());
+    return context
+        .commitBatcher()
+        .commit(claim, moves, result)
         .compose(recorded -> {
-          ended = recorded;
-          return recorded ? Future.succeededFuture(end) : alone.get();
+          taskCompleted = recorded;
+          return recorded ? Future.succeededFuture(outcome) : fallback.get();
         });
   }
 
-  boolean hasEnded() {
-    return ended;
+  boolean isTaskCompleted() {
+    return taskCompleted;
   }
 
   /// Maps CONFLICT to a lost claim and propagates other failures.
-  Future<End> refused(Throwable cause) {
+  Future<RepairOutcome> onCommitFailure(Throwable cause) {
     var failure = KintsugiException.from(cause);
     if (!failure.is(FailureCode.CONFLICT)) {
       return Future.failedFuture(failure);
     }
     if ("session".equals(failure.detail("what"))) {
-      bench.session().lost(claim.owner());
+      context.session().onSessionLost(claim.owner());
     }
-    return Future.succeededFuture(End.of(End.LOST, failure.text()));
+    return Future.succeededFuture(RepairOutcome.of(RepairOutcome.LOST, failure.text()));
   }
 
   /// Commits the moves. Idempotent, and retried if the result is unknown.
-  Future<ShardsMoved> swap(List<Move> moves) {
+  Future<ShardsMoved> commit(List<ShardMove> moves) {
     var task = claim.task();
     var request =
         new MoveShards(claim.owner(), task.taskId(), task.attempt(), segment.writeId(), moves);
-    return insist(env, CatalogHealContract.MOVE_SHARDS, request);
+    return requestWithRetry(env, CatalogHealContract.MOVE_SHARDS, request);
   }
 
   /// Sends an idempotent request and retries while its result is unknown.
-  public static <Q extends Record, A extends Record> Future<A> insist(
+  public static <Q extends Record, A extends Record> Future<A> requestWithRetry(
       RuntimeEnvironment env, RpcMethod<Q, A> call, Q request) {
-    return RetryPolicy.run(env, AGAIN, () -> env.bus().request(call, request));
+    return RetryPolicy.run(env, RETRY_DELAYS, () -> env.bus().request(call, request));
   }
 
   /// Drops the locations of excess copies and returns the attempt ids that the catalog dropped.
-  Future<Set<String>> trim(List<Trim> trims) {
+  Future<Set<String>> trim(List<ShardTrim> trims) {
     var task = claim.task();
     var request =
         new TrimShards(claim.owner(), task.taskId(), task.attempt(), segment.writeId(), trims);
@@ -116,9 +122,9 @@ public final class ShardLocationCommitter {
         .map(trimmed -> Set.copyOf(trimmed.attemptIds()));
   }
 
-  Future<Boolean> isAlive() {
+  Future<Boolean> segmentExists() {
     return env.bus()
         .request(CatalogPackContract.FIND_SHARDS, new FindShards(List.of(segment.writeId())))
-        .map(found -> !found.segments().isEmpty());
+        .map(response -> !response.segments().isEmpty());
   }
 }

@@ -14,46 +14,51 @@ sealed interface ShardMovePlan {
   /// Copy these shards to other origins.
   ///
   /// @param destinations origins by shard index, or null to use normal placement
-  record Copy(List<Integer> indexes, @Nullable Map<Integer, OriginState> places)
+  record Copy(List<Integer> indexes, @Nullable Map<Integer, OriginState> destinations)
       implements ShardMovePlan {
     public Copy {
       indexes = List.copyOf(indexes);
-      places = places == null ? null : Map.copyOf(places);
+      destinations = destinations == null ? null : Map.copyOf(destinations);
     }
   }
 
-  record Stuck(String reason) implements ShardMovePlan {}
+  record Blocked(String reason) implements ShardMovePlan {}
 
-  record Nothing() implements ShardMovePlan {}
+  record Done() implements ShardMovePlan {}
 
   /// @param excludedShards shards that verify but failed to read in this attempt
-  static ShardMovePlan next(
-      HealClaim claim, SegmentShardSet shards, Set<Integer> distrusted, boolean first) {
+  static ShardMovePlan decide(
+      HealClaim claim,
+      SegmentShardSet shards,
+      Set<Integer> excludedShards,
+      boolean nothingMovedYet) {
     if (claim.isRebalance()) {
-      boolean goes = first && distrusted.isEmpty() && !claim.isEverywhere();
-      var place = goes ? shards.evened() : Map.<Integer, OriginState>of();
-      return place.isEmpty() ? rest(claim, shards) : new Copy(List.copyOf(place.keySet()), place);
+      boolean mayMove = nothingMovedYet && excludedShards.isEmpty() && !claim.isFullyReplicated();
+      var destination = mayMove ? shards.reserveRebalanceMove() : Map.<Integer, OriginState>of();
+      return destination.isEmpty()
+          ? doneUnlessUnreadable(claim, shards)
+          : new Copy(List.copyOf(destination.keySet()), destination);
     }
     if (!claim.isMove()) {
-      return new Nothing();
+      return new Done();
     }
-    var leaving = shards.leaving();
-    var readable = leaving.stream().filter(index -> !distrusted.contains(index)).toList();
+    var draining = shards.drainingIndexes();
+    var readable = draining.stream().filter(index -> !excludedShards.contains(index)).toList();
     if (!readable.isEmpty()) {
       return new Copy(readable, null);
     }
-    return shards.isStuck() || !leaving.isEmpty()
-        ? new Stuck("a shard on the draining origin cannot be read now")
-        : rest(claim, shards);
+    return shards.hasUnreadableDrainingShard() || !draining.isEmpty()
+        ? new Blocked("a shard on the draining origin cannot be read now")
+        : doneUnlessUnreadable(claim, shards);
   }
 
   /// Succeeding would mark a reported, unreadable shard as healthy and retry it without backoff.
-  private static ShardMovePlan rest(HealClaim claim, SegmentShardSet shards) {
-    var reported = claim.task().known().stream().map(Damage::attemptId).toList();
-    boolean unread =
-        shards.known().stream()
+  private static ShardMovePlan doneUnlessUnreadable(HealClaim claim, SegmentShardSet shards) {
+    var reported = claim.task().knownDamage().stream().map(Damage::attemptId).toList();
+    boolean unreadable =
+        shards.observations().stream()
             .anyMatch(
                 shard -> !shard.isHealthy() && reported.contains(shard.location().attemptId()));
-    return unread ? new Stuck("a reported shard cannot be read now") : new Nothing();
+    return unreadable ? new Blocked("a reported shard cannot be read now") : new Done();
   }
 }

@@ -3,9 +3,9 @@ package io.kintsugi.heal.repair;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.Pure;
 import java.util.Comparator;
 import org.jspecify.annotations.Nullable;
@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public record ShardObservation(
     ShardLocation location,
-    ShardStatus evidence,
+    ShardStatus status,
     boolean manifestOnly,
     boolean deep,
     boolean hasFooter,
@@ -26,9 +26,9 @@ public record ShardObservation(
   private static final String OURS = "ours";
 
   /// Derives the state without I/O, or returns null if the shard must be verified on its origin.
-  public static @Nullable ShardObservation withoutLook(
+  public static @Nullable ShardObservation inferFromMetadata(
       ShardLocation location, @Nullable OriginState origin) {
-    if (!location.landed()) {
+    if (!location.durable()) {
       return of(location, ShardStatus.MISSING, true, "shard was never written");
     }
     if (origin == null || !origin.marker().equals(OURS)) {
@@ -41,30 +41,30 @@ public record ShardObservation(
   }
 
   public static ShardObservation of(
-      ShardLocation location, ShardStatus evidence, boolean deep, String detail) {
+      ShardLocation location, ShardStatus status, boolean deep, String detail) {
     return new ShardObservation(
-        location, evidence, false, deep, evidence == ShardStatus.HEALTHY, detail);
+        location, status, false, deep, status == ShardStatus.HEALTHY, detail);
   }
 
   /// Compares an origin's finding with the size and footer hash in the catalog.
   public static ShardObservation of(
-      Segment segment, ShardLocation location, ShardFinding finding, Depth depth) {
-    boolean deep = depth == Depth.DEEP || depth == Depth.FORENSIC;
+      Segment segment, ShardLocation location, ShardFinding finding, VerifyDepth depth) {
+    boolean deep = depth == VerifyDepth.DEEP || depth == VerifyDepth.FORENSIC;
     var detail = finding.detail() == null ? "" : finding.detail();
-    if (finding.evidence() != ShardStatus.HEALTHY) {
-      boolean gone = finding.evidence() == ShardStatus.MISSING;
+    if (finding.status() != ShardStatus.HEALTHY) {
+      boolean missing = finding.status() == ShardStatus.MISSING;
       return new ShardObservation(
           location,
-          finding.evidence(),
+          finding.status(),
           finding.manifestOnly(),
-          deep || gone,
+          deep || missing,
           segment.footerSha256().equals(finding.footerSha256()),
           detail);
     }
     if (finding.sizeBytes() != segment.shardBytes()) {
       return of(location, ShardStatus.CORRUPT, deep, "size does not match the catalog");
     }
-    if (depth == Depth.QUICK) {
+    if (depth == VerifyDepth.QUICK) {
       return of(location, ShardStatus.HEALTHY, false, detail);
     }
     if (finding.footerSha256() == null) {
@@ -82,17 +82,17 @@ public record ShardObservation(
   }
 
   /// Marks a shard that has been unreachable for so long that it should be rebuilt.
-  ShardObservation absent() {
+  ShardObservation asAbsent() {
     return of(location, ShardStatus.ABSENT, false, "persistently unreachable: " + detail);
   }
 
   boolean isAbsent() {
-    return evidence == ShardStatus.ABSENT;
+    return status == ShardStatus.ABSENT;
   }
 
   /// Orders the copies of a shard so that the first represents it: healthy, then repairable in
   /// place, with ABSENT last.
-  static final Comparator<ShardObservation> TELLING_FIRST =
+  static final Comparator<ShardObservation> BEST_COPY_FIRST =
       Comparator.comparing((ShardObservation copy) -> !copy.isHealthy())
           .thenComparing(copy -> !copy.isDamaged() || copy.isAbsent())
           .thenComparing(ShardObservation::isAbsent)
@@ -101,8 +101,10 @@ public record ShardObservation(
           .thenComparing(copy -> copy.location().attemptId());
 
   /// Such a shard is repaired in place if no other origin can take it.
-  boolean isStranded(OriginState home) {
-    return isDamaged() && home.marker().equals(OURS) && home.flags().contains(OriginState.DRAINING);
+  boolean isDamagedOnDrainingOrigin(OriginState origin) {
+    return isDamaged()
+        && origin.marker().equals(OURS)
+        && origin.flags().contains(OriginState.DRAINING);
   }
 
   public int index() {
@@ -110,15 +112,15 @@ public record ShardObservation(
   }
 
   public boolean isHealthy() {
-    return evidence == ShardStatus.HEALTHY;
+    return status == ShardStatus.HEALTHY;
   }
 
   public boolean isDamaged() {
-    return evidence.isDamage();
+    return status.isDamage();
   }
 
   /// Returns whether the copy can be a source. Each block is still verified when it is read.
-  boolean hasBlocks() {
-    return isHealthy() || (evidence == ShardStatus.CORRUPT && manifestOnly);
+  boolean hasUsableBlocks() {
+    return isHealthy() || (status == ShardStatus.CORRUPT && manifestOnly);
   }
 }

@@ -1,6 +1,6 @@
 package io.kintsugi.heal.repair;
 
-import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.heal.queue.HealClaim;
 import io.vertx.core.Future;
@@ -17,7 +17,7 @@ final class ShardReadBackVerifier {
   private final RuntimeEnvironment env;
   private final long taskId;
   private final SegmentShardSet shards;
-  private long nanos;
+  private long elapsedNanos;
 
   ShardReadBackVerifier(RuntimeEnvironment env, HealClaim claim, SegmentShardSet shards) {
     this.env = env;
@@ -25,39 +25,39 @@ final class ShardReadBackVerifier {
     this.shards = shards;
   }
 
-  long nanos() {
-    return nanos;
+  long elapsedNanos() {
+    return elapsedNanos;
   }
 
   /// Verifies every byte and returns the targets that are intact.
   ///
   /// @param onOriginFailed receives the origin id of each target that is not
-  Future<List<ShardTarget>> of(List<ShardTarget> written, Consumer<String> refused) {
-    long began = env.nanos();
-    var good = new ArrayList<ShardTarget>();
-    var looks = new ArrayList<Future<?>>();
+  Future<List<ShardTarget>> verify(List<ShardTarget> written, Consumer<String> onOriginFailed) {
+    long startNanos = env.nanos();
+    var verified = new ArrayList<ShardTarget>();
+    var checks = new ArrayList<Future<?>>();
     for (var target : written) {
-      looks.add(
+      checks.add(
           shards
-              .verify(target.location(), Depth.FORENSIC)
-              .onSuccess(seen -> {
-                if (seen.isHealthy()) {
-                  good.add(target);
+              .verify(target.location(), VerifyDepth.FORENSIC)
+              .onSuccess(observation -> {
+                if (observation.isHealthy()) {
+                  verified.add(target);
                 } else {
                   LOG.warn(
                       "Read-back verification failed task={} origin={} status={} detail={}",
                       taskId,
                       target.location().originId(),
-                      seen.evidence(),
-                      seen.detail());
-                  refused.accept(target.location().originId());
+                      observation.status(),
+                      observation.detail());
+                  onOriginFailed.accept(target.location().originId());
                 }
               }));
     }
-    return Future.all(looks)
+    return Future.all(checks)
         .map(_ -> {
-          nanos += Math.max(1, env.nanos() - began);
-          return good;
+          elapsedNanos += Math.max(1, env.nanos() - startNanos);
+          return verified;
         });
   }
 }

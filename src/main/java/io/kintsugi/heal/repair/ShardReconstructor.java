@@ -34,16 +34,16 @@ final class ShardReconstructor {
   private final List<ShardTarget> targets;
   private final byte[] footer;
   private final List<String> shardSha256;
-  private final IntSupplier atOnce;
+  private final IntSupplier stripesPerStep;
   private final Promise<Outcome> promise = Promise.promise();
-  private int stripe;
+  private int nextStripe;
   private boolean ended;
 
   /// The result of a pass, by shard index.
   ///
   /// @param badSources sources that were unreadable or had corrupt blocks
   /// @param mismatched targets that did not match the manifest hash although all source blocks were
-  ///     valid
+  ///   valid
   /// @param failedTargets targets that could not be written
   /// @param written targets that are durable on their origins
   record Outcome(
@@ -66,118 +66,119 @@ final class ShardReconstructor {
       List<ShardTarget> targets,
       byte[] footer,
       List<String> shardSha256,
-      IntSupplier atOnce) {
+      IntSupplier stripesPerStep) {
     this.env = env;
     this.header = header;
     this.sources = new TreeMap<>(sources);
     this.targets = targets;
     this.footer = footer;
     this.shardSha256 = shardSha256;
-    this.atOnce = atOnce;
+    this.stripesPerStep = stripesPerStep;
   }
 
   /// Runs the pass. Never fails; errors are reported in the outcome.
   Future<Outcome> run() {
-    nextStripes();
+    readNextStripes();
     return promise.future();
   }
 
   /// Aborts the pass and reports sources with a pending read as bad.
-  void breakOff() {
-    var late = new HashSet<Integer>();
-    sources.forEach((index, bytes) -> {
-      if (bytes.isWaitedFor()) {
-        late.add(index);
+  void abort() {
+    var stalledSources = new HashSet<Integer>();
+    sources.forEach((index, reader) -> {
+      if (reader.hasPendingRead()) {
+        stalledSources.add(index);
       }
     });
-    giveUp(late);
+    fail(stalledSources);
   }
 
-  private List<ShardTarget> living() {
+  private List<ShardTarget> activeTargets() {
     return targets.stream().filter(target -> target.failure() == null).toList();
   }
 
-  private void nextStripes() {
+  private void readNextStripes() {
     if (ended) {
       return;
     }
-    if (living().isEmpty()) {
-      giveUp(Set.of());
+    if (activeTargets().isEmpty()) {
+      fail(Set.of());
       return;
     }
-    if (stripe == header.blocks()) {
-      compare();
+    if (nextStripe == header.blocks()) {
+      verifyAndSeal();
       return;
     }
-    int first = stripe;
-    stripe = Math.min(header.blocks(), first + atOnce.getAsInt());
-    var lengths = IntStream.range(first, stripe).mapToObj(header.striping()::blockBytes).toList();
+    int firstStripe = nextStripe;
+    nextStripe = Math.min(header.blocks(), firstStripe + stripesPerStep.getAsInt());
+    var lengths =
+        IntStream.range(firstStripe, nextStripe).mapToObj(header.layout()::blockBytes).toList();
     var blocks = new HashMap<Integer, List<Buffer>>();
     var failed = new HashSet<Integer>();
     var reads = new ArrayList<Future<?>>();
-    sources.forEach((index, bytes) ->
+    sources.forEach((index, reader) ->
         reads.add(
-            bytes
-                .next(lengths)
+            reader
+                .read(lengths)
                 .onSuccess(read -> blocks.put(index, read))
                 .onFailure(_ -> failed.add(index))));
     Future.join(reads)
         .onComplete(_ -> {
           if (failed.isEmpty()) {
-            build(first, blocks);
+            rebuildStripes(firstStripe, blocks);
           } else {
-            giveBack(blocks);
-            giveUp(failed);
+            releaseBuffers(blocks);
+            fail(failed);
           }
         });
   }
 
-  private void build(int first, Map<Integer, List<Buffer>> blocks) {
+  private void rebuildStripes(int firstStripe, Map<Integer, List<Buffer>> blocks) {
     if (ended) {
-      giveBack(blocks);
+      releaseBuffers(blocks);
       return;
     }
     var digests = new HashMap<Integer, ShardDigest>();
-    living().forEach(target -> digests.put(target.index(), target.digest()));
-    env.compute(() -> StripeReconstructor.rebuild(header, first, blocks, digests))
-        .onComplete(_ -> giveBack(blocks))
-        .onSuccess(built -> {
-          if (!built.bad().isEmpty()) {
-            giveUp(Set.copyOf(built.bad()));
+    activeTargets().forEach(target -> digests.put(target.index(), target.digest()));
+    env.compute(() -> StripeReconstructor.rebuild(header, firstStripe, blocks, digests))
+        .onComplete(_ -> releaseBuffers(blocks))
+        .onSuccess(rebuilt -> {
+          if (!rebuilt.corruptSources().isEmpty()) {
+            fail(Set.copyOf(rebuilt.corruptSources()));
             return;
           }
-          give(built.blocks());
+          writeBlocks(rebuilt.blocks());
         })
         .onFailure(cause -> {
-          LOG.error("Failed to reconstruct stripe={}", first, cause);
-          giveUp(Set.of());
+          LOG.error("Failed to reconstruct stripe={}", firstStripe, cause);
+          fail(Set.of());
         });
   }
 
-  private static void giveBack(Map<Integer, List<Buffer>> blocks) {
-    blocks.values().forEach(read -> read.forEach(BufferLease::giveBack));
+  private static void releaseBuffers(Map<Integer, List<Buffer>> blocks) {
+    blocks.values().forEach(read -> read.forEach(BufferLease::release));
   }
 
-  private void give(Map<Integer, List<byte[]>> blocks) {
+  private void writeBlocks(Map<Integer, List<byte[]>> blocks) {
     if (ended) {
       return;
     }
-    var room = new ArrayList<Future<Void>>();
-    for (var target : living()) {
-      var built = blocks.getOrDefault(target.index(), List.of());
-      room.add(target.give(built));
+    var writes = new ArrayList<Future<Void>>();
+    for (var target : activeTargets()) {
+      var rebuilt = blocks.getOrDefault(target.index(), List.of());
+      writes.add(target.writeBlocks(rebuilt));
     }
-    Future.all(room).onComplete(_ -> nextStripes());
+    Future.all(writes).onComplete(_ -> readNextStripes());
   }
 
   /// Writes the footer only to targets that match their manifest hash.
-  private void compare() {
-    CrashPoint.HEAL_READ.pass();
+  private void verifyAndSeal() {
+    CrashPoint.HEAL_READ.hit();
     sources.values().forEach(SourceShardReader::cancel);
     var mismatched = new HashSet<Integer>();
     var sealed = new ArrayList<Future<Void>>();
-    for (var target : living()) {
-      if (target.sum().equals(shardSha256.get(target.index()))) {
+    for (var target : activeTargets()) {
+      if (target.finishChecksum().equals(shardSha256.get(target.index()))) {
         sealed.add(target.seal(footer));
       } else {
         mismatched.add(target.index());
@@ -190,16 +191,16 @@ final class ShardReconstructor {
         .onComplete(_ -> {
           var failed = new HashSet<>(failedTargets());
           failed.removeAll(mismatched);
-          end(new Outcome(Set.of(), mismatched, failed, living()));
+          complete(new Outcome(Set.of(), mismatched, failed, activeTargets()));
         });
   }
 
-  private void giveUp(Set<Integer> badSources) {
+  private void fail(Set<Integer> badSources) {
     var reason = KintsugiException.of(FailureCode.CANCELLED, "Shard reconstruction was aborted");
     var failed = failedTargets();
     sources.values().forEach(SourceShardReader::cancel);
     targets.forEach(target -> target.abandon(reason));
-    end(new Outcome(badSources, Set.of(), failed, List.of()));
+    complete(new Outcome(badSources, Set.of(), failed, List.of()));
   }
 
   private Set<Integer> failedTargets() {
@@ -209,7 +210,7 @@ final class ShardReconstructor {
         .collect(Collectors.toSet());
   }
 
-  private void end(Outcome outcome) {
+  private void complete(Outcome outcome) {
     ended = true;
     promise.tryComplete(outcome);
   }

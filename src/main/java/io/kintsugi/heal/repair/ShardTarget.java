@@ -17,50 +17,50 @@ import org.jspecify.annotations.Nullable;
 abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
   final ShardHeader header;
   private final ShardDigest digest;
-  private final HealRateLimiter turns;
+  private final HealRateLimiter rateLimiter;
   private ShardLocation location;
   private @Nullable KintsugiException failure;
 
-  ShardTarget(HealRateLimiter turns, ShardLocation location, ShardHeader header) {
-    this.turns = turns;
+  ShardTarget(HealRateLimiter rateLimiter, ShardLocation location, ShardHeader header) {
+    this.rateLimiter = rateLimiter;
     this.location = location;
     this.header = header;
     digest = new ShardDigest(header);
   }
 
   static ShardTarget open(
-      RepairContext bench, ShardLocation location, String name, ShardHeader header) {
+      RepairContext context, ShardLocation location, String name, ShardHeader header) {
     boolean small = header.k() == 1 && header.segmentBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
     return small
-        ? new PackShardTarget(bench, location, name, header)
-        : new FileShardTarget(bench, location, name, header);
+        ? new PackShardTarget(context, location, name, header)
+        : new FileShardTarget(context, location, name, header);
   }
 
   /// @param destinations origins by shard index
-  static List<ShardTarget> open(
-      RepairContext bench,
+  static List<ShardTarget> openAll(
+      RepairContext context,
       SegmentShardSet shards,
       ShardHeader header,
-      Map<Integer, OriginState> places,
+      Map<Integer, OriginState> destinations,
       String owner) {
     var targets = new ArrayList<ShardTarget>();
-    places.forEach((index, origin) -> {
+    destinations.forEach((index, origin) -> {
       var location =
           new ShardLocation(
               index,
-              bench.session().nextAttempt(owner),
+              context.session().nextAttemptId(owner),
               origin.id(),
               String.valueOf(origin.incarnation()),
               true);
-      targets.add(open(bench, location, shards.name(location), header.withIndex(index)));
+      targets.add(open(context, location, shards.shardName(location), header.withIndex(index)));
     });
     return targets;
   }
 
   /// Writes blocks under the rate limit. Completes when the target can accept more or has failed.
-  Future<Void> give(List<byte[]> blocks) {
+  Future<Void> writeBlocks(List<byte[]> blocks) {
     long bytes = blocks.stream().mapToLong(block -> block.length).sum();
-    return turns.take(location.originId(), bytes).compose(_ -> send(blocks));
+    return rateLimiter.acquire(location.originId(), bytes).compose(_ -> send(blocks));
   }
 
   abstract Future<Void> send(List<byte[]> blocks);
@@ -76,8 +76,8 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
     return location;
   }
 
-  void lies(ShardLocation there) {
-    location = there;
+  void setLocation(ShardLocation storedLocation) {
+    location = storedLocation;
   }
 
   int index() {
@@ -99,7 +99,7 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
   }
 
   /// Returns the SHA-256 of the header and blocks.
-  String sum() {
+  String finishChecksum() {
     return digest.finish();
   }
 }

@@ -24,71 +24,82 @@ import org.jspecify.annotations.Nullable;
 /// Backpressure limits buffering to the requested bytes plus one window.
 final class SourceShardReader {
   private final ByteStreamSource source;
-  private final HealRateLimiter turns;
+  private final HealRateLimiter rateLimiter;
   private final String originId;
-  private final ArrayDeque<Buffer> held = new ArrayDeque<>();
-  private int heldBytes;
+  private final ArrayDeque<Buffer> buffered = new ArrayDeque<>();
+  private int bufferedBytes;
 
   /// Read-ahead bytes that have already been charged to the rate limiter.
-  private long aheadBytes;
+  private long prepaidBytes;
 
-  private List<Integer> wantedLengths = List.of();
+  private List<Integer> pendingLengths = List.of();
   private boolean paused;
-  private @Nullable Promise<List<Buffer>> wanted;
+  private @Nullable Promise<List<Buffer>> pendingRead;
   private @Nullable KintsugiException failure;
 
-  private SourceShardReader(ByteStreamSource source, HealRateLimiter turns, String originId) {
+  private SourceShardReader(ByteStreamSource source, HealRateLimiter rateLimiter, String originId) {
     this.source = source;
-    this.turns = turns;
+    this.rateLimiter = rateLimiter;
     this.originId = originId;
   }
 
   /// Requests a byte range. The first window is charged up front because the origin starts reading
   /// ahead immediately.
   static SourceShardReader open(
-      RepairContext bench,
-      ShardLocation from,
+      RepairContext context,
+      ShardLocation location,
       String name,
       long offset,
       long lengthBytes,
       int windowBytes) {
-    var env = bench.env();
-    var bytes =
-        new SourceShardReader(env.streams().await(windowBytes), bench.turns(), from.originId());
-    bytes.listen();
-    bytes.aheadBytes = Math.min(windowBytes, lengthBytes);
-    var ticket = bytes.source.ticket();
+    var env = context.env();
+    var reader =
+        new SourceShardReader(
+            env.streams().listen(windowBytes), context.rateLimiter(), location.originId());
+    reader.attachHandlers();
+    reader.prepaidBytes = Math.min(windowBytes, lengthBytes);
+    var ticket = reader.source.ticket();
     var request =
         new ReadShard(
-            name, from.incarnation(), offset, lengthBytes, ticket, from.packed(), true, false);
-    bench.turns().take(from.originId(), bytes.aheadBytes).onSuccess(_ -> bytes.ask(env, request));
-    return bytes;
+            name,
+            location.incarnation(),
+            offset,
+            lengthBytes,
+            ticket,
+            location.packed(),
+            true,
+            false);
+    context
+        .rateLimiter()
+        .acquire(location.originId(), reader.prepaidBytes)
+        .onSuccess(_ -> reader.sendRequest(env, request));
+    return reader;
   }
 
   /// Opens a reader for the blocks of each shard, by index. Returns none for an empty segment.
-  static Map<Integer, SourceShardReader> open(
-      RepairContext bench,
+  static Map<Integer, SourceShardReader> openAll(
+      RepairContext context,
       SegmentShardSet shards,
       ShardHeader header,
       List<Integer> indexes,
       int windowBytes) {
-    var inputs = new HashMap<Integer, SourceShardReader>();
+    var readers = new HashMap<Integer, SourceShardReader>();
     for (int index : header.blocks() == 0 ? List.<Integer>of() : indexes) {
-      var from = shards.get(index).location();
-      inputs.put(
+      var location = shards.get(index).location();
+      readers.put(
           index,
           open(
-              bench,
-              from,
-              shards.name(from),
-              header.striping().blockOffset(0),
-              header.striping().shardBlocksBytes(),
+              context,
+              location,
+              shards.shardName(location),
+              header.layout().blockOffset(0),
+              header.layout().shardBlocksBytes(),
               windowBytes));
     }
-    return inputs;
+    return readers;
   }
 
-  private void ask(RuntimeEnvironment env, ReadShard request) {
+  private void sendRequest(RuntimeEnvironment env, ReadShard request) {
     if (failure == null) {
       env.bus()
           .request(OriginContract.READ_SHARD.at(originId), request)
@@ -99,29 +110,29 @@ final class SourceShardReader {
     }
   }
 
-  private void listen() {
+  private void attachHandlers() {
     source.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
     source.endHandler(
         _ -> fail(KintsugiException.of(FailureCode.CORRUPT, "Source shard is truncated")));
-    source.handler(this::take);
+    source.handler(this::onData);
   }
 
-  Future<byte[]> next(int length) {
-    return next(List.of(length)).map(pieces -> pieces.getFirst().getBytes());
+  Future<byte[]> read(int length) {
+    return read(List.of(length)).map(chunks -> chunks.getFirst().getBytes());
   }
 
   /// Reads the next chunks. Only one read may be pending, and the caller must release the buffers.
-  Future<List<Buffer>> next(List<Integer> lengths) {
+  Future<List<Buffer>> read(List<Integer> lengths) {
     int length = sum(lengths);
-    long unpaid = Math.max(0, length - aheadBytes);
-    aheadBytes -= length - unpaid;
-    return (unpaid == 0 ? Future.<Void>succeededFuture() : turns.take(originId, unpaid))
+    long unpaid = Math.max(0, length - prepaidBytes);
+    prepaidBytes -= length - unpaid;
+    return (unpaid == 0 ? Future.<Void>succeededFuture() : rateLimiter.acquire(originId, unpaid))
         .compose(_ -> {
           var promise = Promise.<List<Buffer>>promise();
-          wanted = promise;
-          wantedLengths = lengths;
-          serve();
-          if (paused && wanted != null) {
+          pendingRead = promise;
+          pendingLengths = lengths;
+          completePendingRead();
+          if (paused && pendingRead != null) {
             paused = false;
             source.resume();
           }
@@ -133,24 +144,24 @@ final class SourceShardReader {
     return lengths.stream().mapToInt(Integer::intValue).sum();
   }
 
-  boolean isWaitedFor() {
-    return wanted != null;
+  boolean hasPendingRead() {
+    return pendingRead != null;
   }
 
   void cancel() {
     var reason = KintsugiException.of(FailureCode.CANCELLED, "Source shard read was cancelled");
     source.cancel(reason);
-    held.forEach(BufferLease::giveBack);
-    held.clear();
-    heldBytes = 0;
+    buffered.forEach(BufferLease::release);
+    buffered.clear();
+    bufferedBytes = 0;
     fail(reason);
   }
 
-  private void take(Buffer bytes) {
-    held.add(bytes);
-    heldBytes += bytes.length();
-    serve();
-    if (wanted == null && !paused) {
+  private void onData(Buffer bytes) {
+    buffered.add(bytes);
+    bufferedBytes += bytes.length();
+    completePendingRead();
+    if (pendingRead == null && !paused) {
       paused = true;
       source.pause();
     }
@@ -160,40 +171,40 @@ final class SourceShardReader {
     if (failure == null) {
       failure = cause;
     }
-    serve();
+    completePendingRead();
   }
 
-  private void serve() {
-    var promise = wanted;
+  private void completePendingRead() {
+    var promise = pendingRead;
     if (promise == null) {
       return;
     }
-    if (heldBytes >= sum(wantedLengths)) {
-      wanted = null;
-      promise.complete(wantedLengths.stream().map(this::cut).toList());
+    if (bufferedBytes >= sum(pendingLengths)) {
+      pendingRead = null;
+      promise.complete(pendingLengths.stream().map(this::takeBuffered).toList());
     } else if (failure != null) {
-      wanted = null;
+      pendingRead = null;
       promise.fail(failure);
     }
   }
 
-  private Buffer cut(int length) {
-    heldBytes -= length;
-    if (!held.isEmpty() && held.getFirst().length() == length) {
+  private Buffer takeBuffered(int length) {
+    bufferedBytes -= length;
+    if (!buffered.isEmpty() && buffered.getFirst().length() == length) {
       // Origins usually send one block per buffer, which needs no copy.
-      return held.remove();
+      return buffered.remove();
     }
-    var piece = new byte[length];
+    var chunk = new byte[length];
     int filled = 0;
     while (filled < length) {
-      var first = held.remove();
+      var first = buffered.remove();
       int taken = Math.min(first.length(), length - filled);
-      first.getBytes(0, taken, piece, filled);
+      first.getBytes(0, taken, chunk, filled);
       filled += taken;
       if (taken < first.length()) {
-        held.addFirst(first.slice(taken, first.length()));
+        buffered.addFirst(first.slice(taken, first.length()));
       }
     }
-    return ZeroCopyBuffers.of(piece);
+    return ZeroCopyBuffers.wrap(chunk);
   }
 }

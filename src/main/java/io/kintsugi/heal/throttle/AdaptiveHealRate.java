@@ -17,45 +17,45 @@ import io.kintsugi.core.Pure;
 record AdaptiveHealRate(
     long bytesPerSecond,
     long ceiling,
-    boolean yielding,
-    LatencyBaseline usual,
-    LatencyBaseline slowest,
-    int silentSeconds,
-    int learntSeconds) {
+    boolean backingOff,
+    LatencyBaseline p50,
+    LatencyBaseline p99,
+    int idleSeconds,
+    int baselineSeconds) {
   static final long UNBOUNDED = Long.MAX_VALUE;
-  static final long FLOOR = 1_000_000;
-  static final long CAUTIOUS = 8_000_000;
-  static final long TOP = 512_000_000;
+  static final long MIN_RATE = 1_000_000;
+  static final long INITIAL_RATE = 8_000_000;
+  static final long MAX_RATE = 512_000_000;
 
   /// Prevents latency noise from holding heals at a negligible rate for minutes.
-  static final long LEAST_CEILING = 4_000_000;
+  static final long MIN_CEILING = 4_000_000;
 
   /// The workload may be different after such a long idle period.
-  static final int FORGETTING_SECONDS = 600;
+  static final int CEILING_EXPIRY_SECONDS = 600;
 
-  static final AdaptiveHealRate START =
+  static final AdaptiveHealRate INITIAL =
       new AdaptiveHealRate(
           UNBOUNDED, 0, false, LatencyBaseline.UNKNOWN, LatencyBaseline.UNKNOWN, 0, 0);
 
-  private static final int SILENCE_SECONDS = 3;
+  private static final int IDLE_THRESHOLD_SECONDS = 3;
   private static final int LEARNING_SECONDS = 5;
 
   /// The median varies less between samples than the 99th percentile.
-  private static final double USUAL_NOISE_MILLIS = 1;
+  private static final double P50_NOISE_MILLIS = 1;
 
-  private static final double SLOWEST_NOISE_MILLIS = 2;
+  private static final double P99_NOISE_MILLIS = 2;
 
   /// Growth without a known ceiling: 10% per second.
-  private static final int FIRST_PARTS = 10;
+  private static final int PROBE_DIVISOR = 10;
 
   /// Growth far below the ceiling: 25% per second.
-  private static final int FASTER_PARTS = 4;
+  private static final int RECOVERY_DIVISOR = 4;
 
   /// Growth from 75% to 100% of the ceiling takes one minute.
-  private static final int NEAR_PARTS = 240;
+  private static final int NEAR_CEILING_DIVISOR = 240;
 
   /// Growth above the ceiling: 1% per second.
-  private static final int BEYOND_PARTS = 100;
+  private static final int ABOVE_CEILING_DIVISOR = 100;
 
   /// Client load during the last second.
   ///
@@ -71,78 +71,90 @@ record AdaptiveHealRate(
   /// Returns the state for the next second.
   AdaptiveHealRate next(Load load, boolean healing) {
     if (load.operations() == 0) {
-      return unasked(load);
+      return nextWithoutSamples(load);
     }
     // At the minimum rate, heals have no measurable effect on latency.
-    boolean innocent = !healing || bytesPerSecond <= FLOOR;
-    var middle = usual.meet(load.p50Millis(), innocent);
-    var last = slowest.meet(load.p99Millis(), innocent);
-    int learnt = innocent ? Math.min(learntSeconds + 1, LEARNING_SECONDS) : learntSeconds;
-    if (learnt < LEARNING_SECONDS) {
-      return new AdaptiveHealRate(FLOOR, ceiling, false, middle, last, 0, learnt);
+    boolean healIdle = !healing || bytesPerSecond <= MIN_RATE;
+    var nextP50 = p50.recordSample(load.p50Millis(), healIdle);
+    var nextP99 = p99.recordSample(load.p99Millis(), healIdle);
+    int sampledSeconds =
+        healIdle ? Math.min(baselineSeconds + 1, LEARNING_SECONDS) : baselineSeconds;
+    if (sampledSeconds < LEARNING_SECONDS) {
+      return new AdaptiveHealRate(MIN_RATE, ceiling, false, nextP50, nextP99, 0, sampledSeconds);
     }
     if (!healing || !isBounded()) {
-      return new AdaptiveHealRate(beginning(), ceiling, false, middle, last, 0, learnt);
+      return new AdaptiveHealRate(
+          startingRate(), ceiling, false, nextP50, nextP99, 0, sampledSeconds);
     }
-    if (middle.isSlow(USUAL_NOISE_MILLIS) || last.isSlow(SLOWEST_NOISE_MILLIS)) {
-      long slower = Math.max(FLOOR, bytesPerSecond / 2);
-      return new AdaptiveHealRate(slower, felt(), true, middle, last, 0, learnt);
+    if (nextP50.isSlow(P50_NOISE_MILLIS) || nextP99.isSlow(P99_NOISE_MILLIS)) {
+      long slower = Math.max(MIN_RATE, bytesPerSecond / 2);
+      return new AdaptiveHealRate(
+          slower, ceilingAfterSlowdown(), true, nextP50, nextP99, 0, sampledSeconds);
     }
-    if (middle.isCalm(USUAL_NOISE_MILLIS) && last.isCalm(SLOWEST_NOISE_MILLIS)) {
-      return new AdaptiveHealRate(faster(), ceiling, false, middle, last, 0, learnt);
+    if (nextP50.isNormal(P50_NOISE_MILLIS) && nextP99.isNormal(P99_NOISE_MILLIS)) {
+      return new AdaptiveHealRate(
+          increasedRate(), ceiling, false, nextP50, nextP99, 0, sampledSeconds);
     }
     // Slightly elevated latency ends the initial search for the ceiling.
-    long known = ceiling == 0 && bytesPerSecond > CAUTIOUS ? bytesPerSecond : ceiling;
-    return new AdaptiveHealRate(bytesPerSecond, known, yielding, middle, last, 0, learnt);
+    long nextCeiling = ceiling == 0 && bytesPerSecond > INITIAL_RATE ? bytesPerSecond : ceiling;
+    return new AdaptiveHealRate(
+        bytesPerSecond, nextCeiling, backingOff, nextP50, nextP99, 0, sampledSeconds);
   }
 
   /// Limits the rate as soon as a client arrives, without waiting for a latency sample.
-  AdaptiveHealRate woken() {
-    long rate = learntSeconds < LEARNING_SECONDS ? FLOOR : beginning();
+  AdaptiveHealRate onClientActivity() {
+    long rate = baselineSeconds < LEARNING_SECONDS ? MIN_RATE : startingRate();
     return isBounded()
         ? this
         : new AdaptiveHealRate(
-            rate, ceiling, false, usual.later(), slowest.later(), 0, learntSeconds);
+            rate,
+            ceiling,
+            false,
+            p50.withoutRecentSamples(),
+            p99.withoutRecentSamples(),
+            0,
+            baselineSeconds);
   }
 
-  private AdaptiveHealRate unasked(Load load) {
-    int silent = load.inFlight() == 0 ? Math.min(silentSeconds + 1, FORGETTING_SECONDS) : 0;
-    boolean alone = silent >= SILENCE_SECONDS;
+  private AdaptiveHealRate nextWithoutSamples(Load load) {
+    int nextIdleSeconds =
+        load.inFlight() == 0 ? Math.min(idleSeconds + 1, CEILING_EXPIRY_SECONDS) : 0;
+    boolean idle = nextIdleSeconds >= IDLE_THRESHOLD_SECONDS;
     return new AdaptiveHealRate(
-        alone ? UNBOUNDED : bytesPerSecond,
-        silent == FORGETTING_SECONDS ? 0 : ceiling,
-        yielding && !alone,
-        alone ? usual.later() : usual,
-        alone ? slowest.later() : slowest,
-        silent,
-        learntSeconds);
+        idle ? UNBOUNDED : bytesPerSecond,
+        nextIdleSeconds == CEILING_EXPIRY_SECONDS ? 0 : ceiling,
+        backingOff && !idle,
+        idle ? p50.withoutRecentSamples() : p50,
+        idle ? p99.withoutRecentSamples() : p99,
+        nextIdleSeconds,
+        baselineSeconds);
   }
 
-  private long beginning() {
-    return ceiling == 0 ? CAUTIOUS : Math.max(FLOOR, Math.min(CAUTIOUS, ceiling / 2));
+  private long startingRate() {
+    return ceiling == 0 ? INITIAL_RATE : Math.max(MIN_RATE, Math.min(INITIAL_RATE, ceiling / 2));
   }
 
   /// A slowdown that persists at the minimum rate was not caused by heals, so the ceiling is
   /// discarded. Consecutive reductions keep the ceiling of the first.
-  private long felt() {
-    if (bytesPerSecond <= FLOOR) {
+  private long ceilingAfterSlowdown() {
+    if (bytesPerSecond <= MIN_RATE) {
       return 0;
     }
-    return yielding ? ceiling : Math.max(LEAST_CEILING, bytesPerSecond);
+    return backingOff ? ceiling : Math.max(MIN_CEILING, bytesPerSecond);
   }
 
-  private long faster() {
-    long near = ceiling - ceiling / FASTER_PARTS;
+  private long increasedRate() {
+    long nearCeiling = ceiling - ceiling / RECOVERY_DIVISOR;
     long rate = bytesPerSecond;
     if (ceiling == 0) {
-      rate += rate / FIRST_PARTS;
-    } else if (rate < near) {
-      rate = Math.min(near, rate + rate / FASTER_PARTS);
+      rate += rate / PROBE_DIVISOR;
+    } else if (rate < nearCeiling) {
+      rate = Math.min(nearCeiling, rate + rate / RECOVERY_DIVISOR);
     } else if (rate < ceiling) {
-      rate += Math.max(1, ceiling / NEAR_PARTS);
+      rate += Math.max(1, ceiling / NEAR_CEILING_DIVISOR);
     } else {
-      rate += rate / BEYOND_PARTS;
+      rate += rate / ABOVE_CEILING_DIVISOR;
     }
-    return Math.min(TOP, rate);
+    return Math.min(MAX_RATE, rate);
   }
 }

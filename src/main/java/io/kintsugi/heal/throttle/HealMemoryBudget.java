@@ -7,40 +7,40 @@ import io.kintsugi.format.StripeLayout;
 /// windows cost less CPU. When the budget is exhausted, a heal gets the minimum window instead of
 /// waiting.
 public final class HealMemoryBudget {
-  static final int LEAST_BLOCKS = StreamTransport.SHARD_WINDOW_BYTES / StripeLayout.BLOCK_BYTES;
+  static final int MIN_BLOCKS = StreamTransport.SHARD_WINDOW_BYTES / StripeLayout.BLOCK_BYTES;
 
   /// Covers an entire shard of an 8 MiB object with a 6+2 layout.
-  static final int MOST_BLOCKS = 6;
+  static final int MAX_BLOCKS = 6;
 
   /// One window is processed while the next is received.
-  private static final int AT_ONCE = 2;
+  private static final int WINDOWS_PER_SHARD = 2;
 
   private long freeBytes;
 
-  public HealMemoryBudget(long heapBytes) {
-    freeBytes = heapBytes / 6;
+  public HealMemoryBudget(long maxHeapBytes) {
+    freeBytes = maxHeapBytes / 6;
   }
 
   /// Memory for a window of `blocks` blocks on each of `shards` shards.
-  public record Portion(int shards, int blocks) {
+  public record Reservation(int shards, int blocks) {
     public int windowBytes() {
       return blocks * StripeLayout.BLOCK_BYTES;
     }
 
-    private long heldBytes() {
-      return (long) shards * AT_ONCE * windowBytes();
+    private long totalBytes() {
+      return (long) shards * WINDOWS_PER_SHARD * windowBytes();
     }
   }
 
   /// The caller must [#release] the reservation when the transfer ends.
-  public Portion take(int shards) {
-    long blocks = freeBytes / new Portion(shards, 1).heldBytes();
-    var portion = new Portion(shards, Math.clamp(blocks, LEAST_BLOCKS, MOST_BLOCKS));
-    freeBytes -= portion.heldBytes();
-    return portion;
+  public Reservation reserve(int shards) {
+    long blocks = freeBytes / new Reservation(shards, 1).totalBytes();
+    var reservation = new Reservation(shards, Math.clamp(blocks, MIN_BLOCKS, MAX_BLOCKS));
+    freeBytes -= reservation.totalBytes();
+    return reservation;
   }
 
-  public void giveBack(Portion portion) {
-    freeBytes += portion.heldBytes();
+  public void release(Reservation reservation) {
+    freeBytes += reservation.totalBytes();
   }
 }

@@ -18,45 +18,45 @@ public final class HealRateController {
 
   /// Each worker adds read-ahead and flushes. The second keeps a long heal from blocking an urgent
   /// one.
-  private static final int BESIDE_OTHERS = 2;
+  private static final int MAX_WORKERS_UNDER_LOAD = 2;
 
   private final RuntimeEnvironment env;
   private final BooleanSupplier healing;
-  private final PerOriginTokenBucket throttle;
+  private final PerOriginTokenBucket tokenBucket;
 
   /// The latest report from each source in the current period.
   private final Map<String, LoadReported> reports = new HashMap<>();
 
-  private AdaptiveHealRate pace = AdaptiveHealRate.START;
+  private AdaptiveHealRate rate = AdaptiveHealRate.INITIAL;
 
   /// @param healing whether any heal is running
   public HealRateController(RuntimeEnvironment env, BooleanSupplier healing) {
     this.env = env;
     this.healing = healing;
-    throttle = new PerOriginTokenBucket(env);
+    tokenBucket = new PerOriginTokenBucket(env);
   }
 
   public void start() {
-    env.bus().subscribe(ObjectContract.LOAD_REPORTED, this::hear);
-    env.every(PERIOD, this::look);
+    env.bus().subscribe(ObjectContract.LOAD_REPORTED, this::onLoadReported);
+    env.every(PERIOD, this::updateRate);
   }
 
-  public HealRateLimiter turns() {
-    return throttle;
+  public HealRateLimiter rateLimiter() {
+    return tokenBucket;
   }
 
-  public int workers(int mostAtOnce) {
-    return pace.isBounded() ? Math.min(mostAtOnce, BESIDE_OTHERS) : mostAtOnce;
+  public int workerLimit(int configuredLimit) {
+    return rate.isBounded() ? Math.min(configuredLimit, MAX_WORKERS_UNDER_LOAD) : configuredLimit;
   }
 
-  private void hear(LoadReported load) {
+  private void onLoadReported(LoadReported load) {
     reports.put(load.source(), load);
-    if (load.inFlight() > 0 && !pace.isBounded()) {
-      set(pace.woken(), load.p99Millis());
+    if (load.inFlight() > 0 && !rate.isBounded()) {
+      applyRate(rate.onClientActivity(), load.p99Millis());
     }
   }
 
-  private void look() {
+  private void updateRate() {
     var load = AdaptiveHealRate.Load.NONE;
     for (var report : reports.values()) {
       load =
@@ -67,24 +67,25 @@ public final class HealRateController {
               Math.max(load.p99Millis(), report.p99Millis()));
     }
     reports.clear();
-    set(pace.next(load, healing.getAsBoolean()), load.p99Millis());
+    applyRate(rate.next(load, healing.getAsBoolean()), load.p99Millis());
   }
 
-  private void set(AdaptiveHealRate next, double p99Millis) {
-    var before = pace;
-    pace = next;
-    throttle.setRate(pace.bytesPerSecond());
-    if (healing.getAsBoolean() && before.isBounded() != pace.isBounded()) {
-      LOG.info("Heal throttling changed throttled={} p99Millis={}", pace.isBounded(), p99Millis);
+  private void applyRate(AdaptiveHealRate next, double p99Millis) {
+    var before = rate;
+    rate = next;
+    tokenBucket.setRate(rate.bytesPerSecond());
+    if (healing.getAsBoolean() && before.isBounded() != rate.isBounded()) {
+      LOG.info("Heal throttling changed throttled={} p99Millis={}", rate.isBounded(), p99Millis);
     }
-    if (pace.yielding() && !before.yielding()) {
+    if (rate.backingOff() && !before.backingOff()) {
       LOG.info(
-          "Heal rate reduced because of client latency fromBytesPerSecond={} toBytesPerSecond={} p50={} p99={}",
+          "Heal rate reduced because of client latency fromBytesPerSecond={} toBytesPerSecond={}"
+              + " p50={} p99={}",
           before.bytesPerSecond(),
-          pace.bytesPerSecond(),
-          pace.usual(),
-          pace.slowest());
+          rate.bytesPerSecond(),
+          rate.p50(),
+          rate.p99());
     }
-    LOG.debug("pace={}", pace);
+    LOG.debug("pace={}", rate);
   }
 }

@@ -9,43 +9,47 @@ import io.kintsugi.core.Pure;
 /// @param lastMillis the latest sample, or 0 if unknown
 /// @param recentMillis the lower of the last two samples
 @Pure
-record LatencyBaseline(double usualMillis, double lastMillis, double recentMillis) {
+record LatencyBaseline(double baselineMillis, double lastMillis, double recentMillis) {
   static final LatencyBaseline UNKNOWN = new LatencyBaseline(0, 0, 0);
 
-  private static final double SLOW = 1.3;
-  private static final double CALM = 1.15;
-  private static final double USUAL_WEIGHT = 0.1;
+  private static final double SLOW_FACTOR = 1.3;
+  private static final double NORMAL_FACTOR = 1.15;
+  private static final double IDLE_SAMPLE_WEIGHT = 0.1;
 
   /// Weight of below-baseline samples taken during heals. It is small because learning only from
   /// fast samples biases the baseline downward.
-  private static final double FAST_WEIGHT = 0.02;
+  private static final double FAST_SAMPLE_WEIGHT = 0.02;
 
   /// @param healIdle whether heals cannot have affected the sample
-  LatencyBaseline meet(double millis, boolean innocent) {
-    double before = lastMillis == 0 ? usualMillis : lastMillis;
-    double recent = before == 0 ? millis : Math.min(before, millis);
-    if (innocent) {
-      return new LatencyBaseline(mix(usualMillis, millis, USUAL_WEIGHT), millis, recent);
+  LatencyBaseline recordSample(double millis, boolean healIdle) {
+    double previous = lastMillis == 0 ? baselineMillis : lastMillis;
+    double recent = previous == 0 ? millis : Math.min(previous, millis);
+    if (healIdle) {
+      return new LatencyBaseline(
+          geometricAverage(baselineMillis, millis, IDLE_SAMPLE_WEIGHT), millis, recent);
     }
-    double usual = millis < usualMillis ? mix(usualMillis, millis, FAST_WEIGHT) : usualMillis;
-    return new LatencyBaseline(usual, millis, recent);
+    double baseline =
+        millis < baselineMillis
+            ? geometricAverage(baselineMillis, millis, FAST_SAMPLE_WEIGHT)
+            : baselineMillis;
+    return new LatencyBaseline(baseline, millis, recent);
   }
 
-  LatencyBaseline later() {
-    return new LatencyBaseline(usualMillis, 0, 0);
+  LatencyBaseline withoutRecentSamples() {
+    return new LatencyBaseline(baselineMillis, 0, 0);
   }
 
   /// @param noiseMillis absolute tolerance added to the relative threshold
   boolean isSlow(double noiseMillis) {
-    return recentMillis > SLOW * usualMillis + noiseMillis;
+    return recentMillis > SLOW_FACTOR * baselineMillis + noiseMillis;
   }
 
-  boolean isCalm(double noiseMillis) {
-    return recentMillis < CALM * usualMillis + noiseMillis;
+  boolean isNormal(double noiseMillis) {
+    return recentMillis < NORMAL_FACTOR * baselineMillis + noiseMillis;
   }
 
   /// A geometric average limits the influence of outliers.
-  private static double mix(double before, double now, double weight) {
-    return before == 0 || now == 0 ? now : before * Math.pow(now / before, weight);
+  private static double geometricAverage(double previous, double sample, double weight) {
+    return previous == 0 || sample == 0 ? sample : previous * Math.pow(sample / previous, weight);
   }
 }

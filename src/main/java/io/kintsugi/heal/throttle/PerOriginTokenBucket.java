@@ -15,28 +15,28 @@ import org.jspecify.annotations.Nullable;
 /// requests. The number of waiters is bounded by the running heals times their shards.
 final class PerOriginTokenBucket implements HealRateLimiter {
   /// Accounts for the fixed cost of an I/O operation.
-  static final long ACCESS_BYTES = 65_536;
+  static final long MIN_COST_BYTES = 65_536;
 
   private static final double NANOS_PER_SECOND = 1e9;
 
   /// Bursts are small because all origins may burst at once and delay client requests.
   private static final double BURST_SECONDS = 0.05;
 
-  private static final double BURST_BYTES_MAX = 512 << 10;
+  private static final double MAX_BURST_BYTES = 512 << 10;
 
   /// Limits how long one large request can delay the others.
-  private static final double DEBT_SECONDS = 5;
+  private static final double MAX_DEBT_SECONDS = 5;
 
   private final RuntimeEnvironment env;
   private final Map<String, Bucket> buckets = new HashMap<>();
   private long bytesPerSecond = AdaptiveHealRate.UNBOUNDED;
 
-  private record Waiter(long bytes, Promise<Void> turn) {}
+  private record Waiter(long bytes, Promise<Void> permit) {}
 
   private static final class Bucket {
     final ArrayDeque<Waiter> waiting = new ArrayDeque<>();
-    double bytes;
-    long filledNanos;
+    double tokens;
+    long lastRefillNanos;
     RuntimeEnvironment.@Nullable Timer timer;
   }
 
@@ -45,11 +45,11 @@ final class PerOriginTokenBucket implements HealRateLimiter {
   }
 
   /// Changes the rate and reschedules the waiters.
-  void setRate(long perSecond) {
-    if (perSecond != bytesPerSecond) {
-      buckets.values().forEach(this::fill);
-      bytesPerSecond = perSecond;
-      buckets.values().forEach(this::serve);
+  void setRate(long newBytesPerSecond) {
+    if (newBytesPerSecond != bytesPerSecond) {
+      buckets.values().forEach(this::refill);
+      bytesPerSecond = newBytesPerSecond;
+      buckets.values().forEach(this::grantPermits);
     }
   }
 
@@ -59,42 +59,42 @@ final class PerOriginTokenBucket implements HealRateLimiter {
   }
 
   @Override
-  public Future<Void> take(String originId, long bytes) {
+  public Future<Void> acquire(String originId, long bytes) {
     if (bytesPerSecond == AdaptiveHealRate.UNBOUNDED) {
       return Future.succeededFuture();
     }
-    var bucket = buckets.computeIfAbsent(originId, _ -> full());
-    var turn = Promise.<Void>promise();
-    bucket.waiting.add(new Waiter(Math.max(bytes, ACCESS_BYTES), turn));
-    serve(bucket);
-    return turn.future();
+    var bucket = buckets.computeIfAbsent(originId, _ -> newFullBucket());
+    var permit = Promise.<Void>promise();
+    bucket.waiting.add(new Waiter(Math.max(bytes, MIN_COST_BYTES), permit));
+    grantPermits(bucket);
+    return permit.future();
   }
 
-  private Bucket full() {
+  private Bucket newFullBucket() {
     var bucket = new Bucket();
-    bucket.bytes = capacity();
-    bucket.filledNanos = env.nanos();
+    bucket.tokens = capacity();
+    bucket.lastRefillNanos = env.nanos();
     return bucket;
   }
 
   private double capacity() {
-    return Math.min(BURST_BYTES_MAX, BURST_SECONDS * bytesPerSecond);
+    return Math.min(MAX_BURST_BYTES, BURST_SECONDS * bytesPerSecond);
   }
 
-  private void fill(Bucket bucket) {
+  private void refill(Bucket bucket) {
     long now = env.nanos();
-    double came = (now - bucket.filledNanos) / NANOS_PER_SECOND * bytesPerSecond;
-    bucket.bytes = Math.min(capacity(), bucket.bytes + came);
-    bucket.filledNanos = now;
+    double added = (now - bucket.lastRefillNanos) / NANOS_PER_SECOND * bytesPerSecond;
+    bucket.tokens = Math.min(capacity(), bucket.tokens + added);
+    bucket.lastRefillNanos = now;
   }
 
-  private void serve(Bucket bucket) {
-    fill(bucket);
+  private void grantPermits(Bucket bucket) {
+    refill(bucket);
     while (!bucket.waiting.isEmpty()
-        && (bucket.bytes > 0 || bytesPerSecond == AdaptiveHealRate.UNBOUNDED)) {
+        && (bucket.tokens > 0 || bytesPerSecond == AdaptiveHealRate.UNBOUNDED)) {
       var next = bucket.waiting.remove();
-      bucket.bytes = Math.max(-DEBT_SECONDS * bytesPerSecond, bucket.bytes - next.bytes());
-      next.turn().complete();
+      bucket.tokens = Math.max(-MAX_DEBT_SECONDS * bytesPerSecond, bucket.tokens - next.bytes());
+      next.permit().complete();
     }
     var timer = bucket.timer;
     if (timer != null) {
@@ -102,13 +102,13 @@ final class PerOriginTokenBucket implements HealRateLimiter {
       bucket.timer = null;
     }
     if (!bucket.waiting.isEmpty()) {
-      long nanos = (long) (-bucket.bytes / bytesPerSecond * NANOS_PER_SECOND);
+      long nanos = (long) (-bucket.tokens / bytesPerSecond * NANOS_PER_SECOND);
       bucket.timer =
           env.after(
               Duration.ofNanos(nanos).plusMillis(1),
               () -> {
                 bucket.timer = null;
-                serve(bucket);
+                grantPermits(bucket);
               });
     }
   }

@@ -2,7 +2,7 @@ package io.kintsugi.journal.recovery;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.core.Pure;
-import io.kintsugi.journal.recovery.JournalInventory.Bearer;
+import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -17,13 +17,14 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public record CatalogConsistencyResult(
     String code, @Nullable String reason, @Nullable String clusterId) {
-  static final CatalogConsistencyResult FREE = new CatalogConsistencyResult("free", null, null);
+  static final CatalogConsistencyResult CONSISTENT =
+      new CatalogConsistencyResult("free", null, null);
 
-  public boolean isFree() {
+  public boolean isConsistent() {
     return code.equals("free");
   }
 
-  public CatalogConsistencyResult besideAnother() {
+  public CatalogConsistencyResult withConcurrentWriterWarning() {
     return new CatalogConsistencyResult(
         code,
         "ANOTHER NODE IS WRITING TO THESE ORIGINS, stop one of the two nodes first; " + reason,
@@ -32,65 +33,71 @@ public record CatalogConsistencyResult(
 
   /// Origins grouped by whether their last change in common with the catalog is identical. Origins
   /// without a common change are omitted.
-  public record Words(List<String> same, List<String> other) {
-    public Words {
-      same = List.copyOf(same);
-      other = List.copyOf(other);
+  public record HistoryComparison(List<String> matching, List<String> diverging) {
+    public HistoryComparison {
+      matching = List.copyOf(matching);
+      diverging = List.copyOf(diverging);
     }
   }
 
-  public static CatalogConsistencyResult of(
-      JournalState catalog, JournalInventory found, Words words) {
+  public static CatalogConsistencyResult evaluate(
+      JournalState catalog, JournalInventory inventory, HistoryComparison comparison) {
     if (catalog.rebuilding()) {
-      return new CatalogConsistencyResult(
-          "rebuilding", "a rebuild was interrupted", null);
+      return new CatalogConsistencyResult("rebuilding", "a rebuild was interrupted", null);
     }
-    var sealed = found.bearers().stream().filter(b -> b.clusterId() != null).toList();
-    var ours = found.of(catalog.clusterId());
-    if (catalog.seq() == 0 && !sealed.isEmpty()) {
+    var withData =
+        inventory.journals().stream().filter(journal -> journal.clusterId() != null).toList();
+    var clusterJournals = inventory.filter(catalog.clusterId());
+    if (catalog.seq() == 0 && !withData.isEmpty()) {
       return new CatalogConsistencyResult(
           "lost",
           "it is empty, but %d of %d origins hold data (%s)"
-              .formatted(sealed.size(), found.bearers().size(), names(sealed)),
-          ours.isEmpty() ? mostCommon(sealed) : null);
+              .formatted(withData.size(), inventory.journals().size(), originIds(withData)),
+          clusterJournals.isEmpty() ? mostCommonClusterId(withData) : null);
     }
-    if (ours.isEmpty() && !sealed.isEmpty()) {
+    if (clusterJournals.isEmpty() && !withData.isEmpty()) {
       return new CatalogConsistencyResult(
           "other-cluster",
-          "the origins (%s) belong to cluster %s".formatted(names(sealed), mostCommon(sealed)),
+          "the origins (%s) belong to cluster %s"
+              .formatted(originIds(withData), mostCommonClusterId(withData)),
           null);
     }
     // Check for a fork first: changes of a different history must never be replayed.
-    if (!words.other().isEmpty()) {
-      return new CatalogConsistencyResult("forked", forked(words), null);
+    if (!comparison.diverging().isEmpty()) {
+      return new CatalogConsistencyResult("forked", describeFork(comparison), null);
     }
-    long last = found.lastSeq(catalog.clusterId());
-    if (last > catalog.seq()) {
-      var ahead = ours.stream().filter(b -> b.lastSeq() > catalog.seq()).toList();
+    long lastSeq = inventory.lastSeq(catalog.clusterId());
+    if (lastSeq > catalog.seq()) {
+      var ahead =
+          clusterJournals.stream().filter(journal -> journal.lastSeq() > catalog.seq()).toList();
       return new CatalogConsistencyResult(
           "behind",
           "it ends at change %d, but the journal reaches %d (%s): an older state was restored"
-              .formatted(catalog.seq(), last, names(ahead)),
+              .formatted(catalog.seq(), lastSeq, originIds(ahead)),
           null);
     }
-    return FREE;
+    return CONSISTENT;
   }
 
-  private static String forked(Words words) {
-    return words.same().isEmpty()
+  private static String describeFork(HistoryComparison comparison) {
+    return comparison.matching().isEmpty()
         ? "its changes differ from the journal: an older state was restored and then modified"
         : "its changes match the journals of %s, but not those of %s, which may have been down during a rebuild"
-            .formatted(String.join(", ", words.same()), String.join(", ", words.other()));
+            .formatted(
+                String.join(", ", comparison.matching()),
+                String.join(", ", comparison.diverging()));
   }
 
-  private static String names(List<Bearer> bearers) {
-    return bearers.stream().map(b -> b.origin().id()).collect(Collectors.joining(", "));
+  private static String originIds(List<OriginJournal> journals) {
+    return journals.stream()
+        .map(journal -> journal.origin().id())
+        .collect(Collectors.joining(", "));
   }
 
-  private static @Nullable String mostCommon(List<Bearer> bearers) {
+  private static @Nullable String mostCommonClusterId(List<OriginJournal> journals) {
     var counts = new TreeMap<String, Long>();
-    bearers.stream()
-        .map(Bearer::clusterId)
+    journals.stream()
+        .map(OriginJournal::clusterId)
         .filter(Objects::nonNull)
         .forEach(id -> counts.merge(id, 1L, Long::sum));
     return counts.entrySet().stream()

@@ -2,7 +2,7 @@ package io.kintsugi.journal.recovery;
 
 import io.kintsugi.core.Pure;
 import io.kintsugi.journal.recovery.JournalCoverage.Span;
-import io.kintsugi.journal.recovery.JournalInventory.Piece;
+import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -10,39 +10,40 @@ import org.jspecify.annotations.Nullable;
 /// The input of a catalog rebuild: an optional snapshot, followed by the change records to replay.
 @Pure
 record CatalogRebuildPlan(
-    @Nullable Snapshot snapshot, List<Piece> path, List<Span> gaps, long lastSeq) {
+    @Nullable Snapshot snapshot, List<RecordLocation> replayPath, List<Span> gaps, long lastSeq) {
   CatalogRebuildPlan {
-    path = List.copyOf(path);
+    replayPath = List.copyOf(replayPath);
     gaps = List.copyOf(gaps);
   }
 
   /// Replays onto a non-empty catalog if the changes after `baseSeq` have no gap. Otherwise starts
   /// from the newest complete snapshot, if that is ahead of the catalog.
-  static CatalogRebuildPlan choose(long base, JournalInventory found, String clusterId) {
-    var pieces = found.pieces(clusterId);
-    var forward = behind(null, base, pieces);
-    var snapshots = found.snapshots(clusterId);
-    if (snapshots.isEmpty() || snapshots.getLast().seq() <= base) {
+  static CatalogRebuildPlan choose(long baseSeq, JournalInventory inventory, String clusterId) {
+    var records = inventory.records(clusterId);
+    var forward = replayAfter(null, baseSeq, records);
+    var snapshots = inventory.snapshots(clusterId);
+    if (snapshots.isEmpty() || snapshots.getLast().seq() <= baseSeq) {
       return forward;
     }
-    return base > 0 && forward.gaps().isEmpty() && forward.lastSeq() >= snapshots.getLast().seq()
+    return baseSeq > 0 && forward.gaps().isEmpty() && forward.lastSeq() >= snapshots.getLast().seq()
         ? forward
-        : behind(snapshots.getLast(), snapshots.getLast().seq(), pieces);
+        : replayAfter(snapshots.getLast(), snapshots.getLast().seq(), records);
   }
 
-  private static CatalogRebuildPlan behind(
-      @Nullable Snapshot snapshot, long base, List<Piece> pieces) {
-    var path = JournalCoverage.path(base + 1, pieces);
-    long last = path.isEmpty() ? base : path.getLast().lastSeq();
-    return new CatalogRebuildPlan(snapshot, path, JournalCoverage.gaps(base + 1, path), last);
+  private static CatalogRebuildPlan replayAfter(
+      @Nullable Snapshot snapshot, long baseSeq, List<RecordLocation> records) {
+    var replayPath = JournalCoverage.replayPath(baseSeq + 1, records);
+    long last = replayPath.isEmpty() ? baseSeq : replayPath.getLast().lastSeq();
+    return new CatalogRebuildPlan(
+        snapshot, replayPath, JournalCoverage.gaps(baseSeq + 1, replayPath), last);
   }
 
-  boolean isNothing() {
-    return path.isEmpty() && snapshot == null;
+  boolean isEmpty() {
+    return replayPath.isEmpty() && snapshot == null;
   }
 
-  List<Piece> snapshotPieces() {
-    return snapshot == null ? List.of() : snapshot.pieces();
+  List<RecordLocation> snapshotRecords() {
+    return snapshot == null ? List.of() : snapshot.records();
   }
 
   /// Returns 0 if the plan has no snapshot.

@@ -18,7 +18,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.SequentialFutures;
-import io.kintsugi.journal.recovery.JournalInventory.Piece;
+import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -37,19 +37,19 @@ import org.slf4j.LoggerFactory;
 public final class CatalogRebuilder {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogRebuilder.class);
 
-  private static final int BATCH = 500;
+  private static final int REPLAY_BATCH_SIZE = 500;
 
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final StartRebuild request;
-  private final JournalRecordReader reading;
+  private final JournalRecordReader reader;
   private final Instant started;
-  private final RebuildDryRunCounter ledger = new RebuildDryRunCounter();
-  private final List<String> uncertain = new ArrayList<>();
+  private final RebuildDryRunCounter dryRunCounter = new RebuildDryRunCounter();
+  private final List<String> adopted = new ArrayList<>();
   private final List<String> notAdopted = new ArrayList<>();
   private String phase = "reading";
-  private @Nullable JournalInventory found;
-  private @Nullable CatalogRebuildPlan way;
+  private @Nullable JournalInventory loadedInventory;
+  private @Nullable CatalogRebuildPlan chosenPlan;
   private long fromSeq;
   private long seq;
   private Map<String, Long> counts = Map.of();
@@ -60,7 +60,7 @@ public final class CatalogRebuilder {
     this.env = env;
     this.keys = keys;
     this.request = request;
-    reading = new JournalRecordReader(env, keys);
+    reader = new JournalRecordReader(env, keys);
     started = env.clock().instant();
   }
 
@@ -71,59 +71,71 @@ public final class CatalogRebuilder {
   /// Completes when the catalog is back in service.
   ///
   /// @param activateCatalog puts the rebuilt catalog into service; not called in a dry run
-  public Future<Void> run(Supplier<Future<?>> takeIntoUse) {
+  public Future<Void> run(Supplier<Future<?>> activateCatalog) {
     return new JournalInventoryLoader(env, keys, true)
-        .run()
-        .compose(seen -> {
-          found = seen;
+        .load()
+        .compose(inventory -> {
+          loadedInventory = inventory;
           return env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
         })
-        .compose(this::choose)
-        .compose(chosen ->
+        .compose(this::choosePlan)
+        .compose(plan ->
             request.dryRun()
-                ? rehearse(chosen)
-                : perform(chosen).compose(_ -> takeIntoUse.get()).<Void>mapEmpty())
-        .onComplete(done -> {
+                ? dryRun(plan)
+                : rebuild(plan).compose(_ -> activateCatalog.get()).<Void>mapEmpty())
+        .onComplete(result -> {
           ended = env.clock().instant();
-          if (done.succeeded()) {
+          if (result.succeeded()) {
             phase = "done";
-            LOG.info("Catalog rebuild completed seq={} counts={} adopted={}", seq, counts, uncertain.size());
+            LOG.info(
+                "Catalog rebuild completed seq={} counts={} adopted={}",
+                seq,
+                counts,
+                adopted.size());
           } else {
-            error = KintsugiException.from(done.cause()).text();
+            error = KintsugiException.from(result.cause()).text();
             LOG.warn("Catalog rebuild stopped phase={} error={}", phase, error);
             phase = "failed";
           }
         });
   }
 
-  private Future<CatalogRebuildPlan> choose(JournalState catalog) {
-    var seen = Objects.requireNonNull(found);
+  private Future<CatalogRebuildPlan> choosePlan(JournalState catalog) {
+    var inventory = Objects.requireNonNull(loadedInventory);
     fromSeq = catalog.seq();
     seq = request.fromEmpty() ? 0 : catalog.seq();
     // An empty catalog has adopted the origins' cluster id by now, except possibly in a dry run.
-    var cluster = clusterId(catalog, seen);
-    var chosen = CatalogRebuildPlan.choose(seq, seen, cluster);
-    way = chosen;
-    if (chosen.isNothing() && seq == 0) {
+    var clusterId = clusterId(catalog, inventory);
+    var plan = CatalogRebuildPlan.choose(seq, inventory, clusterId);
+    chosenPlan = plan;
+    if (plan.isEmpty() && seq == 0) {
       return Future.failedFuture(
           KintsugiException.of(
-              FailureCode.NOT_FOUND, "Cannot rebuild: no origin holds a journal. Check the origins and the cluster key.", "what", "journal"));
+              FailureCode.NOT_FOUND,
+              "Cannot rebuild: no origin holds a journal. Check the origins and the cluster key.",
+              "what",
+              "journal"));
     }
-    if (!chosen.gaps().isEmpty() && !request.acceptGap() && !request.dryRun()) {
+    if (!plan.gaps().isEmpty() && !request.acceptGap() && !request.dryRun()) {
       return Future.failedFuture(
           KintsugiException.of(
               FailureCode.CONFLICT,
-              "Cannot rebuild: changes " + chosen.gaps() + " are not on any reachable origin. Restore the missing origins or use --accept-gap.",
+              "Cannot rebuild: changes "
+                  + plan.gaps()
+                  + " are not on any reachable origin. Restore the missing origins or use"
+                  + " --accept-gap.",
               "what",
               "gap"));
     }
-    return new JournalDivergenceDetector(env, keys).requireOne(seen.pieces(cluster)).map(chosen);
+    return new JournalDivergenceDetector(env, keys)
+        .requireSingleHistory(inventory.records(clusterId))
+        .map(plan);
   }
 
-  private static String clusterId(JournalState catalog, JournalInventory seen) {
-    return seen.of(catalog.clusterId()).isEmpty() && catalog.seq() == 0
-        ? seen.bearers().stream()
-            .map(JournalInventory.Bearer::clusterId)
+  private static String clusterId(JournalState catalog, JournalInventory inventory) {
+    return inventory.filter(catalog.clusterId()).isEmpty() && catalog.seq() == 0
+        ? inventory.journals().stream()
+            .map(JournalInventory.OriginJournal::clusterId)
             .filter(Objects::nonNull)
             .findFirst()
             .orElse(catalog.clusterId())
@@ -131,35 +143,36 @@ public final class CatalogRebuilder {
   }
 
   /// Reads and counts every record without changing the catalog.
-  private Future<Void> rehearse(CatalogRebuildPlan chosen) {
-    return SequentialFutures.each(
-            chosen.snapshotPieces(), piece -> reading.rows(piece).onSuccess(ledger::rows))
+  private Future<Void> dryRun(CatalogRebuildPlan plan) {
+    return SequentialFutures.forEach(
+            plan.snapshotRecords(),
+            record -> reader.readRows(record).onSuccess(dryRunCounter::addRows))
         .compose(_ ->
-            SequentialFutures.each(
-                chosen.path(),
-                piece ->
-                    reading
-                        .changes(piece)
-                        .onSuccess(list -> {
-                          ledger.changes(behind(list));
-                          seq = Math.max(seq, piece.lastSeq());
+            SequentialFutures.forEach(
+                plan.replayPath(),
+                record ->
+                    reader
+                        .readChanges(record)
+                        .onSuccess(changes -> {
+                          dryRunCounter.addChanges(unapplied(changes));
+                          seq = Math.max(seq, record.lastSeq());
                         })))
-        .onSuccess(_ -> counts = ledger.counts());
+        .onSuccess(_ -> counts = dryRunCounter.counts());
   }
 
-  private Future<Void> perform(CatalogRebuildPlan chosen) {
-    boolean anew = request.fromEmpty() || !chosen.snapshotPieces().isEmpty();
+  private Future<Void> rebuild(CatalogRebuildPlan plan) {
+    boolean fromEmpty = request.fromEmpty() || !plan.snapshotRecords().isEmpty();
     return env.bus()
-        .request(CatalogJournalContract.BEGIN_REBUILD, new BeginRebuild(anew))
-        .compose(_ -> load(chosen))
+        .request(CatalogJournalContract.BEGIN_REBUILD, new BeginRebuild(fromEmpty))
+        .compose(_ -> loadSnapshot(plan))
         .compose(_ -> {
           phase = "replaying";
-          return SequentialFutures.each(chosen.path(), this::replay);
+          return SequentialFutures.forEach(plan.replayPath(), this::replay);
         })
         .compose(_ -> checkOrigins())
         .compose(_ -> {
           phase = "adopting";
-          return new UnjournaledVersionFinder(env, keys).adopt(uncertain, notAdopted);
+          return new UnjournaledVersionFinder(env, keys).adopt(adopted, notAdopted);
         })
         .compose(_ -> {
           phase = "finishing";
@@ -172,33 +185,34 @@ public final class CatalogRebuilder {
         });
   }
 
-  private Future<Void> load(CatalogRebuildPlan chosen) {
-    var pieces = chosen.snapshotPieces();
-    if (pieces.isEmpty()) {
+  private Future<Void> loadSnapshot(CatalogRebuildPlan plan) {
+    var records = plan.snapshotRecords();
+    if (records.isEmpty()) {
       return Future.succeededFuture();
     }
     phase = "loading";
-    return SequentialFutures.each(
-            pieces, piece -> reading.rows(piece).compose(rows -> loadRows(rows, null)))
-        .compose(_ -> loadRows(List.of(), chosen.snapshotSeq()))
-        .onSuccess(_ -> seq = chosen.snapshotSeq())
+    return SequentialFutures.forEach(
+            records, record -> reader.readRows(record).compose(rows -> loadRows(rows, null)))
+        .compose(_ -> loadRows(List.of(), plan.snapshotSeq()))
+        .onSuccess(_ -> seq = plan.snapshotSeq())
         .mapEmpty();
   }
 
-  private Future<?> loadRows(List<SnapshotRow> rows, @Nullable Long done) {
-    return env.bus().request(CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(rows, done));
+  private Future<?> loadRows(List<SnapshotRow> rows, @Nullable Long finalSeq) {
+    return env.bus()
+        .request(CatalogJournalContract.LOAD_SNAPSHOT, new LoadSnapshot(rows, finalSeq));
   }
 
-  private Future<?> replay(Piece piece) {
-    return reading
-        .changes(piece)
+  private Future<?> replay(RecordLocation record) {
+    return reader
+        .readChanges(record)
         .compose(changes -> {
-          var next = behind(changes);
+          var next = unapplied(changes);
           return replay(next, 0);
         });
   }
 
-  private List<Change> behind(List<Change> changes) {
+  private List<Change> unapplied(List<Change> changes) {
     return changes.stream().filter(change -> change.seq() > seq).toList();
   }
 
@@ -206,7 +220,7 @@ public final class CatalogRebuilder {
     if (from >= changes.size()) {
       return Future.succeededFuture();
     }
-    int to = Math.min(changes.size(), from + BATCH);
+    int to = Math.min(changes.size(), from + REPLAY_BATCH_SIZE);
     return env.bus()
         .request(
             CatalogJournalContract.REPLAY_CHANGES,
@@ -219,31 +233,31 @@ public final class CatalogRebuilder {
 
   /// The restored origin rows make the markers verifiable again, which is required to read shards.
   private Future<?> checkOrigins() {
-    var seen = Objects.requireNonNull(found);
-    return SequentialFutures.each(
-        seen.bearers(),
-        bearer ->
+    var inventory = Objects.requireNonNull(loadedInventory);
+    return SequentialFutures.forEach(
+        inventory.journals(),
+        journal ->
             env.bus()
-                .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(bearer.origin().id()))
+                .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(journal.origin().id()))
                 .otherwiseEmpty());
   }
 
   public RebuildView view() {
-    var seen = found;
-    var chosen = way;
+    var inventory = loadedInventory;
+    var plan = chosenPlan;
     return new RebuildView(
         request.dryRun(),
         phase,
         fromSeq,
-        chosen == null ? 0 : chosen.lastSeq(),
+        plan == null ? 0 : plan.lastSeq(),
         seq,
-        chosen == null ? 0 : chosen.snapshotSeq(),
-        seen == null ? List.of() : sources(seen),
-        chosen == null
+        plan == null ? 0 : plan.snapshotSeq(),
+        inventory == null ? List.of() : sources(inventory),
+        plan == null
             ? List.of()
-            : chosen.gaps().stream().map(JournalCoverage.Span::toString).toList(),
-        seen == null ? List.of() : seen.refused(),
-        uncertain,
+            : plan.gaps().stream().map(JournalCoverage.Span::toString).toList(),
+        inventory == null ? List.of() : inventory.rejections(),
+        adopted,
         notAdopted,
         counts,
         started,
@@ -251,10 +265,10 @@ public final class CatalogRebuilder {
         error);
   }
 
-  private static List<String> sources(JournalInventory seen) {
-    return seen.bearers().stream()
-        .filter(bearer -> !bearer.pieces().isEmpty() || !bearer.snapshots().isEmpty())
-        .map(bearer -> bearer.origin().id())
+  private static List<String> sources(JournalInventory inventory) {
+    return inventory.journals().stream()
+        .filter(journal -> !journal.records().isEmpty() || !journal.snapshots().isEmpty())
+        .map(journal -> journal.origin().id())
         .toList();
   }
 }

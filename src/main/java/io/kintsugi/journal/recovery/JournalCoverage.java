@@ -2,8 +2,8 @@ package io.kintsugi.journal.recovery;
 
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.JournalFileName;
-import io.kintsugi.journal.recovery.JournalInventory.Bearer;
-import io.kintsugi.journal.recovery.JournalInventory.Piece;
+import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
+import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -32,39 +32,39 @@ public final class JournalCoverage {
 
   /// Returns the highest sequence number such that every change from `floor + 1` up to it is stored
   /// in at least `copies` failure domains.
-  public static long reached(long floor, List<Bearer> bearers, int copies) {
-    var spans = new HashMap<Bearer, List<Span>>();
-    var borders = new TreeSet<Long>();
-    for (var bearer : bearers) {
-      var merged = merged(bearer.pieces());
-      spans.put(bearer, merged);
+  public static long durableSeq(long floor, List<OriginJournal> journals, int copies) {
+    var spans = new HashMap<OriginJournal, List<Span>>();
+    var boundaries = new TreeSet<Long>();
+    for (var journal : journals) {
+      var merged = mergeSpans(journal.records());
+      spans.put(journal, merged);
       merged.forEach(span -> {
-        borders.add(span.first());
-        borders.add(span.last() + 1);
+        boundaries.add(span.first());
+        boundaries.add(span.last() + 1);
       });
     }
-    long reached = floor;
-    while (copiesOf(reached + 1, spans) >= copies) {
+    long durableSeq = floor;
+    while (copiesOf(durableSeq + 1, spans) >= copies) {
       // The copy count is constant between two boundaries.
-      var next = borders.higher(reached + 1);
+      var next = boundaries.higher(durableSeq + 1);
       if (next == null) {
-        return reached;
+        return durableSeq;
       }
-      reached = next - 1;
+      durableSeq = next - 1;
     }
-    return reached;
+    return durableSeq;
   }
 
   /// Returns the newest snapshot that is complete in at least `copies` failure domains, or 0.
-  public static long snapshot(List<Bearer> bearers, int copies) {
+  public static long durableSnapshotSeq(List<OriginJournal> journals, int copies) {
     var domains = new TreeMap<Long, Set<String>>();
-    bearers.forEach(bearer ->
-        bearer
+    journals.forEach(journal ->
+        journal
             .snapshots()
             .forEach(snapshot ->
                 domains
                     .computeIfAbsent(snapshot.seq(), _ -> new HashSet<>())
-                    .add(bearer.origin().domain())));
+                    .add(journal.origin().domain())));
     return domains.descendingMap().entrySet().stream()
         .filter(entry -> entry.getValue().size() >= copies)
         .map(Map.Entry::getKey)
@@ -76,84 +76,88 @@ public final class JournalCoverage {
   /// change file without any valid record is kept for inspection.
   ///
   /// @param journals all journals; a snapshot is finished if it is complete in any of them
-  public static List<String> dispensable(Bearer bearer, long kept, List<Bearer> bearers) {
+  public static List<String> obsoleteFiles(
+      OriginJournal journal, long retainedSeq, List<OriginJournal> journals) {
     var finished =
-        bearers.stream()
-            .flatMap(b -> b.snapshots().stream())
+        journals.stream()
+            .flatMap(other -> other.snapshots().stream())
             .map(Snapshot::file)
             .collect(Collectors.toSet());
-    var lasts = new HashMap<String, Long>();
-    bearer.pieces().forEach(piece -> lasts.merge(piece.file(), piece.lastSeq(), Math::max));
-    bearer.snapshots().forEach(snapshot -> lasts.put(snapshot.file(), snapshot.seq() + 1));
-    return bearer.files().stream()
+    var lastSeqByFile = new HashMap<String, Long>();
+    journal
+        .records()
+        .forEach(record -> lastSeqByFile.merge(record.file(), record.lastSeq(), Math::max));
+    journal.snapshots().forEach(snapshot -> lastSeqByFile.put(snapshot.file(), snapshot.seq() + 1));
+    return journal.files().stream()
         .filter(file ->
-            lasts.getOrDefault(file.fileName(), Long.MAX_VALUE) <= kept
+            lastSeqByFile.getOrDefault(file.fileName(), Long.MAX_VALUE) <= retainedSeq
                 || (file.snapshot() && !finished.contains(file.fileName())))
         .map(JournalFileName::fileName)
         .toList();
   }
 
-  private static int copiesOf(long seq, Map<Bearer, List<Span>> spans) {
+  private static int copiesOf(long seq, Map<OriginJournal, List<Span>> spans) {
     var domains = new HashSet<String>();
-    spans.forEach((bearer, list) -> {
+    spans.forEach((journal, list) -> {
       if (list.stream().anyMatch(span -> span.first() <= seq && seq <= span.last())) {
-        domains.add(bearer.origin().domain());
+        domains.add(journal.origin().domain());
       }
     });
     return domains.size();
   }
 
-  private static List<Span> merged(List<Piece> pieces) {
+  private static List<Span> mergeSpans(List<RecordLocation> records) {
     var spans = new ArrayList<Span>();
-    for (var piece : pieces.stream().sorted(Comparator.comparingLong(Piece::firstSeq)).toList()) {
-      if (!spans.isEmpty() && piece.firstSeq() <= spans.getLast().last() + 1) {
+    for (var record :
+        records.stream().sorted(Comparator.comparingLong(RecordLocation::firstSeq)).toList()) {
+      if (!spans.isEmpty() && record.firstSeq() <= spans.getLast().last() + 1) {
         var last = spans.removeLast();
-        spans.add(new Span(last.first(), Math.max(last.last(), piece.lastSeq())));
+        spans.add(new Span(last.first(), Math.max(last.last(), record.lastSeq())));
       } else {
-        spans.add(new Span(piece.firstSeq(), piece.lastSeq()));
+        spans.add(new Span(record.firstSeq(), record.lastSeq()));
       }
     }
     return spans;
   }
 
   /// Greedily selects records that cover the changes starting at `from`, skipping over gaps.
-  static List<Piece> path(long from, List<Piece> pieces) {
+  static List<RecordLocation> replayPath(long from, List<RecordLocation> records) {
     var sorted =
-        pieces.stream()
+        records.stream()
             .sorted(
-                Comparator.comparingLong(Piece::firstSeq)
-                    .thenComparing(Comparator.comparingLong(Piece::lastSeq).reversed()))
+                Comparator.comparingLong(RecordLocation::firstSeq)
+                    .thenComparing(Comparator.comparingLong(RecordLocation::lastSeq).reversed()))
             .toList();
-    var path = new ArrayList<Piece>();
+    var path = new ArrayList<RecordLocation>();
     long next = from;
-    int at = 0;
-    while (at < sorted.size()) {
-      Piece best = null;
-      while (at < sorted.size() && sorted.get(at).firstSeq() <= next) {
-        var piece = sorted.get(at++);
-        if (piece.lastSeq() >= next && (best == null || piece.lastSeq() > best.lastSeq())) {
-          best = piece;
+    int index = 0;
+    while (index < sorted.size()) {
+      RecordLocation best = null;
+      while (index < sorted.size() && sorted.get(index).firstSeq() <= next) {
+        var record = sorted.get(index++);
+        if (record.lastSeq() >= next && (best == null || record.lastSeq() > best.lastSeq())) {
+          best = record;
         }
       }
       if (best != null) {
         path.add(best);
         next = best.lastSeq() + 1;
-      } else if (at < sorted.size() && sorted.get(at).firstSeq() > next) {
-        next = sorted.get(at).firstSeq();
+      } else if (index < sorted.size() && sorted.get(index).firstSeq() > next) {
+        next = sorted.get(index).firstSeq();
       }
     }
     return path;
   }
 
   /// Returns the ranges starting at `from` that the path does not cover.
-  static List<Span> gaps(long from, List<Piece> path) {
+  static List<Span> gaps(long from, List<RecordLocation> path) {
     var gaps = new ArrayList<Span>();
     long next = from;
-    for (var piece : path) {
-      if (piece.firstSeq() > next) {
-        gaps.add(new Span(next, piece.firstSeq() - 1));
+    for (var record : path) {
+      if (record.firstSeq() > next) {
+        gaps.add(new Span(next, record.firstSeq() - 1));
       }
-      next = piece.lastSeq() + 1;
+      next = record.lastSeq() + 1;
     }
     return gaps;
   }

@@ -9,9 +9,9 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.SequentialFutures;
-import io.kintsugi.journal.recovery.CatalogConsistencyResult.Words;
-import io.kintsugi.journal.recovery.JournalInventory.Bearer;
-import io.kintsugi.journal.recovery.JournalInventory.Piece;
+import io.kintsugi.journal.recovery.CatalogConsistencyResult.HistoryComparison;
+import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
+import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -30,111 +30,119 @@ public final class JournalDivergenceDetector {
   private static final Logger LOG = LoggerFactory.getLogger(JournalDivergenceDetector.class);
 
   private final RuntimeEnvironment env;
-  private final JournalRecordReader reading;
+  private final JournalRecordReader reader;
 
   public JournalDivergenceDetector(RuntimeEnvironment env, KeyRing keys) {
     this.env = env;
-    reading = new JournalRecordReader(env, keys);
+    reader = new JournalRecordReader(env, keys);
   }
 
   /// The records written by one process instance.
-  private record Life(String name, List<Piece> pieces) {
+  private record InstanceHistory(String name, List<RecordLocation> records) {
     /// Sorted by last sequence number.
-    static List<Life> of(List<Piece> pieces) {
-      var lives = new TreeMap<String, List<Piece>>();
-      for (var piece : pieces) {
-        var name = piece.file().substring(0, piece.file().indexOf('-'));
-        lives.computeIfAbsent(name, _ -> new ArrayList<>()).add(piece);
+    static List<InstanceHistory> groupByInstance(List<RecordLocation> records) {
+      var histories = new TreeMap<String, List<RecordLocation>>();
+      for (var record : records) {
+        var name = record.file().substring(0, record.file().indexOf('-'));
+        histories.computeIfAbsent(name, _ -> new ArrayList<>()).add(record);
       }
-      return lives.entrySet().stream()
-          .map(life -> new Life(life.getKey(), life.getValue()))
-          .sorted(Comparator.comparingLong(Life::lastSeq))
+      return histories.entrySet().stream()
+          .map(entry -> new InstanceHistory(entry.getKey(), entry.getValue()))
+          .sorted(Comparator.comparingLong(InstanceHistory::lastSeq))
           .toList();
     }
 
     long lastSeq() {
-      return pieces.stream().mapToLong(Piece::lastSeq).max().orElse(0);
+      return records.stream().mapToLong(RecordLocation::lastSeq).max().orElse(0);
     }
 
-    Optional<Piece> with(long seq) {
-      return pieces.stream().filter(p -> p.firstSeq() <= seq && seq <= p.lastSeq()).findFirst();
+    Optional<RecordLocation> recordContaining(long seq) {
+      return records.stream().filter(p -> p.firstSeq() <= seq && seq <= p.lastSeq()).findFirst();
     }
 
     @Override
     public String toString() {
-      var origins = pieces.stream().map(Piece::originId).distinct().sorted();
+      var origins = records.stream().map(RecordLocation::originId).distinct().sorted();
       return "journal/%s-* (%s)".formatted(name, origins.collect(Collectors.joining(", ")));
     }
   }
 
   /// Compares every history on every origin with the catalog. An origin that was down may hold an
   /// old fork even if it has received current changes since.
-  public Future<Words> words(JournalState catalog, JournalInventory found) {
-    var same = new ArrayList<String>();
-    var other = new ArrayList<String>();
-    var asked =
-        found.of(catalog.clusterId()).stream()
-            .map(bearer ->
-                isSameStory(catalog, bearer)
-                    .onSuccess(
-                        is -> is.ifPresent(yes -> (yes ? same : other).add(bearer.origin().id()))))
+  public Future<HistoryComparison> compare(JournalState catalog, JournalInventory inventory) {
+    var matching = new ArrayList<String>();
+    var diverging = new ArrayList<String>();
+    var comparisons =
+        inventory.filter(catalog.clusterId()).stream()
+            .map(journal ->
+                matchesCatalog(catalog, journal)
+                    .onSuccess(result ->
+                        result.ifPresent(matches ->
+                            (matches ? matching : diverging).add(journal.origin().id()))))
             .toList();
-    return Future.all(asked).map(_ -> new Words(same, other));
+    return Future.all(comparisons).map(_ -> new HistoryComparison(matching, diverging));
   }
 
   /// Returns empty if there is no common change.
-  private Future<Optional<Boolean>> isSameStory(JournalState catalog, Bearer bearer) {
-    var told = new ArrayList<Boolean>();
-    return SequentialFutures.each(
-            Life.of(bearer.pieces()),
-            life -> isSameStory(catalog, life).onSuccess(is -> is.ifPresent(told::add)))
-        .map(_ -> told.stream().reduce(Boolean::logicalAnd));
+  private Future<Optional<Boolean>> matchesCatalog(JournalState catalog, OriginJournal journal) {
+    var results = new ArrayList<Boolean>();
+    return SequentialFutures.forEach(
+            InstanceHistory.groupByInstance(journal.records()),
+            history ->
+                matchesCatalog(catalog, history)
+                    .onSuccess(result -> result.ifPresent(results::add)))
+        .map(_ -> results.stream().reduce(Boolean::logicalAnd));
   }
 
-  private Future<Optional<Boolean>> isSameStory(JournalState catalog, Life life) {
-    long seq = Math.min(catalog.seq(), life.lastSeq());
-    var piece = life.with(seq);
-    if (piece.isEmpty() || seq < catalog.firstKept()) {
+  private Future<Optional<Boolean>> matchesCatalog(JournalState catalog, InstanceHistory history) {
+    long seq = Math.min(catalog.seq(), history.lastSeq());
+    var record = history.recordContaining(seq);
+    if (record.isEmpty() || seq < catalog.firstRetainedSeq()) {
       return Future.succeededFuture(Optional.empty());
     }
-    var here =
+    var catalogChange =
         env.bus().request(CatalogJournalContract.READ_CHANGES, new ReadChanges(seq - 1, 1, 1));
-    var there =
-        change(piece.get(), seq)
+    var journalChange =
+        readChange(record.get(), seq)
             .otherwise(cause -> {
-              LOG.warn("Failed to read journal record for comparison error={}", KintsugiException.from(cause).text());
+              LOG.warn(
+                  "Failed to read journal record for comparison error={}",
+                  KintsugiException.from(cause).text());
               return Optional.empty();
             });
-    return Future.all(here, there)
-        .map(_ -> there.result().map(change -> here.result().changes().contains(change)));
+    return Future.all(catalogChange, journalChange)
+        .map(_ ->
+            journalChange
+                .result()
+                .map(change -> catalogChange.result().changes().contains(change)));
   }
 
-  private Future<Optional<Change>> change(Piece piece, long seq) {
-    return reading
-        .changes(piece)
+  private Future<Optional<Change>> readChange(RecordLocation record, long seq) {
+    return reader
+        .readChanges(record)
         .map(list -> list.stream().filter(change -> change.seq() == seq).findFirst());
   }
 
   /// Fails with CONFLICT if two histories diverge, since only an operator can choose between them.
   /// Each is compared with the next one that contains its last change; agreement is transitive.
-  Future<Void> requireOne(List<Piece> pieces) {
-    var lives = Life.of(pieces);
-    return SequentialFutures.each(
-        lives,
-        life -> {
-          long seq = life.lastSeq();
-          return lives.stream()
-              .skip(lives.indexOf(life) + 1L)
-              .filter(next -> next.with(seq).isPresent())
+  Future<Void> requireSingleHistory(List<RecordLocation> records) {
+    var histories = InstanceHistory.groupByInstance(records);
+    return SequentialFutures.forEach(
+        histories,
+        history -> {
+          long seq = history.lastSeq();
+          return histories.stream()
+              .skip(histories.indexOf(history) + 1L)
+              .filter(next -> next.recordContaining(seq).isPresent())
               .findFirst()
-              .map(next -> requireSame(seq, life, next))
+              .map(next -> requireSame(seq, history, next))
               .orElseGet(Future::succeededFuture);
         });
   }
 
-  private Future<Void> requireSame(long seq, Life one, Life other) {
-    var first = change(one.with(seq).orElseThrow(), seq);
-    var second = change(other.with(seq).orElseThrow(), seq);
+  private Future<Void> requireSame(long seq, InstanceHistory history, InstanceHistory other) {
+    var first = readChange(history.recordContaining(seq).orElseThrow(), seq);
+    var second = readChange(other.recordContaining(seq).orElseThrow(), seq);
     return Future.all(first, second)
         .map(_ -> {
           if (first.result().equals(second.result())) {
@@ -142,13 +150,23 @@ public final class JournalDivergenceDetector {
           }
           throw KintsugiException.of(
               FailureCode.CONFLICT,
-              "Cannot rebuild: the journals have diverged. Change " + seq + " differs between " + one + ", created " + made(first.result()) + ", and " + other + ", created " + made(second.result()) + ". Move the files of the unwanted history away and retry.",
+              "Cannot rebuild: the journals have diverged. Change "
+                  + seq
+                  + " differs between "
+                  + history
+                  + ", created "
+                  + formatTime(first.result())
+                  + ", and "
+                  + other
+                  + ", created "
+                  + formatTime(second.result())
+                  + ". Move the files of the unwanted history away and retry.",
               "what",
               "stories");
         });
   }
 
-  private static String made(Optional<Change> change) {
-    return change.map(known -> known.at().toString()).orElse("never");
+  private static String formatTime(Optional<Change> change) {
+    return change.map(value -> value.at().toString()).orElse("never");
   }
 }

@@ -10,7 +10,7 @@ import io.kintsugi.format.JournalRecord.Decoded;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.JournalBodyCodec;
 import io.kintsugi.journal.SnapshotTrailer;
-import io.kintsugi.journal.recovery.JournalInventory.Piece;
+import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -28,10 +28,10 @@ final class JournalFileScanner {
   private final String clusterId;
   private final JournalFile file;
   private final JournalFileName name;
-  private final List<Piece> pieces = new ArrayList<>();
+  private final List<RecordLocation> records = new ArrayList<>();
   private long offset;
-  private boolean ended;
-  private @Nullable String refused;
+  private boolean snapshotComplete;
+  private @Nullable String rejection;
 
   JournalFileScanner(
       RuntimeEnvironment env,
@@ -49,14 +49,14 @@ final class JournalFileScanner {
   }
 
   /// The bytes consumed from a chunk and the size needed to hold the next record.
-  private record Step(long consumed, int wantedBytes) {}
+  private record ParseResult(long consumed, int neededBytes) {}
 
-  Future<JournalFileScanner> run() {
-    return next(CHUNK_BYTES);
+  Future<JournalFileScanner> scan() {
+    return readChunk(CHUNK_BYTES);
   }
 
   /// Checks only the trailer of a snapshot to decide whether it is complete.
-  Future<JournalFileScanner> atItsEnd() {
+  Future<JournalFileScanner> readTrailerOnly() {
     int length = SnapshotTrailer.sizeBytes(clusterId, keys.current());
     if (file.sizeBytes() < length) {
       return Future.succeededFuture(this);
@@ -70,16 +70,17 @@ final class JournalFileScanner {
           var view = response.bytes().view();
           var bytes = new byte[view.remaining()];
           view.get(bytes);
-          if (JournalRecord.decode(bytes, 0, bytes.length, keys) instanceof Decoded.Ok(var end, _)
-              && end.life() == name.life()
-              && JournalBodyCodec.cluster(end.body()).equals(clusterId)) {
-            take(end, offset, length);
+          if (JournalRecord.decode(bytes, 0, bytes.length, keys)
+                  instanceof Decoded.Ok(var trailer, _)
+              && trailer.instanceId() == name.instanceId()
+              && JournalBodyCodec.decodeClusterId(trailer.body()).equals(clusterId)) {
+            accept(trailer, offset, length);
           }
           return this;
         });
   }
 
-  private Future<JournalFileScanner> next(int length) {
+  private Future<JournalFileScanner> readChunk(int length) {
     if (offset >= file.sizeBytes()) {
       return Future.succeededFuture(this);
     }
@@ -92,106 +93,113 @@ final class JournalFileScanner {
           var bytes = new byte[view.remaining()];
           view.get(bytes);
           // A short read means that the file shrank after it was listed.
-          boolean toEnd = bytes.length < length || offset + bytes.length >= file.sizeBytes();
-          return env.compute(() -> understand(bytes, toEnd)).compose(step -> go(step, toEnd));
+          boolean endOfFile = bytes.length < length || offset + bytes.length >= file.sizeBytes();
+          return env.compute(() -> parse(bytes, endOfFile))
+              .compose(result -> advance(result, endOfFile));
         });
   }
 
-  private Future<JournalFileScanner> go(Step step, boolean toEnd) {
-    offset += step.consumed();
+  private Future<JournalFileScanner> advance(ParseResult result, boolean endOfFile) {
+    offset += result.consumed();
     // A partial record at the end is normal: its writer crashed or is still writing.
-    return toEnd ? Future.succeededFuture(this) : next(Math.max(CHUNK_BYTES, step.wantedBytes()));
+    return endOfFile
+        ? Future.succeededFuture(this)
+        : readChunk(Math.max(CHUNK_BYTES, result.neededBytes()));
   }
 
-  private Step understand(byte[] bytes, boolean toEnd) {
-    int at = 0;
-    while (at < bytes.length) {
-      if (JournalRecord.isBlank(bytes, at, bytes.length)) {
-        return new Step(bytes.length, 0);
+  private ParseResult parse(byte[] bytes, boolean endOfFile) {
+    int position = 0;
+    while (position < bytes.length) {
+      if (JournalRecord.isBlank(bytes, position, bytes.length)) {
+        return new ParseResult(bytes.length, 0);
       }
-      switch (JournalRecord.decode(bytes, at, bytes.length, keys)) {
+      switch (JournalRecord.decode(bytes, position, bytes.length, keys)) {
         case Decoded.Ok(var record, var length) -> {
-          var objection = objection(record);
-          if (objection == null) {
-            take(record, offset + at, length);
+          var problem = validate(record);
+          if (problem == null) {
+            accept(record, offset + position, length);
           } else {
-            refuse(at, objection);
+            reject(position, problem);
           }
-          at += length;
+          position += length;
         }
         case Decoded.Torn(var missing) -> {
-          int next = JournalRecord.find(bytes, at + 1);
-          if (!toEnd || next == bytes.length) {
-            return new Step(at, bytes.length - at + missing);
+          int next = JournalRecord.findNextMagic(bytes, position + 1);
+          if (!endOfFile || next == bytes.length) {
+            return new ParseResult(position, bytes.length - position + missing);
           }
-          refuse(at, "record length is invalid");
-          at = next;
+          reject(position, "record length is invalid");
+          position = next;
         }
         // The writer crashed here; its successor uses a new file.
-        case Decoded.Unfinished() -> at = JournalRecord.find(bytes, at + 1);
-        case Decoded.Bad(var reason) -> {
-          refuse(at, reason);
-          at = JournalRecord.find(bytes, at + 1);
+        case Decoded.Unfinished() -> position = JournalRecord.findNextMagic(bytes, position + 1);
+        case Decoded.Corrupt(var reason) -> {
+          reject(position, reason);
+          position = JournalRecord.findNextMagic(bytes, position + 1);
         }
         case Decoded.Unknown(var reason) -> {
-          refuse(at, "unknown " + reason);
-          at = JournalRecord.find(bytes, at + 1);
+          reject(position, "unknown " + reason);
+          position = JournalRecord.findNextMagic(bytes, position + 1);
         }
       }
     }
-    return new Step(at, 0);
+    return new ParseResult(position, 0);
   }
 
   /// Keeps only the first reason, since later errors may be caused by it.
-  private void refuse(int at, String why) {
-    if (refused == null) {
-      refused = originId + " " + file.name() + " at " + (offset + at) + ": " + why;
+  private void reject(int position, String reason) {
+    if (rejection == null) {
+      rejection = originId + " " + file.name() + " at " + (offset + position) + ": " + reason;
     }
   }
 
   /// Returns why an authentic record does not belong at this position, or null.
-  private @Nullable String objection(JournalRecord record) {
-    if (record.life() != name.life()) {
+  private @Nullable String validate(JournalRecord record) {
+    if (record.instanceId() != name.instanceId()) {
       return "record was written by another process instance";
     }
     boolean inSnapshot = record.kind() != JournalRecord.Kind.CHANGES;
-    boolean otherState =
-        inSnapshot && !pieces.isEmpty() && pieces.getFirst().firstSeq() != record.firstSeq();
-    if (inSnapshot != name.snapshot() || otherState) {
+    boolean otherSnapshot =
+        inSnapshot && !records.isEmpty() && records.getFirst().firstSeq() != record.firstSeq();
+    if (inSnapshot != name.snapshot() || otherSnapshot) {
       return "record belongs to another file";
     }
-    if (ended || (inSnapshot && record.lastSeq() != pieces.size())) {
+    if (snapshotComplete || (inSnapshot && record.lastSeq() != records.size())) {
       return "snapshot record is out of sequence";
     }
     try {
-      var cluster = JournalBodyCodec.cluster(record.body());
-      return cluster.equals(clusterId) ? null : "record belongs to another cluster, " + cluster;
+      var recordClusterId = JournalBodyCodec.decodeClusterId(record.body());
+      return recordClusterId.equals(clusterId)
+          ? null
+          : "record belongs to another cluster, " + recordClusterId;
     } catch (IllegalArgumentException e) {
       return String.valueOf(e.getMessage());
     }
   }
 
-  private void take(JournalRecord record, long at, int length) {
-    ended = record.kind() == JournalRecord.Kind.SNAPSHOT_END;
-    pieces.add(new Piece(originId, file.name(), at, length, record.firstSeq(), record.lastSeq()));
+  private void accept(JournalRecord record, long position, int length) {
+    snapshotComplete = record.kind() == JournalRecord.Kind.SNAPSHOT_END;
+    records.add(
+        new RecordLocation(
+            originId, file.name(), position, length, record.firstSeq(), record.lastSeq()));
   }
 
   JournalFileName name() {
     return name;
   }
 
-  List<Piece> changes() {
-    return name.snapshot() ? List.of() : pieces;
+  List<RecordLocation> changes() {
+    return name.snapshot() ? List.of() : records;
   }
 
   /// Returns null unless the file is a complete snapshot.
   @Nullable Snapshot snapshot() {
-    return name.snapshot() && ended
-        ? new Snapshot(originId, file.name(), pieces.getFirst().firstSeq(), pieces)
+    return name.snapshot() && snapshotComplete
+        ? new Snapshot(originId, file.name(), records.getFirst().firstSeq(), records)
         : null;
   }
 
-  @Nullable String refused() {
-    return refused;
+  @Nullable String rejection() {
+    return rejection;
   }
 }

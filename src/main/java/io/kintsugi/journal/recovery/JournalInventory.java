@@ -10,53 +10,53 @@ import org.jspecify.annotations.Nullable;
 /// An index of the journal records and snapshots found on all origins.
 ///
 /// @param rejections invalid files and records, with reasons
-public record JournalInventory(List<Bearer> bearers, List<String> refused) {
+public record JournalInventory(List<OriginJournal> journals, List<String> rejections) {
   public JournalInventory {
-    bearers = List.copyOf(bearers);
-    refused = List.copyOf(refused);
+    journals = List.copyOf(journals);
+    rejections = List.copyOf(rejections);
   }
 
   /// The journal on one origin.
   ///
   /// @param clusterId the cluster id in the origin's marker, or null if it could not be verified
   /// @param error why the journal could not be read, or null
-  public record Bearer(
+  public record OriginJournal(
       OriginState origin,
       @Nullable String clusterId,
       @Nullable String markerIncarnation,
-      List<Piece> pieces,
+      List<RecordLocation> records,
       List<Snapshot> snapshots,
       List<JournalFileName> files,
-      @Nullable String failed) {
-    public Bearer {
-      pieces = List.copyOf(pieces);
+      @Nullable String error) {
+    public OriginJournal {
+      records = List.copyOf(records);
       snapshots = List.copyOf(snapshots);
       files = List.copyOf(files);
     }
 
-    static Bearer silent(OriginState origin, String why) {
-      return new Bearer(origin, null, null, List.of(), List.of(), List.of(), why);
+    static OriginJournal unreachable(OriginState origin, String reason) {
+      return new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), reason);
     }
 
-    Bearer without(long life) {
-      return new Bearer(
+    OriginJournal withoutInstance(long instanceId) {
+      return new OriginJournal(
           origin,
           clusterId,
           markerIncarnation,
-          pieces.stream().filter(piece -> !isOf(piece.file(), life)).toList(),
-          snapshots.stream().filter(snapshot -> !isOf(snapshot.file(), life)).toList(),
-          files.stream().filter(file -> file.life() != life).toList(),
-          failed);
+          records.stream().filter(record -> !isWrittenBy(record.file(), instanceId)).toList(),
+          snapshots.stream().filter(snapshot -> !isWrittenBy(snapshot.file(), instanceId)).toList(),
+          files.stream().filter(file -> file.instanceId() != instanceId).toList(),
+          error);
     }
 
-    private static boolean isOf(String file, long life) {
-      return JournalFileName.parse(file).map(name -> name.life() == life).orElse(false);
+    private static boolean isWrittenBy(String file, long instanceId) {
+      return JournalFileName.parse(file).map(name -> name.instanceId() == instanceId).orElse(false);
     }
 
     long lastSeq() {
       long last = 0;
-      for (var piece : pieces) {
-        last = Math.max(last, piece.lastSeq());
+      for (var record : records) {
+        last = Math.max(last, record.lastSeq());
       }
       for (var snapshot : snapshots) {
         last = Math.max(last, snapshot.seq());
@@ -66,60 +66,65 @@ public record JournalInventory(List<Bearer> bearers, List<String> refused) {
   }
 
   /// The position and sequence range of a verified record.
-  record Piece(String originId, String file, long offset, int bytes, long firstSeq, long lastSeq) {}
+  record RecordLocation(
+      String originId, String file, long offset, int bytes, long firstSeq, long lastSeq) {}
 
   /// A complete snapshot.
-  record Snapshot(String originId, String file, long seq, List<Piece> pieces) {
+  record Snapshot(String originId, String file, long seq, List<RecordLocation> records) {
     Snapshot {
-      pieces = List.copyOf(pieces);
+      records = List.copyOf(records);
     }
   }
 
   /// Returns the origins that showed no journal of this cluster if they could hold all `copies` of
   /// the latest changes, otherwise an empty set.
-  public Set<String> unheard(String clusterId, int copies) {
-    var silent = bearers.stream().filter(b -> !clusterId.equals(b.clusterId())).toList();
-    long domains = silent.stream().map(bearer -> bearer.origin().domain()).distinct().count();
+  public Set<String> uncheckedOrigins(String clusterId, int copies) {
+    var withoutJournal =
+        journals.stream().filter(journal -> !clusterId.equals(journal.clusterId())).toList();
+    long domains =
+        withoutJournal.stream().map(journal -> journal.origin().domain()).distinct().count();
     return lastSeq(clusterId) > 0 && domains < copies
         ? Set.of()
-        : silent.stream().map(b -> b.origin().id()).collect(Collectors.toUnmodifiableSet());
+        : withoutJournal.stream()
+            .map(journal -> journal.origin().id())
+            .collect(Collectors.toUnmodifiableSet());
   }
 
-  public JournalInventory of(Set<String> originIds) {
+  public JournalInventory filter(Set<String> originIds) {
     return new JournalInventory(
-        bearers.stream().filter(bearer -> originIds.contains(bearer.origin().id())).toList(),
-        refused);
+        journals.stream().filter(journal -> originIds.contains(journal.origin().id())).toList(),
+        rejections);
   }
 
-  public List<String> heard() {
-    return bearers.stream()
-        .filter(bearer -> bearer.failed() == null)
-        .map(bearer -> bearer.origin().id())
+  public List<String> respondingOrigins() {
+    return journals.stream()
+        .filter(journal -> journal.error() == null)
+        .map(journal -> journal.origin().id())
         .toList();
   }
 
-  public JournalInventory without(long life) {
+  public JournalInventory withoutInstance(long instanceId) {
     return new JournalInventory(
-        bearers.stream().map(bearer -> bearer.without(life)).toList(), refused);
+        journals.stream().map(journal -> journal.withoutInstance(instanceId)).toList(), rejections);
   }
 
-  public List<Bearer> of(String clusterId) {
-    return bearers.stream().filter(b -> clusterId.equals(b.clusterId())).toList();
+  public List<OriginJournal> filter(String clusterId) {
+    return journals.stream().filter(journal -> clusterId.equals(journal.clusterId())).toList();
   }
 
-  List<Piece> pieces(String clusterId) {
-    return of(clusterId).stream().flatMap(b -> b.pieces().stream()).toList();
+  List<RecordLocation> records(String clusterId) {
+    return filter(clusterId).stream().flatMap(journal -> journal.records().stream()).toList();
   }
 
   /// Sorted from oldest to newest.
   List<Snapshot> snapshots(String clusterId) {
-    return of(clusterId).stream()
-        .flatMap(b -> b.snapshots().stream())
+    return filter(clusterId).stream()
+        .flatMap(journal -> journal.snapshots().stream())
         .sorted(java.util.Comparator.comparingLong(Snapshot::seq))
         .toList();
   }
 
   public long lastSeq(String clusterId) {
-    return of(clusterId).stream().mapToLong(Bearer::lastSeq).max().orElse(0);
+    return filter(clusterId).stream().mapToLong(OriginJournal::lastSeq).max().orElse(0);
   }
 }

@@ -12,8 +12,8 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.journal.recovery.JournalInventory.Bearer;
-import io.kintsugi.journal.recovery.JournalInventory.Piece;
+import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
+import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -25,90 +25,96 @@ import java.util.Objects;
 public final class JournalInventoryLoader {
   private final RuntimeEnvironment env;
   private final KeyRing keys;
-  private final boolean deep;
-  private final List<String> refused = new ArrayList<>();
+  private final boolean verifySnapshots;
+  private final List<String> rejections = new ArrayList<>();
 
-  public JournalInventoryLoader(RuntimeEnvironment env, KeyRing keys, boolean deep) {
+  public JournalInventoryLoader(RuntimeEnvironment env, KeyRing keys, boolean verifySnapshots) {
     this.env = env;
     this.keys = keys;
-    this.deep = deep;
+    this.verifySnapshots = verifySnapshots;
   }
 
-  public Future<JournalInventory> run() {
+  public Future<JournalInventory> load() {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(origins -> {
-          var looks = origins.origins().stream().map(this::look).toList();
-          return Future.all(looks)
-              .map(_ -> new JournalInventory(looks.stream().map(Future::result).toList(), refused));
+          var journals = origins.origins().stream().map(this::loadOrigin).toList();
+          return Future.all(journals)
+              .map(_ ->
+                  new JournalInventory(journals.stream().map(Future::result).toList(), rejections));
         });
   }
 
-  private Future<Bearer> look(OriginState origin) {
+  private Future<OriginJournal> loadOrigin(OriginState origin) {
     return env.bus()
         .request(OriginJournalContract.LIST_JOURNAL.at(origin.id()), new ListJournal())
-        .compose(files -> read(origin, files))
+        .compose(files -> scanFiles(origin, files))
         .otherwise(cause -> {
-          var why = KintsugiException.from(cause).text();
+          var reason = KintsugiException.from(cause).text();
           if (!origin.marker().equals("new")) {
-            refused.add(origin.id() + ": journal cannot be read: " + why);
+            rejections.add(origin.id() + ": journal cannot be read: " + reason);
           }
-          return Bearer.silent(origin, why);
+          return OriginJournal.unreachable(origin, reason);
         });
   }
 
-  private Future<Bearer> read(OriginState origin, JournalFiles files) {
-    var cluster = files.clusterId();
-    if (cluster == null) {
+  private Future<OriginJournal> scanFiles(OriginState origin, JournalFiles files) {
+    var clusterId = files.clusterId();
+    if (clusterId == null) {
       return Future.succeededFuture(
-          new Bearer(origin, null, null, List.of(), List.of(), List.of(), null));
+          new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), null));
     }
     if (!origin.id().equals(files.markerOriginId())) {
-      refused.add(origin.id() + ": marker belongs to origin " + files.markerOriginId());
+      rejections.add(origin.id() + ": marker belongs to origin " + files.markerOriginId());
     }
-    var looks = new ArrayList<JournalFileScanner>();
+    var scanners = new ArrayList<JournalFileScanner>();
     Future<?> done = Future.succeededFuture();
     for (var file : files.files()) {
       done =
           done.compose(_ ->
-              look(origin, cluster, file)
-                  .onSuccess(looks::add)
-                  .recover(JournalInventoryLoader::passOver));
+              scanFile(origin, clusterId, file)
+                  .onSuccess(scanners::add)
+                  .recover(JournalInventoryLoader::ignoreNotFound));
     }
-    return done.map(_ -> bearer(origin, files, looks));
+    return done.map(_ -> toJournal(origin, files, scanners));
   }
 
   /// The file was pruned after it was listed.
-  private static Future<JournalFileScanner> passOver(Throwable cause) {
+  private static Future<JournalFileScanner> ignoreNotFound(Throwable cause) {
     return KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
         ? Future.succeededFuture()
         : Future.failedFuture(cause);
   }
 
-  private Future<JournalFileScanner> look(OriginState origin, String cluster, JournalFile file) {
+  private Future<JournalFileScanner> scanFile(
+      OriginState origin, String clusterId, JournalFile file) {
     var name = JournalFileName.parse(file.name()).orElseThrow();
-    var look = new JournalFileScanner(env, keys, origin.id(), cluster, file, name);
-    return deep || !name.snapshot() ? look.run() : look.atItsEnd();
+    var scanner = new JournalFileScanner(env, keys, origin.id(), clusterId, file, name);
+    return verifySnapshots || !name.snapshot() ? scanner.scan() : scanner.readTrailerOnly();
   }
 
-  private Bearer bearer(OriginState origin, JournalFiles files, List<JournalFileScanner> looks) {
-    var pieces = new ArrayList<Piece>();
+  private OriginJournal toJournal(
+      OriginState origin, JournalFiles files, List<JournalFileScanner> scanners) {
+    var records = new ArrayList<RecordLocation>();
     var snapshots = new ArrayList<Snapshot>();
-    for (var look : looks) {
-      pieces.addAll(look.changes());
-      var snapshot = look.snapshot();
+    for (var scanner : scanners) {
+      records.addAll(scanner.changes());
+      var snapshot = scanner.snapshot();
       if (snapshot != null) {
         snapshots.add(snapshot);
       }
     }
-    looks.stream().map(JournalFileScanner::refused).filter(Objects::nonNull).forEach(refused::add);
-    return new Bearer(
+    scanners.stream()
+        .map(JournalFileScanner::rejection)
+        .filter(Objects::nonNull)
+        .forEach(rejections::add);
+    return new OriginJournal(
         origin,
         files.clusterId(),
         files.markerIncarnation(),
-        pieces,
+        records,
         snapshots,
-        looks.stream().map(JournalFileScanner::name).toList(),
+        scanners.stream().map(JournalFileScanner::name).toList(),
         null);
   }
 }

@@ -10,7 +10,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.JournalRecord;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.JournalBodyCodec;
-import io.kintsugi.journal.recovery.JournalInventory.Piece;
+import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.vertx.core.Future;
 import java.util.List;
 
@@ -24,34 +24,39 @@ final class JournalRecordReader {
     this.keys = keys;
   }
 
-  Future<List<Change>> changes(Piece piece) {
-    return entries(piece, Change.class);
+  Future<List<Change>> readChanges(RecordLocation location) {
+    return read(location, Change.class);
   }
 
-  Future<List<SnapshotRow>> rows(Piece piece) {
-    return entries(piece, SnapshotRow.class);
+  Future<List<SnapshotRow>> readRows(RecordLocation location) {
+    return read(location, SnapshotRow.class);
   }
 
-  private <T extends Record> Future<List<T>> entries(Piece piece, Class<T> type) {
+  private <T extends Record> Future<List<T>> read(RecordLocation location, Class<T> type) {
     return env.bus()
         .request(
-            OriginJournalContract.READ_JOURNAL.at(piece.originId()),
-            new ReadJournal(piece.file(), piece.offset(), piece.bytes()))
+            OriginJournalContract.READ_JOURNAL.at(location.originId()),
+            new ReadJournal(location.file(), location.offset(), location.bytes()))
         .compose(response -> {
           var view = response.bytes().view();
           var bytes = new byte[view.remaining()];
           view.get(bytes);
-          return env.compute(() -> entries(piece, bytes, type));
+          return env.compute(() -> decode(location, bytes, type));
         });
   }
 
-  private <T extends Record> List<T> entries(Piece piece, byte[] bytes, Class<T> type) {
+  private <T extends Record> List<T> decode(RecordLocation location, byte[] bytes, Class<T> type) {
     if (JournalRecord.decode(bytes, 0, bytes.length, keys)
         instanceof JournalRecord.Decoded.Ok(var record, _)) {
-      return JournalBodyCodec.entries(record.body(), type);
+      return JournalBodyCodec.decodeEntries(record.body(), type);
     }
     throw KintsugiException.of(
         FailureCode.CORRUPT,
-        "Journal record is no longer valid: " + piece.originId() + " " + piece.file() + " at offset " + piece.offset());
+        "Journal record is no longer valid: "
+            + location.originId()
+            + " "
+            + location.file()
+            + " at offset "
+            + location.offset());
   }
 }

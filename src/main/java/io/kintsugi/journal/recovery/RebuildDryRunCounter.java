@@ -21,11 +21,11 @@ final class RebuildDryRunCounter {
   private final Set<String> policies = new HashSet<>();
   private long changes;
 
-  void rows(List<SnapshotRow> rows) {
-    rows.forEach(this::row);
+  void addRows(List<SnapshotRow> rows) {
+    rows.forEach(this::addRow);
   }
 
-  private void row(SnapshotRow row) {
+  private void addRow(SnapshotRow row) {
     var json = new JsonObject(row.rowJson());
     switch (row.table()) {
       case "bucket" -> {
@@ -35,7 +35,7 @@ final class RebuildDryRunCounter {
       case "object" -> {
         if (!json.getBoolean("marker", false)) {
           var bucket = bucketNames.getOrDefault(json.getLong("bucket_id"), "");
-          objects.add(key(bucket, json.getString("key")));
+          objects.add(objectHash(bucket, json.getString("key")));
         }
       }
       case "upload" -> {
@@ -49,23 +49,23 @@ final class RebuildDryRunCounter {
     }
   }
 
-  void changes(List<Change> list) {
-    list.forEach(this::change);
+  void addChanges(List<Change> list) {
+    list.forEach(this::addChange);
   }
 
-  private void change(Change change) {
+  private void addChange(Change change) {
     changes++;
     var json = new JsonObject(change.bodyJson());
     switch (change.kind()) {
       case "bucket-created" -> buckets.add(json.getString("name"));
       case "bucket-deleted" -> buckets.remove(json.getString("name"));
-      case "object-committed" -> objects.add(key(json));
-      case "object-deleted", "marker-set" -> objects.remove(key(json));
+      case "object-committed" -> objects.add(objectHash(json));
+      case "object-deleted", "marker-set" -> objects.remove(objectHash(json));
       case "upload-created" -> uploads.add(json.getString("uploadId"));
       case "upload-aborted" -> uploads.remove(json.getString("uploadId"));
       case "upload-completed" -> {
         uploads.remove(json.getString("uploadId"));
-        objects.add(key(json));
+        objects.add(objectHash(json));
       }
       case "origin-saved" -> origins.add(json.getString("originId"));
       case "policy-saved" -> policies.add(json.getString("name"));
@@ -73,11 +73,11 @@ final class RebuildDryRunCounter {
     }
   }
 
-  private static long key(JsonObject json) {
-    return key(json.getString("bucket"), json.getString("key"));
+  private static long objectHash(JsonObject json) {
+    return objectHash(json.getString("bucket"), json.getString("key"));
   }
 
-  private static long key(String bucket, String key) {
+  private static long objectHash(String bucket, String key) {
     return ((long) Objects.hash(bucket, key) << 32) | (key.hashCode() & 0xffff_ffffL);
   }
 

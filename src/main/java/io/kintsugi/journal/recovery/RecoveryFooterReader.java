@@ -2,8 +2,8 @@ package io.kintsugi.journal.recovery;
 
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ReadShard;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -12,7 +12,7 @@ import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.SegmentManifest;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardFooter;
-import io.kintsugi.journal.recovery.ShardNameLister.Copy;
+import io.kintsugi.journal.recovery.ShardNameLister.StoredShard;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -21,7 +21,8 @@ import java.util.Optional;
 
 /// Verifies every block of an unjournaled shard and then reads the manifest from its footer.
 final class RecoveryFooterReader {
-  record Sound(Copy copy, SegmentManifest manifest, int footerBytes, String footerSha256) {}
+  record VerifiedShard(
+      StoredShard stored, SegmentManifest manifest, int footerBytes, String footerSha256) {}
 
   private final RuntimeEnvironment env;
   private final KeyRing keys;
@@ -32,36 +33,37 @@ final class RecoveryFooterReader {
   }
 
   /// Returns empty if the shard is incomplete, damaged, unreadable or from another cluster.
-  Future<Optional<Sound>> read(Copy copy) {
+  Future<Optional<VerifiedShard>> read(StoredShard stored) {
     return env.bus()
         .request(
-            OriginContract.VERIFY_SHARD.at(copy.originId()),
-            new VerifyShard(copy.name().path(), copy.incarnation(), Depth.DEEP, copy.packed()))
+            OriginContract.VERIFY_SHARD.at(stored.originId()),
+            new VerifyShard(
+                stored.name().path(), stored.incarnation(), VerifyDepth.DEEP, stored.packed()))
         .compose(finding ->
-            finding.evidence() == ShardStatus.HEALTHY
-                ? tail(copy).map(tail -> sound(copy, tail))
-                : Future.succeededFuture(Optional.<Sound>empty()))
+            finding.status() == ShardStatus.HEALTHY
+                ? readTail(stored).map(tail -> decodeFooter(stored, tail))
+                : Future.succeededFuture(Optional.<VerifiedShard>empty()))
         .otherwise(_ -> Optional.empty());
   }
 
-  private Future<Buffer> tail(Copy copy) {
-    long length = Math.min(copy.sizeBytes(), ShardFooter.MAX_BYTES);
-    var source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
+  private Future<Buffer> readTail(StoredShard stored) {
+    long length = Math.min(stored.sizeBytes(), ShardFooter.MAX_BYTES);
+    var source = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
     Promise<Buffer> promise = Promise.promise();
-    var all = Buffer.buffer();
+    var received = Buffer.buffer();
     source.exceptionHandler(promise::tryFail);
-    source.endHandler(_ -> promise.tryComplete(all));
-    source.handler(all::appendBuffer);
+    source.endHandler(_ -> promise.tryComplete(received));
+    source.handler(received::appendBuffer);
     env.bus()
         .request(
-            OriginContract.READ_SHARD.at(copy.originId()),
+            OriginContract.READ_SHARD.at(stored.originId()),
             new ReadShard(
-                copy.name().path(),
-                copy.incarnation(),
-                copy.sizeBytes() - length,
+                stored.name().path(),
+                stored.incarnation(),
+                stored.sizeBytes() - length,
                 length,
                 source.ticket(),
-                copy.packed(),
+                stored.packed(),
                 false,
                 false))
         .onFailure(cause -> {
@@ -71,20 +73,20 @@ final class RecoveryFooterReader {
     return promise.future();
   }
 
-  private Optional<Sound> sound(Copy copy, Buffer tail) {
+  private Optional<VerifiedShard> decodeFooter(StoredShard stored, Buffer tail) {
     var bytes = tail.getBytes();
     if (bytes.length < ShardFooter.TRAILER_BYTES) {
       return Optional.empty();
     }
     int length =
-        ShardFooter.lengthByTrailer(
+        ShardFooter.lengthFromTrailer(
             Arrays.copyOfRange(bytes, bytes.length - ShardFooter.TRAILER_BYTES, bytes.length));
     if (length < 0 || length > bytes.length) {
       return Optional.empty();
     }
     var footer = Arrays.copyOfRange(bytes, bytes.length - length, bytes.length);
     return ShardFooter.decode(footer, keys) instanceof ShardFooter.Decoded.Ok(var manifest)
-        ? Optional.of(new Sound(copy, manifest, length, ShardDigest.ofFooter(footer)))
+        ? Optional.of(new VerifiedShard(stored, manifest, length, ShardDigest.ofFooter(footer)))
         : Optional.empty();
   }
 }

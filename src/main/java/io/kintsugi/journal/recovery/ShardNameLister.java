@@ -2,9 +2,9 @@ package io.kintsugi.journal.recovery;
 
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
-import io.kintsugi.contract.origin.OriginContract.VerifyExtent;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -30,7 +30,7 @@ final class ShardNameLister {
   ///
   /// @param sizeBytes its size as a standalone file, even if it is packed
   /// @param packed its position in a pack, or null for a standalone file
-  record Copy(
+  record StoredShard(
       String originId,
       String incarnation,
       ShardName name,
@@ -40,29 +40,29 @@ final class ShardNameLister {
   private final String originId;
   private final String incarnation;
   private final ByteStreamSource source;
-  private final List<Copy> copies = new ArrayList<>();
-  private final Promise<List<Copy>> promise = Promise.promise();
+  private final List<StoredShard> shards = new ArrayList<>();
+  private final Promise<List<StoredShard>> promise = Promise.promise();
 
   private ShardNameLister(RuntimeEnvironment env, String originId, String incarnation) {
     this.originId = originId;
     this.incarnation = incarnation;
-    source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
+    source = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
   }
 
-  static Future<List<Copy>> of(
-      RuntimeEnvironment env, String originId, String incarnation, String leaf) {
-    return new ShardNameLister(env, originId, incarnation).run(env, leaf);
+  static Future<List<StoredShard>> list(
+      RuntimeEnvironment env, String originId, String incarnation, String partition) {
+    return new ShardNameLister(env, originId, incarnation).run(env, partition);
   }
 
-  private Future<List<Copy>> run(RuntimeEnvironment env, String leaf) {
+  private Future<List<StoredShard>> run(RuntimeEnvironment env, String partition) {
     RecordParser.newDelimited("\n", source)
         .exceptionHandler(promise::tryFail)
-        .endHandler(_ -> promise.tryComplete(copies))
-        .handler(this::take);
+        .endHandler(_ -> promise.tryComplete(shards))
+        .handler(this::onLine);
     env.bus()
         .request(
-            OriginContract.VERIFY_EXTENT.at(originId),
-            new VerifyExtent(leaf, incarnation, Depth.QUICK, 0, source.ticket()))
+            OriginContract.VERIFY_PARTITION.at(originId),
+            new VerifyPartition(partition, incarnation, VerifyDepth.QUICK, 0, source.ticket()))
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
           promise.tryFail(cause);
@@ -70,18 +70,18 @@ final class ShardNameLister {
     return promise.future();
   }
 
-  private void take(Buffer line) {
+  private void onLine(Buffer line) {
     var text = line.toString(StandardCharsets.UTF_8);
     if (text.isBlank() || text.contains(END_MARK)) {
       return;
     }
     var finding = JsonCodec.decode(text, ShardFinding.class);
-    name(finding.name())
-        .ifPresent(
-            name -> copies.add(new Copy(originId, incarnation, name, finding.sizeBytes(), null)));
+    parseName(finding.name())
+        .ifPresent(name ->
+            shards.add(new StoredShard(originId, incarnation, name, finding.sizeBytes(), null)));
   }
 
-  private static Optional<ShardName> name(String text) {
+  private static Optional<ShardName> parseName(String text) {
     return text.indexOf('/') < 0 ? StoragePaths.parseFileName(text) : StoragePaths.parse(text);
   }
 }

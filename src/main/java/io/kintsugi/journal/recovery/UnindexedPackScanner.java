@@ -1,11 +1,11 @@
 package io.kintsugi.journal.recovery;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract;
-import io.kintsugi.contract.catalog.CatalogJournalContract.FindGapped;
+import io.kintsugi.contract.catalog.CatalogJournalContract.FindPacksWithGaps;
 import io.kintsugi.contract.catalog.CatalogJournalContract.PackFile;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.ListPacked;
+import io.kintsugi.contract.origin.OriginContract.ListPackedShards;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
 import io.kintsugi.contract.origin.OriginContract.PackedShard;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -13,13 +13,13 @@ import io.kintsugi.format.PackRecord;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.journal.SequentialFutures;
-import io.kintsugi.journal.recovery.ShardNameLister.Copy;
+import io.kintsugi.journal.recovery.ShardNameLister.StoredShard;
 import io.vertx.core.Future;
 import java.util.List;
 
 /// Lists, from their headers, the shards in packs that contain bytes unknown to the catalog.
 final class UnindexedPackScanner {
-  private static final int ASK_MAX = 1_000;
+  private static final int REQUEST_BATCH_SIZE = 1_000;
 
   private final RuntimeEnvironment env;
   private final String originId;
@@ -32,7 +32,7 @@ final class UnindexedPackScanner {
   }
 
   /// Passes the shards to the action one page at a time.
-  Future<Void> run(SequentialFutures.Deed<List<Copy>> deed) {
+  Future<Void> run(SequentialFutures.AsyncAction<List<StoredShard>> action) {
     return env.bus()
         .request(OriginContract.LIST_PACKS.at(originId), new ListPacks(incarnation))
         .compose(packs -> {
@@ -40,42 +40,49 @@ final class UnindexedPackScanner {
               packs.packs().stream()
                   .map(pack -> new PackFile(pack.name(), pack.sizeBytes()))
                   .toList();
-          return SequentialFutures.each(
-              SequentialFutures.pages(files, ASK_MAX), page -> gapped(page, deed));
+          return SequentialFutures.forEach(
+              SequentialFutures.partition(files, REQUEST_BATCH_SIZE),
+              page -> scanPacksWithGaps(page, action));
         });
   }
 
-  private Future<?> gapped(List<PackFile> files, SequentialFutures.Deed<List<Copy>> deed) {
+  private Future<?> scanPacksWithGaps(
+      List<PackFile> files, SequentialFutures.AsyncAction<List<StoredShard>> action) {
     return env.bus()
-        .request(CatalogJournalContract.FIND_GAPPED, new FindGapped(originId, files))
-        .compose(response -> SequentialFutures.each(response.packs(), pack -> page(pack, 0, deed)));
+        .request(
+            CatalogJournalContract.FIND_PACKS_WITH_GAPS, new FindPacksWithGaps(originId, files))
+        .compose(response ->
+            SequentialFutures.forEach(response.packs(), pack -> scanPack(pack, 0, action)));
   }
 
-  private Future<Void> page(String pack, long from, SequentialFutures.Deed<List<Copy>> deed) {
+  private Future<Void> scanPack(
+      String pack, long offset, SequentialFutures.AsyncAction<List<StoredShard>> action) {
     return env.bus()
-        .request(OriginContract.LIST_PACKED.at(originId), new ListPacked(pack, incarnation, from))
+        .request(
+            OriginContract.LIST_PACKED_SHARDS.at(originId),
+            new ListPackedShards(pack, incarnation, offset))
         .compose(response -> {
-          var copies = response.shards().stream().map(shard -> copy(pack, shard)).toList();
-          Future<Void> done = deed.on(copies).mapEmpty();
+          var shards = response.shards().stream().map(shard -> toStoredShard(pack, shard)).toList();
+          Future<Void> done = action.apply(shards).mapEmpty();
           var next = response.nextOffset();
           if (next == null) {
             return done;
           }
-          long following = next;
-          return done.compose(_ -> page(pack, following, deed));
+          long nextOffset = next;
+          return done.compose(_ -> scanPack(pack, nextOffset, action));
         });
   }
 
-  private Copy copy(String pack, PackedShard shard) {
+  private StoredShard toStoredShard(String pack, PackedShard shard) {
     var writeId = WriteId.parse(shard.writeId());
-    return new Copy(
+    return new StoredShard(
         originId,
         incarnation,
         new ShardName(
             writeId,
             shard.shardIndex(),
             // Pack records do not store their attempt id.
-            UnjournaledVersionValidator.attempt(writeId, shard.shardIndex())),
+            UnjournaledVersionValidator.syntheticAttemptId(writeId, shard.shardIndex())),
         PackRecord.fileBytes(shard.sizeBytes()),
         new PackLocation(pack, shard.offset(), shard.sizeBytes()));
   }

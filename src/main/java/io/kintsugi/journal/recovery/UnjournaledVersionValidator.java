@@ -1,6 +1,6 @@
 package io.kintsugi.journal.recovery;
 
-import io.kintsugi.contract.catalog.CatalogJournalContract.AdoptVersion;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
@@ -8,7 +8,7 @@ import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.journal.recovery.RecoveryFooterReader.Sound;
+import io.kintsugi.journal.recovery.RecoveryFooterReader.VerifiedShard;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -23,55 +23,57 @@ import org.jspecify.annotations.Nullable;
 @Pure
 final class UnjournaledVersionValidator {
   /// Either the version to adopt or the reason for rejecting it.
-  record Judged(String name, @Nullable AdoptVersion version, @Nullable String refusal) {}
+  record ValidationResult(
+      String name, @Nullable ImportVersion version, @Nullable String rejection) {}
 
   private static final int ATTEMPT_SHIFT = 48;
 
   private UnjournaledVersionValidator() {}
 
   /// @param originIds origins to which missing shards may be assigned
-  static Judged judge(List<Sound> shards, List<String> spare) {
+  static ValidationResult validate(List<VerifiedShard> shards, List<String> originIds) {
     var first = shards.getFirst().manifest().draft();
     var name = first.bucket() + "/" + first.key() + " " + first.writeId();
     if (first.upload() != null) {
-      return refused(name, "part of a multipart upload; upload it again");
+      return rejected(name, "part of a multipart upload; upload it again");
     }
-    var bySegment = new TreeMap<Integer, List<Sound>>();
+    var bySegment = new TreeMap<Integer, List<VerifiedShard>>();
     shards.forEach(shard ->
         bySegment
             .computeIfAbsent(shard.manifest().draft().segment().ordinal(), _ -> new ArrayList<>())
             .add(shard));
     var segments = new ArrayList<Segment>();
     long offset = 0;
-    for (var of : bySegment.values()) {
-      var segment = firstWhole(writings(of), segments.size(), offset, spare);
+    for (var segmentShards : bySegment.values()) {
+      var segment =
+          firstCompleteSegment(groupByWrite(segmentShards), segments.size(), offset, originIds);
       if (segment == null) {
-        return refused(name, "segment " + segments.size() + " is incomplete");
+        return rejected(name, "segment " + segments.size() + " is incomplete");
       }
       segments.add(segment);
       offset += segment.sizeBytes();
     }
     var last = bySegment.lastEntry().getValue().getFirst().manifest();
     if (!last.draft().segment().last()) {
-      return refused(name, "the last segment is missing");
+      return rejected(name, "the last segment is missing");
     }
-    return new Judged(name, version(first, last.etag(), offset, segments), null);
+    return new ValidationResult(name, toAdoptRequest(first, last.etag(), offset, segments), null);
   }
 
   /// Returns an attempt id for a shard whose real one is unknown. It is unique within the write and
   /// above any counter that a session reaches.
-  static WriteId attempt(WriteId writeId, int index) {
+  static WriteId syntheticAttemptId(WriteId writeId, int index) {
     return new WriteId(writeId.session(), writeId.counter() + ((index + 1L) << ATTEMPT_SHIFT));
   }
 
-  private static Judged refused(String name, String why) {
-    return new Judged(name, null, name + ": " + why);
+  private static ValidationResult rejected(String name, String reason) {
+    return new ValidationResult(name, null, name + ": " + reason);
   }
 
-  private static AdoptVersion version(
+  private static ImportVersion toAdoptRequest(
       PartialManifest draft, @Nullable String etag, long sizeBytes, List<Segment> segments) {
     var attributes = draft.attributes();
-    return new AdoptVersion(
+    return new ImportVersion(
         draft.bucket(),
         draft.key(),
         Objects.requireNonNull(draft.version(), "manifest has no version"),
@@ -87,19 +89,19 @@ final class UnjournaledVersionValidator {
   }
 
   /// A restriped segment has several writes, any of which is sufficient.
-  private static Collection<List<Sound>> writings(List<Sound> shards) {
-    var writings = new TreeMap<String, List<Sound>>();
+  private static Collection<List<VerifiedShard>> groupByWrite(List<VerifiedShard> shards) {
+    var writes = new TreeMap<String, List<VerifiedShard>>();
     shards.forEach(shard ->
-        writings
+        writes
             .computeIfAbsent(shard.manifest().draft().writeId().toString(), _ -> new ArrayList<>())
             .add(shard));
-    return writings.values();
+    return writes.values();
   }
 
-  private static @Nullable Segment firstWhole(
-      Collection<List<Sound>> writings, int ordinal, long offset, List<String> spare) {
-    for (var shards : writings) {
-      var segment = segment(shards, ordinal, offset, spare);
+  private static @Nullable Segment firstCompleteSegment(
+      Collection<List<VerifiedShard>> writes, int ordinal, long offset, List<String> originIds) {
+    for (var shards : writes) {
+      var segment = toSegment(shards, ordinal, offset, originIds);
       if (segment != null) {
         return segment;
       }
@@ -107,20 +109,20 @@ final class UnjournaledVersionValidator {
     return null;
   }
 
-  private static @Nullable Segment segment(
-      Collection<Sound> shards, int ordinal, long offset, List<String> spare) {
-    var one = shards.iterator().next();
-    var draft = one.manifest().draft();
-    boolean alike =
+  private static @Nullable Segment toSegment(
+      Collection<VerifiedShard> shards, int ordinal, long offset, List<String> originIds) {
+    var reference = shards.iterator().next();
+    var draft = reference.manifest().draft();
+    boolean consistent =
         shards.stream()
             .allMatch(shard ->
-                shard.footerSha256().equals(one.footerSha256())
-                    && shard.copy().sizeBytes() == one.copy().sizeBytes());
+                shard.footerSha256().equals(reference.footerSha256())
+                    && shard.stored().sizeBytes() == reference.stored().sizeBytes());
     var layout = new ErasureLayout(draft.geometry().k(), draft.geometry().m());
-    Map<Integer, Sound> byIndex = new HashMap<>();
-    shards.forEach(shard -> byIndex.putIfAbsent(shard.copy().name().index(), shard));
-    boolean follows = draft.segment().ordinal() == ordinal && draft.segment().offset() == offset;
-    if (!alike || !follows || byIndex.size() < layout.k()) {
+    Map<Integer, VerifiedShard> byIndex = new HashMap<>();
+    shards.forEach(shard -> byIndex.putIfAbsent(shard.stored().name().index(), shard));
+    boolean contiguous = draft.segment().ordinal() == ordinal && draft.segment().offset() == offset;
+    if (!consistent || !contiguous || byIndex.size() < layout.k()) {
       return null;
     }
     return new Segment(
@@ -129,21 +131,21 @@ final class UnjournaledVersionValidator {
         offset,
         draft.segment().sizeBytes(),
         layout,
-        one.footerBytes(),
-        one.footerSha256(),
-        one.manifest().shardSha256(),
-        one.copy().sizeBytes(),
-        locations(byIndex, layout, draft, spare));
+        reference.footerBytes(),
+        reference.footerSha256(),
+        reference.manifest().shardSha256(),
+        reference.stored().sizeBytes(),
+        locations(byIndex, layout, draft, originIds));
   }
 
   /// Missing shards get an unwritten location, so that they are healed.
   private static List<ShardLocation> locations(
-      Map<Integer, Sound> byIndex,
+      Map<Integer, VerifiedShard> byIndex,
       ErasureLayout layout,
       PartialManifest draft,
-      List<String> spare) {
-    var free = new ArrayList<>(spare);
-    byIndex.values().forEach(shard -> free.remove(shard.copy().originId()));
+      List<String> originIds) {
+    var free = new ArrayList<>(originIds);
+    byIndex.values().forEach(shard -> free.remove(shard.stored().originId()));
     var locations = new ArrayList<ShardLocation>();
     for (int index = 0; index < layout.shards(); index++) {
       var shard = byIndex.get(index);
@@ -151,17 +153,17 @@ final class UnjournaledVersionValidator {
           shard == null
               ? new ShardLocation(
                   index,
-                  attempt(draft.writeId(), index).toString(),
+                  syntheticAttemptId(draft.writeId(), index).toString(),
                   free.isEmpty() ? "none" : free.removeFirst(),
                   "0".repeat(16),
                   false)
               : new ShardLocation(
                   index,
-                  shard.copy().name().attemptId().toString(),
-                  shard.copy().originId(),
-                  shard.copy().incarnation(),
+                  shard.stored().name().attemptId().toString(),
+                  shard.stored().originId(),
+                  shard.stored().incarnation(),
                   true,
-                  shard.copy().packed()));
+                  shard.stored().packed()));
     }
     return locations;
   }

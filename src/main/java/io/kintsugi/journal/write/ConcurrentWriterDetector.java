@@ -20,63 +20,65 @@ import java.util.stream.Collectors;
 /// this catalog would treat this node's new shards as orphans.
 public final class ConcurrentWriterDetector {
   private final RuntimeEnvironment env;
-  private final long life;
+  private final long instanceId;
 
   /// Sizes of other processes' journal files, by origin id. Omits origins whose last listing
   /// failed.
-  private final Map<String, Map<String, Long>> seen = new HashMap<>();
+  private final Map<String, Map<String, Long>> foreignFileSizes = new HashMap<>();
 
   /// Origins with foreign writes that have not been compared with the catalog yet.
-  private final Set<String> unheeded = new HashSet<>();
+  private final Set<String> unacknowledged = new HashSet<>();
 
-  private boolean looking;
+  private boolean checking;
 
-  public ConcurrentWriterDetector(RuntimeEnvironment env, long life) {
+  public ConcurrentWriterDetector(RuntimeEnvironment env, long instanceId) {
     this.env = env;
-    this.life = life;
+    this.instanceId = instanceId;
   }
 
   /// Returns the reachable origins with foreign writes since the last [#acknowledge].
-  public Future<Set<String>> look() {
-    if (looking) {
+  public Future<Set<String>> check() {
+    if (checking) {
       return Future.succeededFuture(Set.of());
     }
-    looking = true;
-    var written = new TreeSet<String>();
+    checking = true;
+    var changedOrigins = new TreeSet<String>();
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(
-            list -> Future.join(list.origins().stream().map(o -> look(o.id(), written)).toList()))
-        .<Set<String>>map(written)
-        .onComplete(_ -> looking = false);
+        .compose(list ->
+            Future.join(list.origins().stream().map(o -> check(o.id(), changedOrigins)).toList()))
+        .<Set<String>>map(changedOrigins)
+        .onComplete(_ -> checking = false);
   }
 
-  private Future<?> look(String originId, Set<String> written) {
+  private Future<?> check(String originId, Set<String> changedOrigins) {
     return env.bus()
         .request(OriginJournalContract.LIST_JOURNAL.at(originId), new ListJournal())
         .map(files -> {
-          var now =
+          var current =
               files.files().stream()
-                  .filter(file -> !isOurs(file))
+                  .filter(file -> !isOwnFile(file))
                   .collect(Collectors.toMap(JournalFile::name, JournalFile::sizeBytes));
-          var before = seen.put(originId, now);
-          if (before != null && !before.entrySet().containsAll(now.entrySet())) {
-            unheeded.add(originId);
+          var before = foreignFileSizes.put(originId, current);
+          if (before != null && !before.entrySet().containsAll(current.entrySet())) {
+            unacknowledged.add(originId);
           }
-          return unheeded.contains(originId) && written.add(originId);
+          return unacknowledged.contains(originId) && changedOrigins.add(originId);
         })
         .otherwise(_ -> {
-          seen.remove(originId);
+          foreignFileSizes.remove(originId);
           return false;
         });
   }
 
   /// Marks the foreign writes on these origins as compared.
-  public void heeded(Collection<String> originIds) {
-    unheeded.removeAll(originIds);
+  public void acknowledge(Collection<String> originIds) {
+    unacknowledged.removeAll(originIds);
   }
 
-  private boolean isOurs(JournalFile file) {
-    return JournalFileName.parse(file.name()).map(name -> name.life() == life).orElse(true);
+  private boolean isOwnFile(JournalFile file) {
+    return JournalFileName.parse(file.name())
+        .map(name -> name.instanceId() == instanceId)
+        .orElse(true);
   }
 }

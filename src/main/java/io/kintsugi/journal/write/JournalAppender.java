@@ -13,23 +13,23 @@ import org.jspecify.annotations.Nullable;
 
 /// Appends journal records to one origin, rolling over to a new file at the size limit.
 public final class JournalAppender {
-  private static final long FILE_BYTES = 16L * 1024 * 1024;
+  private static final long MAX_FILE_BYTES = 16L * 1024 * 1024;
 
   /// Short, so that the replicator can switch origins before its callers time out.
   private static final long TIMEOUT_MILLIS = 2_000;
 
   private final RuntimeEnvironment env;
-  private final Supplier<JournalFileName> names;
+  private final Supplier<JournalFileName> fileNames;
   private final String originId;
   private final String incarnation;
   private @Nullable JournalFileName file;
   private long sizeBytes;
 
-  JournalAppender(RuntimeEnvironment env, OriginState origin, Supplier<JournalFileName> names) {
+  JournalAppender(RuntimeEnvironment env, OriginState origin, Supplier<JournalFileName> fileNames) {
     this.env = env;
     originId = origin.id();
     incarnation = Objects.requireNonNull(origin.incarnation(), "origin has no incarnation");
-    this.names = names;
+    this.fileNames = fileNames;
   }
 
   public String originId() {
@@ -42,10 +42,10 @@ public final class JournalAppender {
 
   /// Completes when the record is durable. The appender must not be used after a failure.
   Future<JournalAppender> append(InlineBytes record) {
-    var name = file == null ? names.get() : file;
+    var name = file == null ? fileNames.get() : file;
     long offset = sizeBytes;
     long end = offset + record.sizeBytes();
-    boolean last = end >= FILE_BYTES;
+    boolean last = end >= MAX_FILE_BYTES;
     file = last ? null : name;
     sizeBytes = last ? 0 : end;
     return env.bus()
@@ -54,7 +54,7 @@ public final class JournalAppender {
             new AppendJournal(name.fileName(), incarnation, offset, record, last),
             TIMEOUT_MILLIS)
         .map(appended -> {
-          if (Boolean.TRUE.equals(appended.ended())) {
+          if (Boolean.TRUE.equals(appended.closed())) {
             file = null;
             sizeBytes = 0;
           }

@@ -1,9 +1,9 @@
 package io.kintsugi.journal.write;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract;
-import io.kintsugi.contract.catalog.CatalogJournalContract.ForgetChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
+import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -14,7 +14,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.journal.SequentialFutures;
 import io.kintsugi.journal.recovery.JournalCoverage;
-import io.kintsugi.journal.recovery.JournalInventory.Bearer;
+import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.journal.recovery.JournalInventoryLoader;
 import io.vertx.core.Future;
 import java.util.List;
@@ -31,128 +31,143 @@ public final class JournalMaintenance {
 
   private final RuntimeEnvironment env;
   private final KeyRing keys;
-  private final JournalReplicator scribe;
+  private final JournalReplicator replicator;
   private final long snapshotBytes;
   private long lastSnapshotBytes;
 
-  private Set<OriginLife> counted = Set.of();
+  private Set<OriginIncarnation> replicaOrigins = Set.of();
 
-  private boolean atWork;
+  private boolean running;
 
   /// @param snapshotBytes the change volume that triggers a snapshot; the size of the previous
-  ///     snapshot applies if it is larger
+  ///   snapshot applies if it is larger
   public JournalMaintenance(
-      RuntimeEnvironment env, KeyRing keys, JournalReplicator scribe, long snapshotBytes) {
+      RuntimeEnvironment env, KeyRing keys, JournalReplicator replicator, long snapshotBytes) {
     this.env = env;
     this.keys = keys;
-    this.scribe = scribe;
+    this.replicator = replicator;
     this.snapshotBytes = snapshotBytes;
   }
 
-  private record OriginLife(String id, @Nullable String incarnation) {
-    static OriginLife of(OriginState origin) {
-      return new OriginLife(origin.id(), origin.incarnation());
+  private record OriginIncarnation(String id, @Nullable String incarnation) {
+    static OriginIncarnation of(OriginState origin) {
+      return new OriginIncarnation(origin.id(), origin.incarnation());
     }
   }
 
   /// Tracks every origin with journal files, so that its loss is noticed even if it is no longer
   /// written to.
-  public void count(List<Bearer> bearers) {
-    counted =
-        bearers.stream()
-            .filter(bearer -> !bearer.files().isEmpty())
-            .map(bearer -> new OriginLife(bearer.origin().id(), bearer.markerIncarnation()))
+  public void trackReplicas(List<OriginJournal> journals) {
+    replicaOrigins =
+        journals.stream()
+            .filter(journal -> !journal.files().isEmpty())
+            .map(journal ->
+                new OriginIncarnation(journal.origin().id(), journal.markerIncarnation()))
             .collect(Collectors.toSet());
   }
 
-  public Future<Void> tend() {
-    if (atWork || scribe.isBusy()) {
+  public Future<Void> run() {
+    if (running || replicator.isBusy()) {
       return Future.succeededFuture();
     }
-    atWork = true;
+    running = true;
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list -> tend(list.origins()))
-        .onComplete(_ -> atWork = false);
+        .compose(list -> runIfNeeded(list.origins()))
+        .onComplete(_ -> running = false);
   }
 
-  private Future<Void> tend(List<OriginState> origins) {
+  private Future<Void> runIfNeeded(List<OriginState> origins) {
     var usable =
-        origins.stream().filter(JournalReplicaTracker::isUsable).map(OriginLife::of).toList();
-    if (!usable.containsAll(counted)) {
-      scribe.noteThin();
+        origins.stream()
+            .filter(JournalReplicaTracker::isUsable)
+            .map(OriginIncarnation::of)
+            .toList();
+    if (!usable.containsAll(replicaOrigins)) {
+      replicator.markUnderReplicated();
     }
-    boolean grown = scribe.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes);
+    boolean snapshotDue = replicator.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes);
     // Maintenance cannot help while too few failure domains are writable.
-    return (grown || scribe.isThin())
-            && JournalReplicaTracker.usableDomains(origins) >= scribe.wanted()
-        ? tend(origins, grown)
+    return (snapshotDue || replicator.isUnderReplicated())
+            && JournalReplicaTracker.usableDomains(origins) >= replicator.targetCopies()
+        ? maintain(origins, snapshotDue)
         : Future.succeededFuture();
   }
 
-  private Future<Void> tend(List<OriginState> origins, boolean grown) {
+  private Future<Void> maintain(List<OriginState> origins, boolean snapshotDue) {
     var state = env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
-    var survey = new JournalInventoryLoader(env, keys, false).run();
-    return Future.all(state, survey)
+    var inventory = new JournalInventoryLoader(env, keys, false).load();
+    return Future.all(state, inventory)
         .compose(_ -> {
           var catalog = state.result();
-          var all = survey.result().of(catalog.clusterId());
-          var bearers =
-              all.stream().filter(b -> JournalReplicaTracker.isUsable(b.origin())).toList();
-          count(bearers);
-          thicken(catalog, bearers);
-          long kept = JournalCoverage.snapshot(bearers, scribe.wanted());
-          boolean bare = catalog.firstKept() - 1 > kept;
+          var all = inventory.result().filter(catalog.clusterId());
+          var journals =
+              all.stream()
+                  .filter(journal -> JournalReplicaTracker.isUsable(journal.origin()))
+                  .toList();
+          trackReplicas(journals);
+          restoreReplication(catalog, journals);
+          long retainedSeq =
+              JournalCoverage.durableSnapshotSeq(journals, replicator.targetCopies());
+          boolean snapshotMissing = catalog.firstRetainedSeq() - 1 > retainedSeq;
           // Prune unfinished snapshots first; they may have failed for lack of space.
-          return grown || bare
-              ? prune(all, 0).compose(_ -> snapshot(catalog, origins, kept))
+          return snapshotDue || snapshotMissing
+              ? prune(all, 0).compose(_ -> writeSnapshot(catalog, origins, retainedSeq))
               : Future.succeededFuture();
         });
   }
 
-  private void thicken(JournalState catalog, List<Bearer> bearers) {
-    long reached = JournalCoverage.reached(catalog.firstKept() - 1, bearers, scribe.wanted());
-    if (!scribe.isBusy()) {
-      if (reached < scribe.reachedSeq()) {
-        LOG.info("Re-replicating journal fromSeq={} toSeq={}", reached + 1, scribe.reachedSeq());
+  private void restoreReplication(JournalState catalog, List<OriginJournal> journals) {
+    long durableSeq =
+        JournalCoverage.durableSeq(
+            catalog.firstRetainedSeq() - 1, journals, replicator.targetCopies());
+    if (!replicator.isBusy()) {
+      if (durableSeq < replicator.durableSeq()) {
+        LOG.info(
+            "Re-replicating journal fromSeq={} toSeq={}", durableSeq + 1, replicator.durableSeq());
       }
-      scribe.repeat(reached);
+      replicator.recopyAfter(durableSeq);
     }
   }
 
   /// Retains the previous snapshot and all later changes in case the new one becomes unreadable.
-  private Future<Void> snapshot(JournalState catalog, List<OriginState> origins, long kept) {
+  private Future<Void> writeSnapshot(
+      JournalState catalog, List<OriginState> origins, long retainedSeq) {
     var chosen =
-        JournalReplicaTracker.choose(origins, List.of(), Set.of(), Set.of(), scribe.wanted());
+        JournalReplicaTracker.choose(
+            origins, List.of(), Set.of(), Set.of(), replicator.targetCopies());
     return new SnapshotWriter(
-            env, keys.current(), catalog.clusterId(), scribe.newFile(true), chosen)
+            env, keys.current(), catalog.clusterId(), replicator.newFile(true), chosen)
         .run()
         .compose(written -> {
           lastSnapshotBytes = written.sizeBytes();
-          scribe.noteSnapshot();
+          replicator.onSnapshotWritten();
           return env.bus()
-              .request(CatalogJournalContract.FORGET_CHANGES, new ForgetChanges(kept))
-              .compose(_ -> new JournalInventoryLoader(env, keys, false).run())
-              .compose(found -> prune(found.of(catalog.clusterId()), kept));
+              .request(CatalogJournalContract.TRUNCATE_CHANGES, new TruncateChanges(retainedSeq))
+              .compose(_ -> new JournalInventoryLoader(env, keys, false).load())
+              .compose(inventory -> prune(inventory.filter(catalog.clusterId()), retainedSeq));
         });
   }
 
-  private Future<Void> prune(List<Bearer> bearers, long kept) {
-    return SequentialFutures.each(
-        bearers,
-        bearer -> {
-          var names = JournalCoverage.dispensable(bearer, kept, bearers);
-          var incarnation = bearer.markerIncarnation();
+  private Future<Void> prune(List<OriginJournal> journals, long retainedSeq) {
+    return SequentialFutures.forEach(
+        journals,
+        journal -> {
+          var names = JournalCoverage.obsoleteFiles(journal, retainedSeq, journals);
+          var incarnation = journal.markerIncarnation();
           return names.isEmpty() || incarnation == null
               ? Future.succeededFuture()
               : env.bus()
                   .request(
-                      OriginJournalContract.REMOVE_JOURNAL.at(bearer.origin().id()),
-                      new RemoveJournal(incarnation, names, "superseded by the snapshot at change " + kept))
+                      OriginJournalContract.REMOVE_JOURNAL.at(journal.origin().id()),
+                      new RemoveJournal(
+                          incarnation,
+                          names,
+                          "superseded by the snapshot at change " + retainedSeq))
                   .onFailure(cause ->
                       LOG.warn(
                           "Failed to prune journal files origin={} error={}",
-                          bearer.origin().id(),
+                          journal.origin().id(),
                           KintsugiException.from(cause).text()))
                   .otherwiseEmpty();
         });

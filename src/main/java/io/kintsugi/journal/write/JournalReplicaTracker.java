@@ -13,19 +13,19 @@ import java.util.Set;
 @Pure
 public final class JournalReplicaTracker {
   /// Pools of this size default to a parity of two.
-  private static final int ORIGINS_FOR_TWO = 4;
+  private static final int MIN_ORIGINS_FOR_DOUBLE_PARITY = 4;
 
   /// S3 cannot append, so every record becomes a separate object.
-  private static final String MANY_FILES = "s3";
+  private static final String NON_APPENDABLE_KIND = "s3";
 
   private JournalReplicaTracker() {}
 
   /// Returns one more than the highest bucket parity and at least two, limited by the number of
   /// failure domains.
-  public static int wanted(int parityMax, List<OriginState> origins) {
-    int usual = origins.size() >= ORIGINS_FOR_TWO ? 3 : 2;
+  public static int targetCopies(int maxParity, List<OriginState> origins) {
+    int defaultCopies = origins.size() >= MIN_ORIGINS_FOR_DOUBLE_PARITY ? 3 : 2;
     int domains = (int) origins.stream().map(OriginState::domain).distinct().count();
-    return Math.max(1, Math.min(domains, Math.max(usual, parityMax + 1)));
+    return Math.max(1, Math.min(domains, Math.max(defaultCopies, maxParity + 1)));
   }
 
   /// Full origins are usable: records are small, and deletions must be journaled to free space.
@@ -42,21 +42,24 @@ public final class JournalReplicaTracker {
   /// @param failed origins to exclude
   static List<OriginState> choose(
       List<OriginState> origins,
-      Collection<String> held,
+      Collection<String> current,
       Set<String> failed,
-      Set<String> failedLately,
+      Set<String> recentlyFailed,
       int count) {
     var domains = new HashSet<String>();
-    origins.stream().filter(o -> held.contains(o.id())).forEach(o -> domains.add(o.domain()));
+    origins.stream()
+        .filter(origin -> current.contains(origin.id()))
+        .forEach(origin -> domains.add(origin.domain()));
     var chosen = new ArrayList<OriginState>();
     origins.stream()
         .filter(JournalReplicaTracker::isUsable)
         .filter(origin -> !failed.contains(origin.id()))
         .sorted(
-            Comparator.<OriginState, Boolean>comparing(o -> failedLately.contains(o.id()))
-                .thenComparing(o -> o.kind().equals(MANY_FILES))
-                .thenComparing(o -> !o.writable())
-                .thenComparing(o -> !o.health().equals("healthy"))
+            Comparator.<OriginState, Boolean>comparing(
+                    origin -> recentlyFailed.contains(origin.id()))
+                .thenComparing(origin -> origin.kind().equals(NON_APPENDABLE_KIND))
+                .thenComparing(origin -> !origin.writable())
+                .thenComparing(origin -> !origin.health().equals("healthy"))
                 .thenComparingInt(OriginState::priority)
                 .thenComparing(Comparator.comparingLong(OriginState::freeBytes).reversed())
                 .thenComparing(OriginState::id))

@@ -2,7 +2,7 @@ package io.kintsugi.journal.write;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
-import io.kintsugi.contract.catalog.CatalogJournalContract.Changes;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.origin.OriginContract;
@@ -38,49 +38,49 @@ import org.slf4j.LoggerFactory;
 /// buffered; after a failure the changes are read from the catalog again.
 public final class JournalReplicator {
   private static final Logger LOG = LoggerFactory.getLogger(JournalReplicator.class);
-  private static final int CHANGES_MAX = 5_000;
-  private static final int BYTES_MAX = 2 * 1024 * 1024;
-  private static final Duration TRY_AGAIN = Duration.ofSeconds(1);
+  private static final int MAX_CHANGES_PER_RECORD = 5_000;
+  private static final int MAX_RECORD_BYTES = 2 * 1024 * 1024;
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
   /// After a failure, an origin is chosen last for this long.
-  private static final Duration SHUN = Duration.ofSeconds(30);
+  private static final Duration FAILURE_PENALTY = Duration.ofSeconds(30);
 
   private final RuntimeEnvironment env;
   private final ClusterKey key;
-  private final long life;
-  private final Map<String, Instant> shunned = new HashMap<>();
-  private List<JournalAppender> outlets = new ArrayList<>();
-  private List<Promise<Long>> waiting = new ArrayList<>();
-  private List<Promise<Long>> served = new ArrayList<>();
+  private final long instanceId;
+  private final Map<String, Instant> penalizedUntil = new HashMap<>();
+  private List<JournalAppender> appenders = new ArrayList<>();
+  private List<Promise<Long>> nextRoundWaiters = new ArrayList<>();
+  private List<Promise<Long>> currentRoundWaiters = new ArrayList<>();
   private String cluster = "";
-  private int parityMax;
-  private int wanted = 1;
-  private long reached;
-  private long repeated;
-  private long repeatTo;
+  private int maxParity;
+  private int targetCopies = 1;
+  private long durableSeq;
+  private long recopiedSeq;
+  private long recopyTargetSeq;
   private long writtenBytes;
-  private long files;
+  private long fileCounter;
   private boolean open;
   private boolean busy;
   private boolean retrying;
-  private boolean thin;
+  private boolean underReplicated;
   private @Nullable String warning;
 
   public JournalReplicator(RuntimeEnvironment env, ClusterKey key) {
     this.env = env;
     this.key = key;
-    life = env.random().nextLong();
+    instanceId = env.random().nextLong();
   }
 
   /// Starts after the durable change `from`. Completes when replication has caught up.
-  public Future<Long> begin(String clusterId, long from, int parity, int copies) {
+  public Future<Long> start(String clusterId, long from, int parity, int copies) {
     cluster = clusterId;
-    reached = from;
-    repeatTo = 0;
-    parityMax = parity;
-    wanted = copies;
+    durableSeq = from;
+    recopyTargetSeq = 0;
+    maxParity = parity;
+    targetCopies = copies;
     open = true;
-    return reach();
+    return sync();
   }
 
   /// Stops after the current round.
@@ -88,20 +88,20 @@ public final class JournalReplicator {
     open = false;
   }
 
-  public long life() {
-    return life;
+  public long instanceId() {
+    return instanceId;
   }
 
-  public long reachedSeq() {
-    return reached;
+  public long durableSeq() {
+    return durableSeq;
   }
 
-  public int wanted() {
-    return wanted;
+  public int targetCopies() {
+    return targetCopies;
   }
 
-  public List<JournalAppender> outlets() {
-    return outlets;
+  public List<JournalAppender> appenders() {
+    return appenders;
   }
 
   public @Nullable String warning() {
@@ -113,252 +113,263 @@ public final class JournalReplicator {
     return writtenBytes;
   }
 
-  void noteSnapshot() {
+  void onSnapshotWritten() {
     writtenBytes = 0;
   }
 
   /// Returns whether some changes may have too few copies.
-  boolean isThin() {
-    return thin;
+  boolean isUnderReplicated() {
+    return underReplicated;
   }
 
-  public void noteThin() {
-    thin = true;
+  public void markUnderReplicated() {
+    underReplicated = true;
   }
 
   /// Copies all changes after `seq` to the current replicas again, one page per round so that new
   /// changes are not delayed.
-  void repeat(long seq) {
-    thin = false;
-    repeated = seq;
-    repeatTo = reached;
-    kick();
+  void recopyAfter(long seq) {
+    underReplicated = false;
+    recopiedSeq = seq;
+    recopyTargetSeq = durableSeq;
+    startRoundIfIdle();
   }
 
-  private boolean isRepeating() {
-    return repeated < repeatTo;
+  private boolean isRecopying() {
+    return recopiedSeq < recopyTargetSeq;
   }
 
   boolean isBusy() {
-    return busy || isRepeating();
+    return busy || isRecopying();
   }
 
   JournalFileName newFile(boolean snapshot) {
-    return new JournalFileName(life, ++files, snapshot);
+    return new JournalFileName(instanceId, ++fileCounter, snapshot);
   }
 
   /// Completes when every change committed so far is durable on the replicas.
-  public Future<Long> reach() {
+  public Future<Long> sync() {
     if (!open) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot sync the journal: replication is stopped"));
+          KintsugiException.of(
+              FailureCode.UNAVAILABLE, "Cannot sync the journal: replication is stopped"));
     }
     Promise<Long> promise = Promise.promise();
-    waiting.add(promise);
-    kick();
+    nextRoundWaiters.add(promise);
+    startRoundIfIdle();
     return promise.future();
   }
 
-  void kick() {
-    if (busy || !open || (waiting.isEmpty() && !isRepeating())) {
+  void startRoundIfIdle() {
+    if (busy || !open || (nextRoundWaiters.isEmpty() && !isRecopying())) {
       return;
     }
     busy = true;
-    served = waiting;
-    waiting = new ArrayList<>();
-    round()
-        .onComplete(done -> {
-          var asked = served;
-          served = new ArrayList<>();
-          if (done.succeeded()) {
-            warning = shortage();
-            asked.forEach(promise -> promise.complete(reached));
+    currentRoundWaiters = nextRoundWaiters;
+    nextRoundWaiters = new ArrayList<>();
+    runRound()
+        .onComplete(result -> {
+          var waiters = currentRoundWaiters;
+          currentRoundWaiters = new ArrayList<>();
+          if (result.succeeded()) {
+            warning = underReplicationWarning();
+            waiters.forEach(promise -> promise.complete(durableSeq));
           } else {
-            var failure = KintsugiException.from(done.cause());
+            var failure = KintsugiException.from(result.cause());
             warning = failure.text();
-            LOG.warn("Journal replication failed durableSeq={} error={}", reached, failure.text());
-            asked.forEach(promise -> promise.fail(failure));
-            retry();
+            LOG.warn(
+                "Journal replication failed durableSeq={} error={}", durableSeq, failure.text());
+            waiters.forEach(promise -> promise.fail(failure));
+            scheduleRetry();
           }
-          repeatPage()
+          recopyNextPage()
               .onComplete(_ -> {
                 busy = false;
-                kick();
+                startRoundIfIdle();
               });
         });
   }
 
-  private Future<Void> repeatPage() {
-    if (!isRepeating()) {
+  private Future<Void> recopyNextPage() {
+    if (!isRecopying()) {
       return Future.succeededFuture();
     }
-    return read(repeated)
-        .compose(changes -> put(changes.changes()))
-        .onSuccess(last -> repeated = last)
+    return readChanges(recopiedSeq)
+        .compose(changes -> writeChanges(changes.changes()))
+        .onSuccess(last -> recopiedSeq = last)
         .onFailure(cause -> {
           LOG.warn("Journal re-replication failed error={}", KintsugiException.from(cause).text());
-          repeatTo = 0;
-          thin = true;
+          recopyTargetSeq = 0;
+          underReplicated = true;
         })
         .mapEmpty();
   }
 
-  private @Nullable String shortage() {
-    return outlets.isEmpty() || outlets.size() >= wanted
+  private @Nullable String underReplicationWarning() {
+    return appenders.isEmpty() || appenders.size() >= targetCopies
         ? null
-        : "the journal is written to " + outlets.size() + " origins instead of " + wanted;
+        : "the journal is written to " + appenders.size() + " origins instead of " + targetCopies;
   }
 
-  private void retry() {
+  private void scheduleRetry() {
     if (!retrying) {
       retrying = true;
       env.after(
-          TRY_AGAIN,
+          RETRY_DELAY,
           () -> {
             retrying = false;
             if (open) {
               // The waiters have already been failed; this retry has no caller.
-              reach().onFailure(cause -> LOG.debug("Journal retry failed", cause));
+              sync().onFailure(cause -> LOG.debug("Journal retry failed", cause));
             }
           });
     }
   }
 
-  private Future<Void> round() {
-    return read(reached)
+  private Future<Void> runRound() {
+    return readChanges(durableSeq)
         .compose(changes ->
             changes.changes().isEmpty()
                 ? Future.succeededFuture()
-                : put(changes.changes())
+                : writeChanges(changes.changes())
                     .compose(last -> {
-                      reached = last;
-                      return changes.more() ? round() : Future.succeededFuture();
+                      durableSeq = last;
+                      return changes.more() ? runRound() : Future.succeededFuture();
                     }));
   }
 
-  private Future<Changes> read(long after) {
+  private Future<ChangePage> readChanges(long after) {
     return env.bus()
         .request(
-            CatalogJournalContract.READ_CHANGES, new ReadChanges(after, CHANGES_MAX, BYTES_MAX));
+            CatalogJournalContract.READ_CHANGES,
+            new ReadChanges(after, MAX_CHANGES_PER_RECORD, MAX_RECORD_BYTES));
   }
 
   /// Returns the last sequence number once the changes are durable.
-  private Future<Long> put(List<Change> changes) {
-    return parity(changes)
-        .compose(_ -> env.compute(() -> record(changes)))
-        .compose(this::spread)
+  private Future<Long> writeChanges(List<Change> changes) {
+    return refreshParity(changes)
+        .compose(_ -> env.compute(() -> encodeRecord(changes)))
+        .compose(this::replicate)
         .map(_ -> changes.getLast().seq());
   }
 
-  private InlineBytes record(List<Change> changes) {
+  private InlineBytes encodeRecord(List<Change> changes) {
     return InlineBytes.of(
         new JournalRecord(
                 JournalRecord.Kind.CHANGES,
-                life,
+                instanceId,
                 changes.getFirst().seq(),
                 changes.getLast().seq(),
                 changes.size(),
-                JournalBodyCodec.changes(cluster, changes))
+                JournalBodyCodec.encodeChanges(cluster, changes))
             .encode(key));
   }
 
   /// The journal must survive as many failures as the most redundant bucket.
-  private Future<?> parity(List<Change> changes) {
-    boolean buckets = changes.stream().anyMatch(change -> change.kind().startsWith("bucket-"));
-    return buckets
+  private Future<?> refreshParity(List<Change> changes) {
+    boolean bucketsChanged =
+        changes.stream().anyMatch(change -> change.kind().startsWith("bucket-"));
+    return bucketsChanged
         ? env.bus()
             .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
-            .onSuccess(state -> parityMax = Math.max(parityMax, state.parityMax()))
+            .onSuccess(state -> maxParity = Math.max(maxParity, state.maxParity()))
         : Future.succeededFuture();
   }
 
-  private Future<?> spread(InlineBytes record) {
-    CrashPoint.JOURNAL_DUE.pass();
+  private Future<?> replicate(InlineBytes record) {
+    CrashPoint.JOURNAL_DUE.hit();
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list -> {
-          int before = wanted;
-          wanted = JournalReplicaTracker.wanted(parityMax, list.origins());
+          int before = targetCopies;
+          targetCopies = JournalReplicaTracker.targetCopies(maxParity, list.origins());
           // Additional replicas lack the earlier changes.
-          thin |= wanted > before;
-          forget(list.origins());
-          return spread(new Spread(record, list.origins(), new HashSet<>(), new HashSet<>()));
+          underReplicated |= targetCopies > before;
+          dropUnusableAppenders(list.origins());
+          return replicate(
+              new ReplicatedWrite(record, list.origins(), new HashSet<>(), new HashSet<>()));
         });
   }
 
-  private void forget(List<OriginState> origins) {
+  private void dropUnusableAppenders(List<OriginState> origins) {
     var now = env.clock().instant();
-    shunned.values().removeIf(until -> until.isBefore(now));
+    penalizedUntil.values().removeIf(until -> until.isBefore(now));
     var kept = new ArrayList<JournalAppender>();
-    for (var outlet : outlets) {
+    for (var appender : appenders) {
       boolean usable =
           origins.stream()
-              .anyMatch(o ->
-                  o.id().equals(outlet.originId())
-                      && JournalReplicaTracker.isUsable(o)
-                      && outlet.incarnation().equals(o.incarnation()));
+              .anyMatch(origin ->
+                  origin.id().equals(appender.originId())
+                      && JournalReplicaTracker.isUsable(origin)
+                      && appender.incarnation().equals(origin.incarnation()));
       if (usable) {
-        kept.add(outlet);
+        kept.add(appender);
       } else {
-        lose(outlet, "origin is not writable");
+        onAppenderLost(appender, "origin is not writable");
       }
     }
-    outlets = kept;
+    appenders = kept;
   }
 
-  private void lose(JournalAppender outlet, String why) {
-    thin = true;
-    LOG.warn("Journal replica dropped origin={} reason={}", outlet.originId(), why);
+  private void onAppenderLost(JournalAppender appender, String reason) {
+    underReplicated = true;
+    LOG.warn("Journal replica dropped origin={} reason={}", appender.originId(), reason);
   }
 
-  private record Spread(
+  private record ReplicatedWrite(
       InlineBytes record,
       List<OriginState> origins,
-      Set<JournalAppender> landed,
+      Set<JournalAppender> succeeded,
       Set<String> failed) {}
 
   /// Appends a record to the target number of origins, replacing any that fail.
-  private Future<?> spread(Spread spread) {
-    var held = outlets.stream().map(JournalAppender::originId).toList();
-    int missing = wanted - outlets.size();
-    JournalReplicaTracker.choose(spread.origins(), held, spread.failed(), shunned.keySet(), missing)
-        .forEach(origin -> outlets.add(new JournalAppender(env, origin, () -> newFile(false))));
-    var targets = outlets.stream().filter(outlet -> !spread.landed().contains(outlet)).toList();
+  private Future<?> replicate(ReplicatedWrite write) {
+    var currentOrigins = appenders.stream().map(JournalAppender::originId).toList();
+    int missing = targetCopies - appenders.size();
+    JournalReplicaTracker.choose(
+            write.origins(), currentOrigins, write.failed(), penalizedUntil.keySet(), missing)
+        .forEach(origin -> appenders.add(new JournalAppender(env, origin, () -> newFile(false))));
+    var targets =
+        appenders.stream().filter(appender -> !write.succeeded().contains(appender)).toList();
     if (targets.isEmpty()) {
-      return enough(spread);
+      return checkCopyCount(write);
     }
     var appends =
         targets.stream()
-            .map(outlet ->
-                outlet
-                    .append(spread.record())
-                    .onSuccess(spread.landed()::add)
-                    .onFailure(cause -> failed(spread, outlet, KintsugiException.from(cause))))
+            .map(appender ->
+                appender
+                    .append(write.record())
+                    .onSuccess(write.succeeded()::add)
+                    .onFailure(
+                        cause -> onAppendFailed(write, appender, KintsugiException.from(cause))))
             .toList();
     return Future.join(appends)
         .transform(_ -> {
-          writtenBytes += spread.record().sizeBytes();
-          return spread(spread);
+          writtenBytes += write.record().sizeBytes();
+          return replicate(write);
         });
   }
 
-  private void failed(Spread spread, JournalAppender outlet, KintsugiException failure) {
-    outlets.remove(outlet);
-    spread.failed().add(outlet.originId());
-    shunned.put(outlet.originId(), env.clock().instant().plus(SHUN));
-    lose(outlet, failure.text());
+  private void onAppendFailed(
+      ReplicatedWrite write, JournalAppender appender, KintsugiException failure) {
+    appenders.remove(appender);
+    write.failed().add(appender.originId());
+    penalizedUntil.put(appender.originId(), env.clock().instant().plus(FAILURE_PENALTY));
+    onAppenderLost(appender, failure.text());
   }
 
   /// Accepts fewer copies than the target, but at least one.
-  private Future<?> enough(Spread spread) {
-    int landed = spread.landed().size();
-    if (landed == 0) {
+  private Future<?> checkCopyCount(ReplicatedWrite write) {
+    int succeeded = write.succeeded().size();
+    if (succeeded == 0) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot write the journal to any origin. Check origin health and free space."));
+          KintsugiException.of(
+              FailureCode.UNAVAILABLE,
+              "Cannot write the journal to any origin. Check origin health and free space."));
     }
-    if (landed < wanted) {
-      thin = true;
-      LOG.warn("Journal is under-replicated copies={} target={}", landed, wanted);
+    if (succeeded < targetCopies) {
+      underReplicated = true;
+      LOG.warn("Journal is under-replicated copies={} target={}", succeeded, targetCopies);
     }
     return Future.succeededFuture();
   }

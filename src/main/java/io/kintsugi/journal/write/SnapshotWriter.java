@@ -1,7 +1,7 @@
 package io.kintsugi.journal.write;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract;
-import io.kintsugi.contract.catalog.CatalogJournalContract.MakeSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -27,27 +27,27 @@ import org.slf4j.LoggerFactory;
 /// trailer has been written.
 final class SnapshotWriter {
   private static final Logger LOG = LoggerFactory.getLogger(SnapshotWriter.class);
-  private static final int ROWS_MAX = 5_000;
-  private static final int BYTES_MAX = 2 * 1024 * 1024;
+  private static final int MAX_ROWS_PER_RECORD = 5_000;
+  private static final int MAX_RECORD_BYTES = 2 * 1024 * 1024;
 
   private final RuntimeEnvironment env;
   private final ClusterKey key;
-  private final String cluster;
+  private final String clusterId;
   private final JournalFileName name;
   private final List<OriginState> origins;
   private long seq;
-  private long pieces;
+  private long recordCount;
   private long sizeBytes;
 
   SnapshotWriter(
       RuntimeEnvironment env,
       ClusterKey key,
-      String cluster,
+      String clusterId,
       JournalFileName name,
       List<OriginState> origins) {
     this.env = env;
     this.key = key;
-    this.cluster = cluster;
+    this.clusterId = clusterId;
     this.name = name;
     this.origins = new ArrayList<>(origins);
   }
@@ -55,10 +55,10 @@ final class SnapshotWriter {
   /// Completes when every origin has the complete snapshot.
   Future<SnapshotWriter> run() {
     return env.bus()
-        .request(CatalogJournalContract.MAKE_SNAPSHOT, new MakeSnapshot())
-        .compose(made -> {
-          seq = made.seq();
-          return page(0);
+        .request(CatalogJournalContract.CREATE_SNAPSHOT, new CreateSnapshot())
+        .compose(snapshot -> {
+          seq = snapshot.seq();
+          return writePage(0);
         })
         .onSuccess(_ ->
             LOG.info(
@@ -69,27 +69,29 @@ final class SnapshotWriter {
         .map(this);
   }
 
-  private Future<?> page(long after) {
+  private Future<?> writePage(long after) {
     return env.bus()
-        .request(CatalogJournalContract.READ_SNAPSHOT, new ReadSnapshot(after, ROWS_MAX, BYTES_MAX))
-        .compose(page -> append(piece(page), false).compose(_ -> next(page)));
+        .request(
+            CatalogJournalContract.READ_SNAPSHOT,
+            new ReadSnapshot(after, MAX_ROWS_PER_RECORD, MAX_RECORD_BYTES))
+        .compose(page -> append(toRecord(page), false).compose(_ -> writeNextPageOrTrailer(page)));
   }
 
-  private Future<?> next(SnapshotPage page) {
+  private Future<?> writeNextPageOrTrailer(SnapshotPage page) {
     var next = page.nextAfter();
     return next == null
-        ? append(SnapshotTrailer.of(cluster, name.life(), seq, pieces), true)
-        : page(next);
+        ? append(SnapshotTrailer.of(clusterId, name.instanceId(), seq, recordCount), true)
+        : writePage(next);
   }
 
-  private JournalRecord piece(SnapshotPage page) {
+  private JournalRecord toRecord(SnapshotPage page) {
     return new JournalRecord(
         JournalRecord.Kind.SNAPSHOT_PIECE,
-        name.life(),
+        name.instanceId(),
         seq,
-        pieces++,
+        recordCount++,
         page.rows().size(),
-        JournalBodyCodec.rows(cluster, page.rows()));
+        JournalBodyCodec.encodeRows(clusterId, page.rows()));
   }
 
   private Future<?> append(JournalRecord record, boolean last) {
@@ -99,22 +101,26 @@ final class SnapshotWriter {
           sizeBytes += bytes.sizeBytes();
           var appends = new ArrayList<Future<?>>();
           for (var origin : origins) {
-            var incarnation = Objects.requireNonNull(origin.incarnation(), "origin has no incarnation");
+            var incarnation =
+                Objects.requireNonNull(origin.incarnation(), "origin has no incarnation");
             var request = new AppendJournal(name.fileName(), incarnation, offset, bytes, last);
             appends.add(
                 env.bus()
                     .request(OriginJournalContract.APPEND_JOURNAL.at(origin.id()), request)
-                    .recover(cause -> refused(origin, cause)));
+                    .recover(cause -> writeFailure(origin, cause)));
           }
           return Future.all(appends);
         });
   }
 
-  private static <T> Future<T> refused(OriginState origin, Throwable cause) {
+  private static <T> Future<T> writeFailure(OriginState origin, Throwable cause) {
     return Future.failedFuture(
         KintsugiException.of(
             FailureCode.UNAVAILABLE,
-            "Cannot write journal snapshot to origin " + origin.id() + ": " + KintsugiException.from(cause).text()));
+            "Cannot write journal snapshot to origin "
+                + origin.id()
+                + ": "
+                + KintsugiException.from(cause).text()));
   }
 
   long seq() {

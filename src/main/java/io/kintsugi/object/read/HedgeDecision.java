@@ -14,18 +14,24 @@ public enum HedgeDecision {
   NO_BUDGET;
 
   /// Limits hedged reads to 5% of all reads.
-  static final double SHARE = 0.05;
+  static final double TOKENS_PER_READ = 0.05;
 
   /// The largest burst of hedged reads.
-  public static final double SAVED_MAX = 8;
+  public static final double MAX_TOKENS = 8;
 
   /// @param impairedOrigins the number of origins that are slow or not healthy
   /// @param tokens the remaining budget, in reads
-  static HedgeDecision decide(int k, int waiting, int asked, int ill, int origins, double tokens) {
-    if (k > 1 && asked > 1 && 2 * waiting > asked) {
+  static HedgeDecision decide(
+      int k,
+      int pendingReads,
+      int requestedReads,
+      int impairedOrigins,
+      int totalOrigins,
+      double tokens) {
+    if (k > 1 && requestedReads > 1 && 2 * pendingReads > requestedReads) {
       return ALL_DAWDLE;
     }
-    if (2 * ill > origins) {
+    if (2 * impairedOrigins > totalOrigins) {
       return POOL_IS_ILL;
     }
     return tokens < 1 ? NO_BUDGET : READ_ANOTHER;

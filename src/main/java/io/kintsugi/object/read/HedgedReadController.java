@@ -11,24 +11,24 @@ import java.util.Map;
 
 /// Tracks the read latency of each origin and the token budget for hedged reads.
 public final class HedgedReadController {
-  private static final Duration PERIOD = Duration.ofSeconds(1);
+  private static final Duration PUBLISH_INTERVAL = Duration.ofSeconds(1);
 
-  private static final long LATE_NANOS_MIN = 20_000_000;
+  private static final long MIN_HEDGE_DELAY_NANOS = 20_000_000;
 
   /// Caps the hedge delay relative to other origins, so that a consistently slow origin is still
   /// hedged.
-  private static final long SIBLINGS = 3;
+  private static final long PEER_LATENCY_FACTOR = 3;
 
-  private static final long FRESH_NANOS = 100_000_000;
+  private static final long PEER_LIMIT_TTL_NANOS = 100_000_000;
 
   private final RuntimeEnvironment env;
   private final OriginStateCache origins;
   private final long slowNanos;
-  private final Map<String, ReadLatencyTracker> times = new HashMap<>();
-  private final Map<String, Long> counts = new HashMap<>();
-  private long siblingsKnown;
-  private long siblingsAtNanos;
-  private double tokens = HedgeDecision.SAVED_MAX;
+  private final Map<String, ReadLatencyTracker> latencies = new HashMap<>();
+  private final Map<String, Long> counters = new HashMap<>();
+  private long cachedPeerLimitNanos;
+  private long peerLimitComputedNanos;
+  private double tokens = HedgeDecision.MAX_TOKENS;
 
   /// @param slowNanos the upper bound of the hedge delay
   public HedgedReadController(RuntimeEnvironment env, OriginStateCache origins, long slowNanos) {
@@ -38,90 +38,98 @@ public final class HedgedReadController {
   }
 
   public void start() {
-    env.every(PERIOD, this::publish);
+    env.every(PUBLISH_INTERVAL, this::publish);
   }
 
   private void publish() {
-    if (!counts.isEmpty()) {
-      env.bus().publish(MetricsContract.USAGE, new Usage("object", Map.copyOf(counts)));
-      counts.clear();
+    if (!counters.isEmpty()) {
+      env.bus().publish(MetricsContract.USAGE, new Usage("object", Map.copyOf(counters)));
+      counters.clear();
     }
   }
 
-  private void count(String what) {
-    counts.merge(what, 1L, Long::sum);
+  private void increment(String metric) {
+    counters.merge(metric, 1L, Long::sum);
   }
 
-  void asked() {
-    tokens = Math.min(HedgeDecision.SAVED_MAX, tokens + HedgeDecision.SHARE);
-    count("shard_reads_total");
+  void recordRead() {
+    tokens = Math.min(HedgeDecision.MAX_TOKENS, tokens + HedgeDecision.TOKENS_PER_READ);
+    increment("shard_reads_total");
   }
 
   /// Records the time until a shard's first block arrived or its read was abandoned.
-  void took(String originId, long nanos, boolean late) {
-    times.computeIfAbsent(originId, _ -> new ReadLatencyTracker()).took(nanos, late, env.nanos());
+  void recordLatency(String originId, long nanos, boolean late) {
+    latencies
+        .computeIfAbsent(originId, _ -> new ReadLatencyTracker())
+        .recordSample(nanos, late, env.nanos());
   }
 
   /// Returns the time after which a read is late: the origin's p95, capped by the peer limit.
-  long lateNanos(String originId) {
-    long siblings = siblingsNanos();
-    if (siblings == 0) {
+  long hedgeDelayNanos(String originId) {
+    long peerLimit = peerLimitNanos();
+    if (peerLimit == 0) {
       return slowNanos;
     }
-    var own = times.get(originId);
-    long usual = own == null || !own.isMeasured() ? siblings : Math.min(own.p95Nanos(), siblings);
-    return Math.clamp(usual, Math.min(LATE_NANOS_MIN, slowNanos), slowNanos);
+    var tracker = latencies.get(originId);
+    long expectedNanos =
+        tracker == null || !tracker.hasEnoughSamples()
+            ? peerLimit
+            : Math.min(tracker.p95Nanos(), peerLimit);
+    return Math.clamp(expectedNanos, Math.min(MIN_HEDGE_DELAY_NANOS, slowNanos), slowNanos);
   }
 
   /// Returns three times the median p95 of all origins, or 0 without measurements.
-  private long siblingsNanos() {
+  private long peerLimitNanos() {
     long now = env.nanos();
-    if (siblingsKnown == 0 || now - siblingsAtNanos > FRESH_NANOS) {
-      long[] all =
-          times.values().stream()
-              .filter(ReadLatencyTracker::isMeasured)
+    if (cachedPeerLimitNanos == 0 || now - peerLimitComputedNanos > PEER_LIMIT_TTL_NANOS) {
+      long[] p95s =
+          latencies.values().stream()
+              .filter(ReadLatencyTracker::hasEnoughSamples)
               .mapToLong(ReadLatencyTracker::p95Nanos)
               .sorted()
               .toArray();
-      siblingsKnown = all.length == 0 ? 0 : SIBLINGS * all[all.length / 2];
-      siblingsAtNanos = now;
+      cachedPeerLimitNanos = p95s.length == 0 ? 0 : PEER_LATENCY_FACTOR * p95s[p95s.length / 2];
+      peerLimitComputedNanos = now;
     }
-    return siblingsKnown;
+    return cachedPeerLimitNanos;
   }
 
   /// Returns the origin's rank, demoted if its recent reads were slow.
   OriginRank rank(String originId) {
     var rank = OriginRank.of(origins.find(originId));
-    return dawdles(originId) ? rank.dawdling() : rank;
+    return isSlow(originId) ? rank.demoted() : rank;
   }
 
   /// Returns whether the origin was late so often that it should be a last resort.
-  boolean dawdles(String originId) {
-    var own = times.get(originId);
-    return own != null && own.dawdles(env.nanos());
+  boolean isSlow(String originId) {
+    var tracker = latencies.get(originId);
+    return tracker != null && tracker.isSlow(env.nanos());
   }
 
-  HedgeDecision decide(int k, int waiting, int asked) {
-    var all = origins.ids();
-    int ill = (int) all.stream().filter(id -> rank(id).tier() != OriginRank.Tier.HEALTHY).count();
-    var hedge = HedgeDecision.decide(k, waiting, asked, ill, all.size(), tokens);
-    if (hedge != HedgeDecision.READ_ANOTHER) {
-      count("hedges_refused_total{why=\"" + hedge.name() + "\"}");
+  HedgeDecision decide(int k, int pendingReads, int requestedReads) {
+    var originIds = origins.ids();
+    int impairedOrigins =
+        (int) originIds.stream().filter(id -> rank(id).tier() != OriginRank.Tier.HEALTHY).count();
+    var decision =
+        HedgeDecision.decide(
+            k, pendingReads, requestedReads, impairedOrigins, originIds.size(), tokens);
+    if (decision != HedgeDecision.READ_ANOTHER) {
+      increment("hedges_refused_total{why=\"" + decision.name() + "\"}");
     }
-    return hedge;
+    return decision;
   }
 
-  void hedged(int shards) {
+  void recordHedges(int shards) {
     tokens -= shards;
-    counts.merge("hedged_reads_total", (long) shards, Long::sum);
+    counters.merge("hedged_reads_total", (long) shards, Long::sum);
   }
 
   /// Counts reads that replace very slow ones. These do not consume the budget.
-  void replaced(int shards) {
-    counts.merge("slow_reads_replaced_total", (long) shards, Long::sum);
+  void recordReplacements(int shards) {
+    counters.merge("slow_reads_replaced_total", (long) shards, Long::sum);
   }
 
-  void won() {
-    count("hedges_won_total");
+  void recordHedgeWon() {
+    increment("hedges_won_total");
   }
 }

@@ -24,65 +24,69 @@ import java.util.List;
 /// Reads a segment's manifest from a shard footer and verifies it against the digest in the
 /// catalog.
 public final class ManifestReader {
-  private final DataPathContext shop;
+  private final DataPathContext context;
 
-  public ManifestReader(DataPathContext shop) {
-    this.shop = shop;
+  public ManifestReader(DataPathContext context) {
+    this.context = context;
   }
 
   /// Returns the manifest from the first shard with an intact footer, or fails with `UNAVAILABLE`.
   public Future<SegmentManifest> read(Segment segment) {
-    return read(segment, segment.locations().stream().filter(ShardLocation::landed).toList(), 0);
+    return read(segment, segment.locations().stream().filter(ShardLocation::durable).toList(), 0);
   }
 
-  private Future<SegmentManifest> read(Segment segment, List<ShardLocation> places, int at) {
-    if (at == places.size()) {
+  private Future<SegmentManifest> read(Segment segment, List<ShardLocation> locations, int index) {
+    if (index == locations.size()) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot read the segment manifest from any shard"));
+          KintsugiException.of(
+              FailureCode.UNAVAILABLE, "Cannot read the segment manifest from any shard"));
     }
-    return footer(segment, places.get(at))
+    return readFooter(segment, locations.get(index))
         .map(footer -> decode(segment, footer))
-        .recover(_ -> read(segment, places, at + 1));
+        .recover(_ -> read(segment, locations, index + 1));
   }
 
-  private Future<byte[]> footer(Segment segment, ShardLocation at) {
+  private Future<byte[]> readFooter(Segment segment, ShardLocation location) {
     var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
     long from = new StripeLayout(geometry, segment.sizeBytes()).footerOffset();
     var name =
-        StoragePaths.shard(
-            WriteId.parse(segment.writeId()), at.index(), WriteId.parse(at.attemptId()));
-    Promise<byte[]> read = Promise.promise();
+        StoragePaths.shardPath(
+            WriteId.parse(segment.writeId()),
+            location.index(),
+            WriteId.parse(location.attemptId()));
+    Promise<byte[]> promise = Promise.promise();
     var bytes = Buffer.buffer(segment.footerBytes());
-    var source = shop.env().streams().await(StreamTransport.SHARD_WINDOW_BYTES);
-    source.exceptionHandler(read::tryFail);
-    source.endHandler(_ -> read.tryComplete(bytes.getBytes()));
+    var source = context.env().streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
+    source.exceptionHandler(promise::tryFail);
+    source.endHandler(_ -> promise.tryComplete(bytes.getBytes()));
     source.handler(bytes::appendBuffer);
     var request =
         new ReadShard(
             name,
-            at.incarnation(),
+            location.incarnation(),
             from,
             segment.footerBytes(),
             source.ticket(),
-            at.packed(),
+            location.packed(),
             false,
             false);
-    shop.env()
+    context
+        .env()
         .bus()
-        .request(OriginContract.READ_SHARD.at(at.originId()), request)
+        .request(OriginContract.READ_SHARD.at(location.originId()), request)
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
-          read.tryFail(cause);
+          promise.tryFail(cause);
         });
-    return read.future();
+    return promise.future();
   }
 
   private SegmentManifest decode(Segment segment, byte[] footer) {
-    boolean committed = ShardDigest.ofFooter(footer).equals(segment.footerSha256());
-    if (committed
-        && ShardFooter.decode(footer, KeyRing.of(shop.key()))
-            instanceof ShardFooter.Decoded.Ok(var known)) {
-      return known;
+    boolean matchesCatalog = ShardDigest.ofFooter(footer).equals(segment.footerSha256());
+    if (matchesCatalog
+        && ShardFooter.decode(footer, KeyRing.of(context.clusterKey()))
+            instanceof ShardFooter.Decoded.Ok(var manifest)) {
+      return manifest;
     }
     throw KintsugiException.of(FailureCode.CORRUPT, "The shard footer does not match the catalog");
   }

@@ -13,33 +13,36 @@ import org.jspecify.annotations.Nullable;
 
 /// Reads a byte range of an object stripe by stripe, with prefetching. Returns only verified data.
 public final class ObjectDataReader {
-  private static final int STRIPES_AHEAD = 2;
+  private static final int PREFETCH_STRIPES = 2;
 
   /// The blocks in memory per shard: the current and prefetched stripes, plus one stream window.
-  private static final int BLOCKS_HELD = STRIPES_AHEAD + 3;
+  private static final int BUFFERED_BLOCKS = PREFETCH_STRIPES + 3;
 
-  private final DataPathContext shop;
+  private final DataPathContext context;
   private final ObjectEntry entry;
-  private final ReadDamageReporter damage;
-  private final ArrayDeque<SegmentRangeResolver.Piece> pieces;
-  private final ArrayDeque<Future<List<Buffer>>> ahead = new ArrayDeque<>();
-  private final ArrayDeque<SegmentReader> open = new ArrayDeque<>();
+  private final ReadDamageReporter damageReporter;
+  private final ArrayDeque<SegmentRangeResolver.SegmentSlice> slices;
+  private final ArrayDeque<Future<List<Buffer>>> prefetched = new ArrayDeque<>();
+  private final ArrayDeque<SegmentReader> openReaders = new ArrayDeque<>();
   private @Nullable SegmentReader current;
   private int nextStripe;
   private boolean closed;
 
-  public ObjectDataReader(DataPathContext shop, ObjectEntry entry, long offset, long lengthBytes) {
-    this.shop = shop;
+  public ObjectDataReader(
+      DataPathContext context, ObjectEntry entry, long offset, long lengthBytes) {
+    this.context = context;
     this.entry = entry;
-    damage = new ReadDamageReporter(shop.env(), entry.bucket(), entry.key());
-    pieces = new ArrayDeque<>(SegmentRangeResolver.pieces(entry.segments(), offset, lengthBytes));
+    damageReporter = new ReadDamageReporter(context.env(), entry.bucket(), entry.key());
+    slices = new ArrayDeque<>(SegmentRangeResolver.slices(entry.segments(), offset, lengthBytes));
   }
 
   /// Estimates the peak memory use of a read of this length.
   public static long memoryBytes(ObjectEntry entry, long lengthBytes) {
     int k = entry.segments().stream().mapToInt(segment -> segment.layout().k()).max().orElse(1);
-    long blocks = Math.min(BLOCKS_HELD, lengthBytes / StripeLayout.PAYLOAD_BYTES / k + 1);
-    return k * Math.min(blocks * StripeLayout.BLOCK_BYTES, lengthBytes + StripeLayout.HEAD_BYTES);
+    long blocks = Math.min(BUFFERED_BLOCKS, lengthBytes / StripeLayout.PAYLOAD_BYTES / k + 1);
+    return k
+        * Math.min(
+            blocks * StripeLayout.BLOCK_BYTES, lengthBytes + StripeLayout.BLOCK_HEADER_BYTES);
   }
 
   /// Returns the next verified buffers, or an empty list at the end. Calls must not overlap.
@@ -48,46 +51,46 @@ public final class ObjectDataReader {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
     }
-    fetchAhead();
-    return ahead.isEmpty() ? Future.succeededFuture(List.of()) : ahead.remove();
+    prefetch();
+    return prefetched.isEmpty() ? Future.succeededFuture(List.of()) : prefetched.remove();
   }
 
-  private void fetchAhead() {
-    while (ahead.size() <= STRIPES_AHEAD) {
-      var segment = segment();
-      if (segment == null) {
+  private void prefetch() {
+    while (prefetched.size() <= PREFETCH_STRIPES) {
+      var reader = currentReader();
+      if (reader == null) {
         return;
       }
-      ahead.add(segment.read(nextStripe++));
+      prefetched.add(reader.read(nextStripe++));
     }
   }
 
-  private @Nullable SegmentReader segment() {
-    var segment = current;
-    if (segment != null && nextStripe <= segment.range().lastStripe()) {
-      return segment;
+  private @Nullable SegmentReader currentReader() {
+    var reader = current;
+    if (reader != null && nextStripe <= reader.range().lastStripe()) {
+      return reader;
     }
-    var piece = pieces.poll();
-    if (piece == null) {
+    var slice = slices.poll();
+    if (slice == null) {
       return null;
     }
-    var fresh = new SegmentReader(shop, entry, piece, damage);
+    var nextReader = new SegmentReader(context, entry, slice, damageReporter);
     // Only the most recent readers can still have stripes in flight.
-    while (open.size() > STRIPES_AHEAD + 1) {
-      open.remove().close();
+    while (openReaders.size() > PREFETCH_STRIPES + 1) {
+      openReaders.remove().close();
     }
-    open.add(fresh);
-    current = fresh;
-    nextStripe = fresh.range().firstStripe();
-    return fresh;
+    openReaders.add(nextReader);
+    current = nextReader;
+    nextStripe = nextReader.range().firstStripe();
+    return nextReader;
   }
 
   /// Cancels outstanding reads and reports any damage found.
   public void close() {
     if (!closed) {
       closed = true;
-      open.forEach(SegmentReader::close);
-      damage.report();
+      openReaders.forEach(SegmentReader::close);
+      damageReporter.flush();
     }
   }
 }

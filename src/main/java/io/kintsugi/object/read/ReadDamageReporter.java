@@ -23,15 +23,15 @@ import org.slf4j.LoggerFactory;
 /// once, within a second, even if the read is still running.
 final class ReadDamageReporter {
   private static final Logger LOG = LoggerFactory.getLogger(ReadDamageReporter.class);
-  private static final Duration GATHER = Duration.ofSeconds(1);
-  private static final long REPORT_TOTAL_MILLIS = 30_000;
+  private static final Duration BATCH_DELAY = Duration.ofSeconds(1);
+  private static final long REPORT_DEADLINE_MILLIS = 30_000;
 
   private final RuntimeEnvironment env;
   private final String bucket;
   private final String key;
-  private final Set<String> known = new HashSet<>();
-  private List<Damage> fresh = new ArrayList<>();
-  private RuntimeEnvironment.@Nullable Timer gathering;
+  private final Set<String> seenAttemptIds = new HashSet<>();
+  private List<Damage> unreported = new ArrayList<>();
+  private RuntimeEnvironment.@Nullable Timer flushTimer;
 
   ReadDamageReporter(RuntimeEnvironment env, String bucket, String key) {
     this.env = env;
@@ -39,8 +39,8 @@ final class ReadDamageReporter {
     this.key = key;
   }
 
-  void met(String writeId, ShardLocation at, ShardStatus evidence, String detail) {
-    if (!known.add(at.attemptId())) {
+  void recordDamage(String writeId, ShardLocation location, ShardStatus status, String detail) {
+    if (!seenAttemptIds.add(location.attemptId())) {
       return;
     }
     LOG.atWarn()
@@ -49,32 +49,39 @@ final class ReadDamageReporter {
         .log(
             "Read found damaged shard write={} index={} origin={} status={} detail=\"{}\"",
             writeId,
-            at.index(),
-            at.originId(),
-            evidence,
+            location.index(),
+            location.originId(),
+            status,
             detail);
-    fresh.add(
-        new Damage(writeId, at.index(), at.attemptId(), at.originId(), evidence, false, detail));
-    if (gathering == null) {
-      gathering = env.after(GATHER, this::report);
+    unreported.add(
+        new Damage(
+            writeId,
+            location.index(),
+            location.attemptId(),
+            location.originId(),
+            status,
+            false,
+            detail));
+    if (flushTimer == null) {
+      flushTimer = env.after(BATCH_DELAY, this::flush);
     }
   }
 
-  void report() {
-    if (gathering != null) {
-      gathering.cancel();
-      gathering = null;
+  void flush() {
+    if (flushTimer != null) {
+      flushTimer.cancel();
+      flushTimer = null;
     }
-    if (fresh.isEmpty()) {
+    if (unreported.isEmpty()) {
       return;
     }
-    var damages = fresh;
-    fresh = new ArrayList<>();
+    var damages = unreported;
+    unreported = new ArrayList<>();
     int segments = (int) damages.stream().map(Damage::writeId).distinct().count();
     var request = new ReportDamage(damages, "read", null, null);
-    DeadlineRetry.whileUnknown(
+    DeadlineRetry.run(
             env,
-            REPORT_TOTAL_MILLIS,
+            REPORT_DEADLINE_MILLIS,
             () -> env.bus().request(CatalogHealContract.REPORT_DAMAGE, request))
         .onSuccess(_ ->
             env.bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("read", segments)))

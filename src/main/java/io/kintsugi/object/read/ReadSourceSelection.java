@@ -19,10 +19,10 @@ sealed interface ReadSourceSelection {
   record Rebuild(List<Candidate> shards) implements ReadSourceSelection {}
 
   /// Too few shards are left.
-  record Lost() implements ReadSourceSelection {}
+  record Insufficient() implements ReadSourceSelection {}
 
   /// How desirable a replica is as a source, best first.
-  enum Hope {
+  enum Preference {
     /// Its block has already been received.
     ARRIVED,
     GOOD,
@@ -33,18 +33,18 @@ sealed interface ReadSourceSelection {
   }
 
   /// A shard replica that could be read, with the rank of its origin.
-  record Candidate(int index, String attemptId, Hope hope, OriginRank rank) {
+  record Candidate(int index, String attemptId, Preference preference, OriginRank rank) {
     boolean isPoor() {
-      return hope.compareTo(Hope.POOR) >= 0;
+      return preference.compareTo(Preference.POOR) >= 0;
     }
 
     private boolean isLate() {
-      return hope == Hope.LATE;
+      return preference == Preference.LATE;
     }
   }
 
-  Comparator<Candidate> QUALITY =
-      Comparator.comparing(Candidate::hope)
+  Comparator<Candidate> BEST_FIRST =
+      Comparator.comparing(Candidate::preference)
           .thenComparing(Candidate::rank)
           .thenComparingInt(Candidate::index)
           .thenComparing(Candidate::attemptId);
@@ -62,65 +62,65 @@ sealed interface ReadSourceSelection {
   /// @param last the last data shard that contains requested bytes
   /// @param explore whether to read the second-best replica, to refresh its latency estimate
   static ReadSourceSelection choose(
-      int k, int first, int last, List<Candidate> candidates, boolean freshen) {
+      int k, int first, int last, List<Candidate> candidates, boolean explore) {
     if (k == 1) {
-      return copy(candidates, freshen);
+      return chooseReplica(candidates, explore);
     }
     var best = new TreeMap<Integer, Candidate>();
     candidates.forEach(c -> best.merge(c.index(), c, ReadSourceSelection::better));
-    var wanted = List.copyOf(best.subMap(first, last + 1).values());
-    boolean complete = wanted.size() == last - first + 1;
-    boolean sound = complete && wanted.stream().noneMatch(Candidate::isPoor);
-    if (sound && wanted.size() < k) {
-      return new Direct(wanted);
+    var dataShards = List.copyOf(best.subMap(first, last + 1).values());
+    boolean complete = dataShards.size() == last - first + 1;
+    boolean allGood = complete && dataShards.stream().noneMatch(Candidate::isPoor);
+    if (allGood && dataShards.size() < k) {
+      return new Direct(dataShards);
     }
     var sources = bestSources(k, List.copyOf(best.values()));
     if (sources.size() < k) {
-      return complete ? new Direct(wanted) : new Lost();
+      return complete ? new Direct(dataShards) : new Insufficient();
     }
-    if (complete && sources.containsAll(wanted)) {
-      return new Direct(wanted);
+    if (complete && sources.containsAll(dataShards)) {
+      return new Direct(dataShards);
     }
-    if (complete && !sound && FEWER_POOR.compare(wanted, sources) <= 0) {
-      return new Direct(wanted);
+    if (complete && !allGood && FEWER_POOR.compare(dataShards, sources) <= 0) {
+      return new Direct(dataShards);
     }
     return new Rebuild(sources);
   }
 
-  private static ReadSourceSelection copy(List<Candidate> candidates, boolean freshen) {
-    var sorted = candidates.stream().sorted(QUALITY).toList();
+  private static ReadSourceSelection chooseReplica(List<Candidate> candidates, boolean explore) {
+    var sorted = candidates.stream().sorted(BEST_FIRST).toList();
     if (sorted.isEmpty()) {
-      return new Lost();
+      return new Insufficient();
     }
-    boolean second =
-        freshen
-            && sorted.getFirst().hope() != Hope.ARRIVED
+    boolean useSecondBest =
+        explore
+            && sorted.getFirst().preference() != Preference.ARRIVED
             && !sorted.get(Math.min(1, sorted.size() - 1)).isPoor()
-            && OriginRouter.mayFreshen(sorted.stream().map(Candidate::rank).toList());
-    return new Direct(List.of(sorted.get(second ? 1 : 0)));
+            && OriginRouter.mayExplore(sorted.stream().map(Candidate::rank).toList());
+    return new Direct(List.of(sorted.get(useSecondBest ? 1 : 0)));
   }
 
   private static Candidate better(Candidate left, Candidate right) {
-    return QUALITY.compare(left, right) <= 0 ? left : right;
+    return BEST_FIRST.compare(left, right) <= 0 ? left : right;
   }
 
   private static List<Candidate> bestSources(int k, List<Candidate> candidates) {
     var sorted = new ArrayList<>(candidates);
     sorted.sort(
-        Comparator.comparing(Candidate::hope)
-            .thenComparing(Candidate::rank, OriginRank::compareGrade)
+        Comparator.comparing(Candidate::preference)
+            .thenComparing(Candidate::rank, OriginRank::compareIgnoringLatency)
             .thenComparing(candidate -> candidate.index() >= k)
-            .thenComparing(QUALITY));
+            .thenComparing(BEST_FIRST));
     return sorted.stream().limit(k).sorted(Comparator.comparingInt(Candidate::index)).toList();
   }
 
-  private static long count(List<Candidate> candidates, Predicate<Candidate> what) {
-    return candidates.stream().filter(what).count();
+  private static long count(List<Candidate> candidates, Predicate<Candidate> predicate) {
+    return candidates.stream().filter(predicate).count();
   }
 
   /// Returns whether the stripe could be read if the unreachable shards came back. Both counts are
   /// of distinct shard indexes.
-  static boolean mayReturn(int k, int sound, int unreachable) {
-    return sound + unreachable >= k;
+  static boolean isRecoverable(int k, int intact, int unreachable) {
+    return intact + unreachable >= k;
   }
 }

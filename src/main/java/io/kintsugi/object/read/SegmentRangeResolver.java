@@ -18,7 +18,7 @@ public sealed interface SegmentRangeResolver {
   record Malformed(String reason) implements SegmentRangeResolver {}
 
   /// A byte range relative to the start of a segment.
-  record Piece(Segment segment, long offset, long lengthBytes) {}
+  record SegmentSlice(Segment segment, long offset, long lengthBytes) {}
 
   static SegmentRangeResolver resolve(
       long sizeBytes, @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
@@ -55,25 +55,26 @@ public sealed interface SegmentRangeResolver {
   /// Splits a range into non-empty segment slices. The segments must be consecutive, but leading
   /// ones may be omitted. Positions are accumulated from sizes, because stored offsets can be
   /// relative to a part.
-  static List<Piece> pieces(List<Segment> segments, long offset, long lengthBytes) {
-    var pieces = new ArrayList<Piece>();
+  static List<SegmentSlice> slices(List<Segment> segments, long offset, long lengthBytes) {
+    var slices = new ArrayList<SegmentSlice>();
     long end = offset + lengthBytes;
-    boolean whole = segments.isEmpty() || segments.getFirst().ordinal() == 0;
-    long begin = whole ? 0 : segments.getFirst().offset();
+    boolean startsAtFirstSegment = segments.isEmpty() || segments.getFirst().ordinal() == 0;
+    long segmentStart = startsAtFirstSegment ? 0 : segments.getFirst().offset();
     for (var segment : segments) {
-      long from = Math.max(offset, begin);
-      long to = Math.min(end, begin + segment.sizeBytes());
+      long from = Math.max(offset, segmentStart);
+      long to = Math.min(end, segmentStart + segment.sizeBytes());
       if (from < to) {
-        pieces.add(new Piece(segment, from - begin, to - from));
+        slices.add(new SegmentSlice(segment, from - segmentStart, to - from));
       }
-      begin += segment.sizeBytes();
+      segmentStart += segment.sizeBytes();
     }
-    long found = pieces.stream().mapToLong(Piece::lengthBytes).sum();
-    if (found != lengthBytes) {
+    long coveredBytes = slices.stream().mapToLong(SegmentSlice::lengthBytes).sum();
+    if (coveredBytes != lengthBytes) {
       // Otherwise a truncated read would appear complete.
       throw new IllegalArgumentException(
-          "The segments cover only %d of %d bytes from offset %d".formatted(found, lengthBytes, offset));
+          "The segments cover only %d of %d bytes from offset %d"
+              .formatted(coveredBytes, lengthBytes, offset));
     }
-    return pieces;
+    return slices;
   }
 }

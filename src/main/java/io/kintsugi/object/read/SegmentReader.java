@@ -3,7 +3,7 @@ package io.kintsugi.object.read;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.catalog.CatalogContract.Wanted;
+import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -24,31 +24,32 @@ import org.jspecify.annotations.Nullable;
 /// Reads a byte range of one segment. It holds the shard streams and replica state that the
 /// segment's stripe readers share.
 final class SegmentReader {
-  private final DataPathContext shop;
-  private final FindObject object;
+  private final DataPathContext context;
+  private final FindObject lookupRequest;
   private final Segment segment;
   private final WriteId writeId;
   private final StripeLayout.Range range;
-  private final ReadDamageReporter damage;
-  private final List<ShardReplica> copies = new ArrayList<>();
-  private @Nullable Future<Set<String>> asking;
+  private final ReadDamageReporter damageReporter;
+  private final List<ShardReplica> replicas = new ArrayList<>();
+  private @Nullable Future<Set<String>> pendingLookup;
   private boolean closed;
 
   SegmentReader(
-      DataPathContext shop,
+      DataPathContext context,
       ObjectEntry entry,
-      SegmentRangeResolver.Piece piece,
-      ReadDamageReporter damage) {
-    this.shop = shop;
-    this.damage = damage;
-    segment = piece.segment();
-    var own = new Wanted(segment.offset(), segment.offset() + segment.sizeBytes() - 1, null);
-    object = new FindObject(entry.bucket(), entry.key(), entry.versionId(), own);
+      SegmentRangeResolver.SegmentSlice slice,
+      ReadDamageReporter damageReporter) {
+    this.context = context;
+    this.damageReporter = damageReporter;
+    segment = slice.segment();
+    var segmentRange =
+        new RequestedRange(segment.offset(), segment.offset() + segment.sizeBytes() - 1, null);
+    lookupRequest = new FindObject(entry.bucket(), entry.key(), entry.versionId(), segmentRange);
     writeId = WriteId.parse(segment.writeId());
     var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
     range =
-        new StripeLayout(geometry, segment.sizeBytes()).range(piece.offset(), piece.lengthBytes());
-    segment.locations().forEach(at -> copies.add(new ShardReplica(at)));
+        new StripeLayout(geometry, segment.sizeBytes()).range(slice.offset(), slice.lengthBytes());
+    segment.locations().forEach(location -> replicas.add(new ShardReplica(location)));
   }
 
   StripeLayout.Range range() {
@@ -59,123 +60,137 @@ final class SegmentReader {
     return writeId;
   }
 
-  List<ShardReplica> copies() {
-    return copies;
+  List<ShardReplica> replicas() {
+    return replicas;
   }
 
   /// Returns false if the replica was never durable, failed permanently or is on a replaced origin.
-  boolean isThere(ShardReplica copy) {
-    return copy.at().landed() && copy.lost() == null && !shop.origins().isGone(copy.at());
+  boolean isReadable(ShardReplica replica) {
+    return replica.location().durable()
+        && replica.failureStatus() == null
+        && !context.origins().isFromPreviousIncarnation(replica.location());
   }
 
-  boolean isUnderWay(ShardReplica copy, int stripe) {
-    return copy.feeds().stream().anyMatch(feed -> feed.covers(stripe));
+  boolean isInFlight(ShardReplica replica, int stripe) {
+    return replica.streams().stream().anyMatch(stream -> stream.covers(stripe));
   }
 
   Future<List<io.vertx.core.buffer.Buffer>> read(int stripe) {
-    return new StripeReader(shop, this, stripe).read();
+    return new StripeReader(context, this, stripe).read();
   }
 
   /// Reads an unverified block. A failure is recorded on the replica before it is returned.
   ///
   /// @param lastResort true if no other replica can supply the block
-  Future<byte[]> block(ShardReplica copy, int stripe, boolean lastResort) {
-    return feed(copy, stripe, lastResort)
-        .block(stripe)
+  Future<byte[]> readBlock(ShardReplica replica, int stripe, boolean lastResort) {
+    return streamFor(replica, stripe, lastResort)
+        .readBlock(stripe)
         .recover(cause ->
-            note(copy, KintsugiException.from(cause)).compose(_ -> Future.failedFuture(cause)));
+            recordFailure(replica, KintsugiException.from(cause))
+                .compose(_ -> Future.failedFuture(cause)));
   }
 
-  private ShardBlockStream feed(ShardReplica copy, int stripe, boolean lastResort) {
-    int last = lastStripe(copy, stripe);
-    copy.dropBehind(stripe);
-    for (var feed : copy.feeds()) {
-      if (feed.covers(stripe)) {
-        return feed;
+  private ShardBlockStream streamFor(ShardReplica replica, int stripe, boolean lastResort) {
+    int last = lastStripe(replica, stripe);
+    replica.closeStreamsBehind(stripe);
+    for (var stream : replica.streams()) {
+      if (stream.covers(stripe)) {
+        return stream;
       }
-      if (feed.firstAhead() > stripe) {
-        last = Math.min(last, feed.firstAhead() - 1);
+      if (stream.firstAvailableBlock() > stripe) {
+        last = Math.min(last, stream.firstAvailableBlock() - 1);
       }
     }
-    var at = copy.at();
-    var name = StoragePaths.shard(writeId, at.index(), WriteId.parse(at.attemptId()));
-    var wanted = new ShardBlockStream.Wanted(stripe, Math.max(last, stripe), lastResort);
-    var feed = new ShardBlockStream(shop.env(), segment, range.striping(), at, name, wanted);
-    copy.feeds().add(feed);
-    return feed;
+    var location = replica.location();
+    var name =
+        StoragePaths.shardPath(writeId, location.index(), WriteId.parse(location.attemptId()));
+    var blocks = new ShardBlockStream.BlockRange(stripe, Math.max(last, stripe), lastResort);
+    var stream =
+        new ShardBlockStream(context.env(), segment, range.layout(), location, name, blocks);
+    replica.streams().add(stream);
+    return stream;
   }
 
   /// Returns the last stripe that needs this shard. The range may end before the shard's cell in
   /// the final stripe.
-  private int lastStripe(ShardReplica copy, int stripe) {
+  private int lastStripe(ShardReplica replica, int stripe) {
     int last = range.lastStripe();
-    int k = range.striping().geometry().k();
-    int index = copy.at().index();
+    int k = range.layout().geometry().k();
+    int index = replica.location().index();
     boolean unneeded = k > 1 && index < k && index > range.lastShard(last) && last > stripe;
     return unneeded ? last - 1 : last;
   }
 
-  private Future<Void> note(ShardReplica copy, KintsugiException failure) {
-    if (closed || copy.lost() != null) {
+  private Future<Void> recordFailure(ShardReplica replica, KintsugiException failure) {
+    if (closed || replica.failureStatus() != null) {
       return Future.succeededFuture();
     }
     return switch (failure.code()) {
-      case NOT_FOUND -> stillNamed(copy).onSuccess(named -> missing(copy, named)).mapEmpty();
+      case NOT_FOUND ->
+          isStillReferenced(replica)
+              .onSuccess(referenced -> onNotFound(replica, referenced))
+              .mapEmpty();
       case CORRUPT, INVALID_RANGE -> {
-        copy.lose(ShardStatus.CORRUPT);
-        damaged(copy, ShardStatus.CORRUPT, failure.text());
+        replica.markUnreadable(ShardStatus.CORRUPT);
+        reportDamage(replica, ShardStatus.CORRUPT, failure.text());
         yield Future.succeededFuture();
       }
       default -> {
-        copy.suspect();
+        replica.markSuspect();
         yield Future.succeededFuture();
       }
     };
   }
 
-  private void missing(ShardReplica copy, boolean named) {
-    copy.lose(named ? ShardStatus.MISSING : ShardStatus.UNKNOWN);
-    if (named) {
-      damaged(copy, ShardStatus.MISSING, "shard not found at its catalog location");
+  private void onNotFound(ShardReplica replica, boolean referenced) {
+    replica.markUnreadable(referenced ? ShardStatus.MISSING : ShardStatus.UNKNOWN);
+    if (referenced) {
+      reportDamage(replica, ShardStatus.MISSING, "shard not found at its catalog location");
     }
   }
 
-  void damaged(ShardReplica copy, ShardStatus evidence, String detail) {
-    damage.met(segment.writeId(), copy.at(), evidence, detail);
+  void reportDamage(ShardReplica replica, ShardStatus status, String detail) {
+    damageReporter.recordDamage(segment.writeId(), replica.location(), status, detail);
   }
 
   /// Reloads the locations from the catalog, because a heal may have moved the shard. New replicas
   /// become available to this read.
-  private Future<Boolean> stillNamed(ShardReplica copy) {
-    var pending = asking;
+  private Future<Boolean> isStillReferenced(ShardReplica replica) {
+    var pending = pendingLookup;
     if (pending == null) {
       pending =
-          shop.env()
+          context
+              .env()
               .bus()
-              .request(CatalogContract.FIND_OBJECT, object)
-              .map(this::merge)
+              .request(CatalogContract.FIND_OBJECT, lookupRequest)
+              .map(this::mergeLocations)
               .recover(cause ->
                   KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
                       ? Future.succeededFuture(Set.of())
                       : Future.failedFuture(cause));
-      asking = pending;
-      pending.onComplete(_ -> asking = null);
+      pendingLookup = pending;
+      pending.onComplete(_ -> pendingLookup = null);
     }
     // If the lookup fails, the shard is not reported as missing.
-    return pending.map(names -> names.contains(copy.at().attemptId())).otherwise(false);
+    return pending
+        .map(attemptIds -> attemptIds.contains(replica.location().attemptId()))
+        .otherwise(false);
   }
 
-  private Set<String> merge(ObjectEntry entry) {
-    var rows =
+  private Set<String> mergeLocations(ObjectEntry entry) {
+    var locations =
         entry.segments().stream()
             .filter(row -> row.writeId().equals(segment.writeId()))
             .flatMap(row -> row.locations().stream())
             .toList();
-    var known = copies.stream().map(copy -> copy.at().attemptId()).collect(Collectors.toSet());
-    rows.stream()
-        .filter(at -> !known.contains(at.attemptId()))
-        .forEach(at -> copies.add(new ShardReplica(at)));
-    return rows.stream().map(ShardLocation::attemptId).collect(Collectors.toUnmodifiableSet());
+    var known =
+        replicas.stream()
+            .map(replica -> replica.location().attemptId())
+            .collect(Collectors.toSet());
+    locations.stream()
+        .filter(location -> !known.contains(location.attemptId()))
+        .forEach(location -> replicas.add(new ShardReplica(location)));
+    return locations.stream().map(ShardLocation::attemptId).collect(Collectors.toUnmodifiableSet());
   }
 
   boolean isClosed() {
@@ -184,6 +199,6 @@ final class SegmentReader {
 
   void close() {
     closed = true;
-    copies.forEach(copy -> copy.feeds().forEach(ShardBlockStream::close));
+    replicas.forEach(replica -> replica.streams().forEach(ShardBlockStream::close));
   }
 }

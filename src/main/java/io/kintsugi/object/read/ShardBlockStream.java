@@ -21,62 +21,63 @@ import org.jspecify.annotations.Nullable;
 /// Streams consecutive blocks of one shard from its origin. It does not verify them.
 final class ShardBlockStream {
   /// The greatest distance between stripes that are read concurrently.
-  private static final int NEAR_BLOCKS = 4;
+  private static final int MAX_BLOCK_DISTANCE = 4;
 
-  private final StripeLayout striping;
+  private final StripeLayout stripeLayout;
   private final long shardBytes;
-  private final int last;
+  private final int lastBlock;
   private final ByteStreamSource source;
-  private final TreeMap<Integer, Promise<byte[]>> asked = new TreeMap<>();
-  private final TreeMap<Integer, byte[]> arrived = new TreeMap<>();
-  private int next;
-  private byte @Nullable [] filling;
+  private final TreeMap<Integer, Promise<byte[]>> pendingReads = new TreeMap<>();
+  private final TreeMap<Integer, byte[]> bufferedBlocks = new TreeMap<>();
+  private int nextBlock;
+  private byte @Nullable [] partialBlock;
   private int filledBytes;
   private boolean paused;
   private boolean opened;
   private boolean ended;
-  private @Nullable KintsugiException failed;
+  private @Nullable KintsugiException failure;
 
   /// An inclusive range of blocks.
   ///
   /// @param lastResort true if no other replica can supply them
-  record Wanted(int first, int last, boolean lastResort) {}
+  record BlockRange(int firstBlock, int lastBlock, boolean lastResort) {}
 
   /// Starts reading the shard file `name`.
   ShardBlockStream(
       RuntimeEnvironment env,
       Segment segment,
-      StripeLayout striping,
-      ShardLocation at,
+      StripeLayout stripeLayout,
+      ShardLocation location,
       String name,
-      Wanted wanted) {
-    this.striping = striping;
-    last = wanted.last();
+      BlockRange blocks) {
+    this.stripeLayout = stripeLayout;
+    lastBlock = blocks.lastBlock();
     shardBytes = segment.shardBytes();
-    next = wanted.first();
-    source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
+    nextBlock = blocks.firstBlock();
+    source = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
     source.exceptionHandler(cause -> fail(KintsugiException.from(cause)));
-    source.endHandler(_ -> ended());
-    source.handler(this::take);
-    long from = striping.blockOffset(next);
-    long lengthBytes = striping.blockOffset(last) + striping.blockBytes(last) - from;
+    source.endHandler(_ -> onEnd());
+    source.handler(this::onData);
+    long from = stripeLayout.blockOffset(nextBlock);
+    long lengthBytes =
+        stripeLayout.blockOffset(lastBlock) + stripeLayout.blockBytes(lastBlock) - from;
     var request =
         new ReadShard(
             name,
-            at.incarnation(),
+            location.incarnation(),
             from,
             lengthBytes,
             source.ticket(),
-            at.packed(),
+            location.packed(),
             false,
-            wanted.lastResort());
+            blocks.lastResort());
     env.bus()
-        .request(OriginContract.READ_SHARD.at(at.originId()), request)
-        .onSuccess(this::opened)
+        .request(OriginContract.READ_SHARD.at(location.originId()), request)
+        .onSuccess(this::onOpened)
         .onFailure(cause -> fail(KintsugiException.from(cause)));
   }
 
-  private void opened(ShardOpened response) {
+  private void onOpened(ShardOpened response) {
     if (response.sizeBytes() != shardBytes) {
       fail(
           KintsugiException.of(
@@ -84,127 +85,132 @@ final class ShardBlockStream {
               "Shard has %d bytes, expected %d".formatted(response.sizeBytes(), shardBytes)));
     }
     opened = true;
-    failIfShort();
+    failIfTruncated();
   }
 
   /// Returns whether the block is buffered or will arrive soon.
   boolean covers(int block) {
-    return arrived.containsKey(block)
-        || (failed == null && block >= next && block <= Math.min(last, next + NEAR_BLOCKS));
+    return bufferedBlocks.containsKey(block)
+        || (failure == null
+            && block >= nextBlock
+            && block <= Math.min(lastBlock, nextBlock + MAX_BLOCK_DISTANCE));
   }
 
   /// Returns whether the stream has failed or the read has moved past it. Old blocks that another
   /// replica supplied are discarded first and do not count.
   boolean isBehind(int block) {
-    arrived.headMap(block - NEAR_BLOCKS).clear();
-    return failed != null || (asked.isEmpty() && firstAhead() < block - NEAR_BLOCKS);
+    bufferedBlocks.headMap(block - MAX_BLOCK_DISTANCE).clear();
+    return failure != null
+        || (pendingReads.isEmpty() && firstAvailableBlock() < block - MAX_BLOCK_DISTANCE);
   }
 
-  int firstAhead() {
-    return arrived.isEmpty() ? next : arrived.firstKey();
+  int firstAvailableBlock() {
+    return bufferedBlocks.isEmpty() ? nextBlock : bufferedBlocks.firstKey();
   }
 
   /// Returns a block, at most once. Fails with the origin's error, or `CORRUPT` on a size mismatch.
-  Future<byte[]> block(int block) {
-    var here = arrived.remove(block);
-    if (here != null) {
-      resumeIfWanted();
-      return Future.succeededFuture(here);
+  Future<byte[]> readBlock(int block) {
+    var buffered = bufferedBlocks.remove(block);
+    if (buffered != null) {
+      resumeIfNeeded();
+      return Future.succeededFuture(buffered);
     }
-    if (failed != null) {
-      return Future.failedFuture(failed);
+    if (failure != null) {
+      return Future.failedFuture(failure);
     }
     Promise<byte[]> promise = Promise.promise();
-    asked.put(block, promise);
-    resumeIfWanted();
+    pendingReads.put(block, promise);
+    resumeIfNeeded();
     return promise.future();
   }
 
   /// Cancels a block read. If it was the last pending one, closes the stream and returns true.
-  boolean leave(int block) {
-    boolean wasAsked = asked.remove(block) != null;
-    if (!wasAsked || !asked.isEmpty()) {
+  boolean cancelRead(int block) {
+    boolean wasPending = pendingReads.remove(block) != null;
+    if (!wasPending || !pendingReads.isEmpty()) {
       return false;
     }
     close();
     return true;
   }
 
-  private void take(Buffer bytes) {
-    int at = 0;
-    while (at < bytes.length() && failed == null) {
-      if (next > last) {
-        fail(KintsugiException.of(FailureCode.CORRUPT, "The origin sent more shard data than requested"));
+  private void onData(Buffer bytes) {
+    int position = 0;
+    while (position < bytes.length() && failure == null) {
+      if (nextBlock > lastBlock) {
+        fail(
+            KintsugiException.of(
+                FailureCode.CORRUPT, "The origin sent more shard data than requested"));
         return;
       }
-      int blockBytes = striping.blockBytes(next);
-      if (filling == null && bytes.length() - at >= blockBytes) {
-        hand(BlockBufferPool.takeOver(bytes, at, at + blockBytes));
-        at += blockBytes;
+      int blockBytes = stripeLayout.blockBytes(nextBlock);
+      if (partialBlock == null && bytes.length() - position >= blockBytes) {
+        deliver(BlockBufferPool.takeOwnership(bytes, position, position + blockBytes));
+        position += blockBytes;
         continue;
       }
-      var block = filling == null ? new byte[blockBytes] : filling;
-      filling = block;
-      int length = Math.min(bytes.length() - at, block.length - filledBytes);
-      bytes.getBytes(at, at + length, block, filledBytes);
-      at += length;
+      var block = partialBlock == null ? new byte[blockBytes] : partialBlock;
+      partialBlock = block;
+      int length = Math.min(bytes.length() - position, block.length - filledBytes);
+      bytes.getBytes(position, position + length, block, filledBytes);
+      position += length;
       filledBytes += length;
       if (filledBytes == block.length) {
-        hand(block);
+        deliver(block);
       }
     }
-    pauseIfUnwanted();
+    pauseIfIdle();
   }
 
-  private void hand(byte[] block) {
-    int number = next++;
-    filling = null;
+  private void deliver(byte[] block) {
+    int number = nextBlock++;
+    partialBlock = null;
     filledBytes = 0;
-    var promise = asked.remove(number);
+    var promise = pendingReads.remove(number);
     if (promise == null) {
-      arrived.put(number, block);
+      bufferedBlocks.put(number, block);
     } else {
       promise.complete(block);
     }
   }
 
   /// Limits read-ahead to one unrequested block.
-  private void pauseIfUnwanted() {
-    if (asked.isEmpty() && !arrived.isEmpty() && !paused) {
+  private void pauseIfIdle() {
+    if (pendingReads.isEmpty() && !bufferedBlocks.isEmpty() && !paused) {
       paused = true;
       source.pause();
     }
   }
 
-  private void resumeIfWanted() {
-    if (paused && (!asked.isEmpty() || arrived.isEmpty())) {
+  private void resumeIfNeeded() {
+    if (paused && (!pendingReads.isEmpty() || bufferedBlocks.isEmpty())) {
       paused = false;
       source.resume();
     }
   }
 
-  private void ended() {
+  private void onEnd() {
     ended = true;
-    failIfShort();
+    failIfTruncated();
   }
 
   /// Waits for the origin's response, which distinguishes a truncated file from an interrupted
   /// stream.
-  private void failIfShort() {
-    if (ended && opened && next <= last) {
+  private void failIfTruncated() {
+    if (ended && opened && nextBlock <= lastBlock) {
       fail(KintsugiException.of(FailureCode.UNAVAILABLE, "The shard stream ended prematurely"));
     }
   }
 
-  private void fail(KintsugiException failure) {
-    if (failed != null) {
+  private void fail(KintsugiException cause) {
+    if (failure != null) {
       return;
     }
-    failed = failure;
-    source.cancel(failure);
-    var waiting = new TreeMap<>(asked);
-    asked.clear();
-    waiting.values().forEach(promise -> promise.fail(failure));
+    failure = cause;
+    source.cancel(cause);
+    var waiting = new TreeMap<>(pendingReads);
+    pendingReads.clear();
+    waiting.values().forEach(promise -> promise.fail(cause));
   }
 
   void close() {

@@ -8,40 +8,40 @@ import org.jspecify.annotations.Nullable;
 
 /// The state of one shard replica during a read: its open streams and observed failures.
 final class ShardReplica {
-  private final ShardLocation at;
-  private final List<ShardBlockStream> feeds = new ArrayList<>();
+  private final ShardLocation location;
+  private final List<ShardBlockStream> streams = new ArrayList<>();
   private boolean suspect;
-  private @Nullable ShardStatus lost;
+  private @Nullable ShardStatus failureStatus;
 
-  ShardReplica(ShardLocation at) {
-    this.at = at;
+  ShardReplica(ShardLocation location) {
+    this.location = location;
   }
 
-  ShardLocation at() {
-    return at;
+  ShardLocation location() {
+    return location;
   }
 
-  List<ShardBlockStream> feeds() {
-    return feeds;
+  List<ShardBlockStream> streams() {
+    return streams;
   }
 
-  void dropBehind(int block) {
-    feeds.removeIf(feed -> {
-      boolean behind = feed.isBehind(block);
+  void closeStreamsBehind(int block) {
+    streams.removeIf(stream -> {
+      boolean behind = stream.isBehind(block);
       if (behind) {
-        feed.close();
+        stream.close();
       }
       return behind;
     });
   }
 
   /// Cancels a block read and closes its stream if no other read is pending.
-  void leave(int block) {
-    feeds.removeIf(feed -> feed.leave(block));
+  void cancelRead(int block) {
+    streams.removeIf(stream -> stream.cancelRead(block));
   }
 
   /// Makes the replica a last resort after a slow or failed read.
-  void suspect() {
+  void markSuspect() {
     suspect = true;
   }
 
@@ -49,11 +49,11 @@ final class ShardReplica {
     return suspect;
   }
 
-  void lose(ShardStatus evidence) {
-    lost = evidence;
+  void markUnreadable(ShardStatus status) {
+    failureStatus = status;
   }
 
-  @Nullable ShardStatus lost() {
-    return lost;
+  @Nullable ShardStatus failureStatus() {
+    return failureStatus;
   }
 }

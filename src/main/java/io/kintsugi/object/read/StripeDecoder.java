@@ -11,13 +11,14 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /// Verifies the blocks of one stripe and decodes its bytes `from` (inclusive) to `to` (exclusive).
-public record StripeDecoder(WriteId writeId, StripeLayout striping, int stripe, int from, int to) {
+public record StripeDecoder(
+    WriteId writeId, StripeLayout stripeLayout, int stripe, int from, int to) {
   /// An unverified block and its shard index.
-  public static final class Read {
+  public static final class SourceBlock {
     private final int index;
     private final byte[] block;
 
-    public Read(int index, byte[] block) {
+    public SourceBlock(int index, byte[] block) {
       this.index = index;
       this.block = block;
     }
@@ -33,81 +34,82 @@ public record StripeDecoder(WriteId writeId, StripeLayout striping, int stripe, 
 
   public sealed interface Outcome {
     /// The requested bytes in order. The buffers take over the source blocks as leases.
-    record Good(List<Buffer> pieces) implements Outcome {}
+    record Decoded(List<Buffer> buffers) implements Outcome {}
 
     /// These blocks failed verification, so nothing was decoded.
-    record Bad(List<Finding> findings) implements Outcome {}
+    record Corrupt(List<Finding> findings) implements Outcome {}
   }
 
-  public record Finding(int index, ShardBlock.Verdict verdict) {}
+  public record Finding(int index, ShardBlock.BlockStatus verdict) {}
 
   /// Verifies the blocks, reconstructs missing data cells and extracts the range.
   ///
   /// @param sourceBlocks in index order: all data shards that overlap the range, or any k shards
-  public Outcome decode(List<Read> reads) {
+  public Outcome decode(List<SourceBlock> sourceBlocks) {
     var findings = new ArrayList<Finding>();
-    for (var read : reads) {
-      var verdict = verify(read);
-      if (verdict != ShardBlock.Verdict.GOOD) {
-        findings.add(new Finding(read.index(), verdict));
+    for (var source : sourceBlocks) {
+      var verdict = verify(source);
+      if (verdict != ShardBlock.BlockStatus.GOOD) {
+        findings.add(new Finding(source.index(), verdict));
       }
     }
     if (!findings.isEmpty()) {
-      return new Outcome.Bad(List.copyOf(findings));
+      return new Outcome.Corrupt(List.copyOf(findings));
     }
-    return new Outcome.Good(cut(cells(reads)));
+    return new Outcome.Decoded(sliceRange(reconstructCells(sourceBlocks)));
   }
 
-  private ShardBlock.Verdict verify(Read read) {
-    var geometry = striping.geometry();
+  private ShardBlock.BlockStatus verify(SourceBlock source) {
+    var geometry = stripeLayout.geometry();
     return ShardBlock.verify(
-        read.block(),
+        source.block(),
         0,
-        read.block().length,
+        source.block().length,
         writeId,
-        read.index(),
+        source.index(),
         geometry.k(),
         geometry.m(),
         stripe,
-        striping.cellBytes(stripe));
+        stripeLayout.cellBytes(stripe));
   }
 
   /// Returns the blocks by shard index, including every data shard that overlaps the range.
-  private byte[][] cells(List<Read> reads) {
-    var geometry = striping.geometry();
-    int cellBytes = striping.cellBytes(stripe);
+  private byte[][] reconstructCells(List<SourceBlock> sourceBlocks) {
+    var geometry = stripeLayout.geometry();
+    int cellBytes = stripeLayout.cellBytes(stripe);
     var shards = new byte[geometry.n()][0];
     if (geometry.k() == 1) {
       // With k = 1, every shard is a full replica.
-      shards[0] = reads.getFirst().block();
+      shards[0] = sourceBlocks.getFirst().block();
       return shards;
     }
-    reads.forEach(read -> shards[read.index()] = read.block());
+    sourceBlocks.forEach(source -> shards[source.index()] = source.block());
     int[] missing =
         IntStream.rangeClosed(from / cellBytes, (to - 1) / cellBytes)
             .filter(index -> shards[index].length == 0)
             .toArray();
     if (missing.length > 0) {
       for (int index : missing) {
-        shards[index] = BlockBufferPool.take(StripeLayout.HEAD_BYTES + cellBytes);
+        shards[index] = BlockBufferPool.acquire(StripeLayout.BLOCK_HEADER_BYTES + cellBytes);
       }
-      int[] sources = reads.stream().mapToInt(Read::index).toArray();
+      int[] sources = sourceBlocks.stream().mapToInt(SourceBlock::index).toArray();
       ReedSolomonCodec.of(geometry.k(), geometry.m())
-          .rebuild(shards, sources, missing, StripeLayout.HEAD_BYTES, cellBytes);
+          .rebuild(shards, sources, missing, StripeLayout.BLOCK_HEADER_BYTES, cellBytes);
     }
     return shards;
   }
 
-  private List<Buffer> cut(byte[][] shards) {
-    int cellBytes = striping.cellBytes(stripe);
-    var pieces = new ArrayList<Buffer>();
-    for (int at = from; at < to; ) {
-      int inCell = at % cellBytes;
-      int length = Math.min(to - at, cellBytes - inCell);
-      pieces.add(
-          BlockBufferPool.lend(shards[at / cellBytes], StripeLayout.HEAD_BYTES + inCell, length));
-      at += length;
+  private List<Buffer> sliceRange(byte[][] shards) {
+    int cellBytes = stripeLayout.cellBytes(stripe);
+    var buffers = new ArrayList<Buffer>();
+    for (int position = from; position < to; ) {
+      int cellOffset = position % cellBytes;
+      int length = Math.min(to - position, cellBytes - cellOffset);
+      buffers.add(
+          BlockBufferPool.lease(
+              shards[position / cellBytes], StripeLayout.BLOCK_HEADER_BYTES + cellOffset, length));
+      position += length;
     }
-    return pieces;
+    return buffers;
   }
 }

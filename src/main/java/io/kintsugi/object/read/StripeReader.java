@@ -32,360 +32,380 @@ import org.jspecify.annotations.Nullable;
 final class StripeReader {
   /// When most reads are slow, this node is probably the bottleneck, so they are replaced only
   /// after this multiple of the slow-read timeout.
-  private static final int TIMEOUT = 4;
+  private static final int ALL_SLOW_TIMEOUT_FACTOR = 4;
 
   private final RuntimeEnvironment env;
-  private final HedgedReadController hedges;
+  private final HedgedReadController hedging;
   private final SegmentReader segment;
   private final int stripe;
   private final int firstShard;
   private final int lastShard;
   private final int k;
-  private final boolean freshen;
+  private final boolean explore;
   private final long slowNanos;
   private final long startedNanos;
   private final Promise<List<Buffer>> done = Promise.promise();
 
   /// Fixed for the duration of this stripe, so that rank changes do not trigger extra reads.
-  private final Map<ShardReplica, Standing> standings = new HashMap<>();
+  private final Map<ShardReplica, OriginRating> ratings = new HashMap<>();
 
-  private final Map<ShardReplica, Asked> asked = new LinkedHashMap<>();
+  private final Map<ShardReplica, BlockRequest> requests = new LinkedHashMap<>();
   private final Map<ShardReplica, byte[]> arrived = new HashMap<>();
   private final Map<ShardReplica, KintsugiException> failed = new HashMap<>();
   private final Set<ShardReplica> late = new HashSet<>();
 
   /// Late replicas for which alternatives are preferred.
-  private final Set<ShardReplica> givenUp = new HashSet<>();
+  private final Set<ShardReplica> replaced = new HashSet<>();
 
   /// The replaced replicas that caused an additional read.
   private final Set<ShardReplica> hedged = new HashSet<>();
 
-  private RuntimeEnvironment.@Nullable Timer watch;
-  private int freshlyAsked;
+  private RuntimeEnvironment.@Nullable Timer hedgeTimer;
+  private int streamsOpened;
   private int retries;
-  private boolean resting;
+  private boolean backingOff;
   private boolean busy;
   private boolean changed;
 
   /// @param poor true if the origin is a last resort
-  private record Standing(OriginRank rank, boolean poor) {}
+  private record OriginRating(OriginRank rank, boolean poor) {}
 
   /// @param openedStream true if no existing stream covered the block
-  private record Asked(long nanos, boolean fresh) {}
+  private record BlockRequest(long startNanos, boolean openedStream) {}
 
-  StripeReader(DataPathContext shop, SegmentReader segment, int stripe) {
-    this.env = shop.env();
-    this.hedges = shop.hedges();
+  StripeReader(DataPathContext context, SegmentReader segment, int stripe) {
+    this.env = context.env();
+    this.hedging = context.hedging();
     this.segment = segment;
     this.stripe = stripe;
     firstShard = segment.range().firstShard(stripe);
     lastShard = segment.range().lastShard(stripe);
-    k = segment.range().striping().geometry().k();
-    freshen = env.random().nextInt(OriginRouter.FRESHEN_ONE_IN) == 0;
-    slowNanos = shop.settings().slowReadMillis() * 1_000_000;
+    k = segment.range().layout().geometry().k();
+    explore = env.random().nextInt(OriginRouter.EXPLORE_ONE_IN) == 0;
+    slowNanos = context.config().slowReadMillis() * 1_000_000;
     startedNanos = env.nanos();
   }
 
   Future<List<Buffer>> read() {
-    step();
-    return done.future().onComplete(_ -> unwatch());
+    selectAndRead();
+    return done.future().onComplete(_ -> cancelHedgeTimer());
   }
 
-  private void step() {
+  private void selectAndRead() {
     if (segment.isClosed()) {
       done.tryFail(KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
       return;
     }
     changed = true;
-    while (changed && !busy && !resting && !done.future().isComplete()) {
+    while (changed && !busy && !backingOff && !done.future().isComplete()) {
       changed = false;
       var usable =
-          segment.copies().stream()
-              .filter(copy -> segment.isThere(copy) && !failed.containsKey(copy))
-              .collect(Collectors.toMap(copy -> copy.at().attemptId(), copy -> copy));
-      var candidates = usable.values().stream().map(this::candidate).toList();
-      switch (ReadSourceSelection.choose(k, firstShard, lastShard, candidates, freshen)) {
-        case ReadSourceSelection.Direct(var shards) -> use(shards, usable);
-        case ReadSourceSelection.Rebuild(var shards) -> use(shards, usable);
-        case ReadSourceSelection.Lost() -> lost(usable);
+          segment.replicas().stream()
+              .filter(replica -> segment.isReadable(replica) && !failed.containsKey(replica))
+              .collect(
+                  Collectors.toMap(replica -> replica.location().attemptId(), replica -> replica));
+      var candidates = usable.values().stream().map(this::toCandidate).toList();
+      switch (ReadSourceSelection.choose(k, firstShard, lastShard, candidates, explore)) {
+        case ReadSourceSelection.Direct(var shards) -> readOrDecode(shards, usable);
+        case ReadSourceSelection.Rebuild(var shards) -> readOrDecode(shards, usable);
+        case ReadSourceSelection.Insufficient() -> retryOrFail(usable);
       }
     }
   }
 
-  private ReadSourceSelection.Candidate candidate(ShardReplica copy) {
-    var standing = standings.computeIfAbsent(copy, _ -> standing(copy.at().originId()));
+  private ReadSourceSelection.Candidate toCandidate(ShardReplica replica) {
+    var rating = ratings.computeIfAbsent(replica, _ -> rateOrigin(replica.location().originId()));
     return new ReadSourceSelection.Candidate(
-        copy.at().index(), copy.at().attemptId(), hope(copy, standing), standing.rank());
+        replica.location().index(),
+        replica.location().attemptId(),
+        preferenceOf(replica, rating),
+        rating.rank());
   }
 
-  private Standing standing(String originId) {
-    var rank = hedges.rank(originId);
-    return new Standing(rank, rank.tier() == OriginRank.Tier.UNHEALTHY || hedges.dawdles(originId));
+  private OriginRating rateOrigin(String originId) {
+    var rank = hedging.rank(originId);
+    return new OriginRating(
+        rank, rank.tier() == OriginRank.Tier.UNHEALTHY || hedging.isSlow(originId));
   }
 
-  private ReadSourceSelection.Hope hope(ShardReplica copy, Standing standing) {
-    if (arrived.containsKey(copy)) {
-      return ReadSourceSelection.Hope.ARRIVED;
+  private ReadSourceSelection.Preference preferenceOf(ShardReplica replica, OriginRating rating) {
+    if (arrived.containsKey(replica)) {
+      return ReadSourceSelection.Preference.ARRIVED;
     }
-    if (givenUp.contains(copy)) {
-      return ReadSourceSelection.Hope.LATE;
+    if (replaced.contains(replica)) {
+      return ReadSourceSelection.Preference.LATE;
     }
-    return copy.isSuspect() || standing.poor()
-        ? ReadSourceSelection.Hope.POOR
-        : ReadSourceSelection.Hope.GOOD;
+    return replica.isSuspect() || rating.poor()
+        ? ReadSourceSelection.Preference.POOR
+        : ReadSourceSelection.Preference.GOOD;
   }
 
-  private void use(List<ReadSourceSelection.Candidate> shards, Map<String, ShardReplica> usable) {
-    var copies = shards.stream().map(shard -> usable.get(shard.attemptId())).toList();
-    if (copies.stream().allMatch(arrived::containsKey)) {
-      decode(copies);
+  private void readOrDecode(
+      List<ReadSourceSelection.Candidate> shards, Map<String, ShardReplica> usable) {
+    var replicas = shards.stream().map(shard -> usable.get(shard.attemptId())).toList();
+    if (replicas.stream().allMatch(arrived::containsKey)) {
+      decode(replicas);
       return;
     }
     busy = true;
-    var fresh = copies.stream().filter(copy -> !asked.containsKey(copy)).toList();
-    if (!fresh.isEmpty()) {
-      unwatch();
+    var unrequested = replicas.stream().filter(replica -> !requests.containsKey(replica)).toList();
+    if (!unrequested.isEmpty()) {
+      cancelHedgeTimer();
     }
-    fresh.forEach(this::ask);
+    unrequested.forEach(this::requestBlock);
     busy = false;
-    watch();
+    scheduleHedgeTimer();
   }
 
-  private void ask(ShardReplica copy) {
-    boolean fresh = !segment.isUnderWay(copy, stripe);
-    asked.put(copy, new Asked(env.nanos(), fresh));
-    if (fresh) {
-      freshlyAsked++;
-      hedges.asked();
+  private void requestBlock(ShardReplica replica) {
+    boolean openedStream = !segment.isInFlight(replica, stripe);
+    requests.put(replica, new BlockRequest(env.nanos(), openedStream));
+    if (openedStream) {
+      streamsOpened++;
+      hedging.recordRead();
     }
     segment
-        .block(copy, stripe, retries > 0)
-        .onSuccess(block -> arrived.put(copy, block))
-        .onFailure(cause -> failed.put(copy, KintsugiException.from(cause)))
+        .readBlock(replica, stripe, retries > 0)
+        .onSuccess(block -> arrived.put(replica, block))
+        .onFailure(cause -> failed.put(replica, KintsugiException.from(cause)))
         .onComplete(block -> {
-          if (block.succeeded() || late.contains(copy)) {
-            took(copy);
+          if (block.succeeded() || late.contains(replica)) {
+            recordLatency(replica);
           }
-          stepUnlessBusy();
+          onStateChanged();
         });
   }
 
   /// Records the latency if this was the first block of its stream.
-  private void took(ShardReplica copy) {
-    var since = asked.get(copy);
-    if (since != null && since.fresh()) {
-      hedges.took(copy.at().originId(), env.nanos() - since.nanos(), late.contains(copy));
+  private void recordLatency(ShardReplica replica) {
+    var request = requests.get(replica);
+    if (request != null && request.openedStream()) {
+      hedging.recordLatency(
+          replica.location().originId(),
+          env.nanos() - request.startNanos(),
+          late.contains(replica));
     }
   }
 
-  private void stepUnlessBusy() {
+  private void onStateChanged() {
     changed = true;
     if (!busy) {
-      step();
+      selectAndRead();
     }
   }
 
-  private List<ShardReplica> waiting() {
-    return asked.keySet().stream()
-        .filter(copy -> !arrived.containsKey(copy) && !failed.containsKey(copy))
+  private List<ShardReplica> pendingReplicas() {
+    return requests.keySet().stream()
+        .filter(replica -> !arrived.containsKey(replica) && !failed.containsKey(replica))
         .toList();
   }
 
-  private long waitedNanos(ShardReplica copy) {
-    return env.nanos() - Objects.requireNonNull(asked.get(copy)).nanos();
+  private long waitedNanos(ShardReplica replica) {
+    return env.nanos() - Objects.requireNonNull(requests.get(replica)).startNanos();
   }
 
-  private void unwatch() {
-    if (watch != null) {
-      watch.cancel();
-      watch = null;
+  private void cancelHedgeTimer() {
+    if (hedgeTimer != null) {
+      hedgeTimer.cancel();
+      hedgeTimer = null;
     }
   }
 
   /// Schedules a check for when the next pending read becomes late or reaches the slow-read
   /// timeout.
-  private void watch() {
-    if (watch != null || done.future().isComplete()) {
+  private void scheduleHedgeTimer() {
+    if (hedgeTimer != null || done.future().isComplete()) {
       return;
     }
-    long pause = Long.MAX_VALUE;
-    for (var copy : waiting()) {
-      if (!givenUp.contains(copy)) {
-        long limit = late.contains(copy) ? slowNanos : hedges.lateNanos(copy.at().originId());
-        long waited = waitedNanos(copy);
-        pause = Math.min(pause, waited < limit ? limit - waited : limit);
+    long delayNanos = Long.MAX_VALUE;
+    for (var replica : pendingReplicas()) {
+      if (!replaced.contains(replica)) {
+        long limit =
+            late.contains(replica)
+                ? slowNanos
+                : hedging.hedgeDelayNanos(replica.location().originId());
+        long waited = waitedNanos(replica);
+        delayNanos = Math.min(delayNanos, waited < limit ? limit - waited : limit);
       }
     }
-    if (pause < Long.MAX_VALUE) {
-      watch = env.after(Duration.ofNanos(Math.max(1_000_000, pause)), this::look);
+    if (delayNanos < Long.MAX_VALUE) {
+      hedgeTimer = env.after(Duration.ofNanos(Math.max(1_000_000, delayNanos)), this::onHedgeTimer);
     }
   }
 
-  private void look() {
-    watch = null;
-    for (var copy : waiting()) {
-      if (!late.contains(copy) && waitedNanos(copy) >= hedges.lateNanos(copy.at().originId())) {
-        hedge(copy);
+  private void onHedgeTimer() {
+    hedgeTimer = null;
+    for (var replica : pendingReplicas()) {
+      if (!late.contains(replica)
+          && waitedNanos(replica) >= hedging.hedgeDelayNanos(replica.location().originId())) {
+        hedge(replica);
       }
     }
     replaceSlow();
-    watch();
+    scheduleHedgeTimer();
   }
 
-  private void hedge(ShardReplica copy) {
-    var decision = hedges.decide(k, waiting().size(), asked.size());
+  private void hedge(ShardReplica replica) {
+    var decision = hedging.decide(k, pendingReplicas().size(), requests.size());
     if (decision == HedgeDecision.ALL_DAWDLE || decision == HedgeDecision.POOL_IS_ILL) {
       return;
     }
-    late.add(copy);
+    late.add(replica);
     if (decision == HedgeDecision.READ_ANOTHER) {
-      int extra = giveUp(List.of(copy));
-      if (extra > 0) {
-        hedged.add(copy);
-        hedges.hedged(extra);
+      int extraReads = replace(List.of(replica));
+      if (extraReads > 0) {
+        hedged.add(replica);
+        hedging.recordHedges(extraReads);
       }
     }
   }
 
   /// Replaces reads that exceeded the slow-read timeout, regardless of the hedging budget.
   private void replaceSlow() {
-    var waiting = waiting();
+    var pending = pendingReplicas();
     var slow =
-        waiting.stream()
-            .filter(copy -> !givenUp.contains(copy) && waitedNanos(copy) >= slowNanos)
+        pending.stream()
+            .filter(replica -> !replaced.contains(replica) && waitedNanos(replica) >= slowNanos)
             .toList();
-    boolean few = k == 1 || 2 * waiting.size() <= asked.size();
-    if (!slow.isEmpty() && (few || env.nanos() - startedNanos > TIMEOUT * slowNanos)) {
-      int extra = giveUp(slow);
-      if (extra > 0) {
-        hedges.replaced(extra);
+    boolean minorityPending = k == 1 || 2 * pending.size() <= requests.size();
+    if (!slow.isEmpty()
+        && (minorityPending || env.nanos() - startedNanos > ALL_SLOW_TIMEOUT_FACTOR * slowNanos)) {
+      int extraReads = replace(slow);
+      if (extraReads > 0) {
+        hedging.recordReplacements(extraReads);
       }
     }
   }
 
   /// Selects alternatives to these replicas and returns the number of newly opened streams.
-  private int giveUp(List<ShardReplica> copies) {
-    int before = freshlyAsked;
-    givenUp.addAll(copies);
-    copies.forEach(ShardReplica::suspect);
-    stepUnlessBusy();
-    return freshlyAsked - before;
+  private int replace(List<ShardReplica> replicas) {
+    int before = streamsOpened;
+    replaced.addAll(replicas);
+    replicas.forEach(ShardReplica::markSuspect);
+    onStateChanged();
+    return streamsOpened - before;
   }
 
-  private void decode(List<ShardReplica> copies) {
+  private void decode(List<ShardReplica> replicas) {
     busy = true;
     var range = segment.range();
     var decoder =
         new StripeDecoder(
-            segment.writeId(), range.striping(), stripe, range.from(stripe), range.to(stripe));
+            segment.writeId(), range.layout(), stripe, range.from(stripe), range.to(stripe));
     var reads =
-        copies.stream()
-            .map(copy ->
-                new StripeDecoder.Read(
-                    copy.at().index(), Objects.requireNonNull(arrived.get(copy))))
+        replicas.stream()
+            .map(replica ->
+                new StripeDecoder.SourceBlock(
+                    replica.location().index(), Objects.requireNonNull(arrived.get(replica))))
             .toList();
-    int bytes = reads.size() * range.striping().cellBytes(stripe);
+    int bytes = reads.size() * range.layout().cellBytes(stripe);
     OrderedComputeQueue.run(env, bytes, () -> decoder.decode(reads))
-        .onSuccess(outcome -> decoded(copies, outcome))
+        .onSuccess(outcome -> onDecoded(replicas, outcome))
         .onFailure(done::tryFail);
   }
 
-  private void decoded(List<ShardReplica> copies, StripeDecoder.Outcome outcome) {
+  private void onDecoded(List<ShardReplica> replicas, StripeDecoder.Outcome outcome) {
     busy = false;
     switch (outcome) {
-      case StripeDecoder.Outcome.Good(var pieces) -> {
-        leaveLosers();
-        done.tryComplete(pieces);
+      case StripeDecoder.Outcome.Decoded(var buffers) -> {
+        cancelUnusedReads();
+        done.tryComplete(buffers);
       }
-      case StripeDecoder.Outcome.Bad(var findings) -> {
+      case StripeDecoder.Outcome.Corrupt(var findings) -> {
         for (var finding : findings) {
-          copies.stream()
-              .filter(copy -> copy.at().index() == finding.index())
-              .forEach(copy -> corrupt(copy, finding));
+          replicas.stream()
+              .filter(replica -> replica.location().index() == finding.index())
+              .forEach(replica -> onCorruptBlock(replica, finding));
         }
-        step();
+        selectAndRead();
       }
     }
   }
 
   /// Cancels slow reads that were not needed. Streams that other stripes wait for stay open.
-  private void leaveLosers() {
-    for (var copy : waiting()) {
-      if (copy.isSuspect()) {
-        if (late.contains(copy)) {
-          took(copy);
+  private void cancelUnusedReads() {
+    for (var replica : pendingReplicas()) {
+      if (replica.isSuspect()) {
+        if (late.contains(replica)) {
+          recordLatency(replica);
         }
-        if (hedged.contains(copy)) {
-          hedges.won();
+        if (hedged.contains(replica)) {
+          hedging.recordHedgeWon();
         }
-        copy.leave(stripe);
+        replica.cancelRead(stripe);
       }
     }
   }
 
-  private void corrupt(ShardReplica copy, StripeDecoder.Finding finding) {
-    arrived.remove(copy);
-    failed.put(copy, KintsugiException.of(FailureCode.CORRUPT, finding.verdict().toString()));
-    copy.suspect();
-    segment.damaged(copy, ShardStatus.CORRUPT, "block %d: %s".formatted(stripe, finding.verdict()));
+  private void onCorruptBlock(ShardReplica replica, StripeDecoder.Finding finding) {
+    arrived.remove(replica);
+    failed.put(replica, KintsugiException.of(FailureCode.CORRUPT, finding.verdict().toString()));
+    replica.markSuspect();
+    segment.reportDamage(
+        replica, ShardStatus.CORRUPT, "block %d: %s".formatted(stripe, finding.verdict()));
   }
 
   /// Handles a shortage of shards. Retries if unresponsive origins could make up the difference.
-  private void lost(Map<String, ShardReplica> usable) {
-    var sound = usable.values().stream().map(copy -> copy.at().index()).collect(Collectors.toSet());
-    var silent =
+  private void retryOrFail(Map<String, ShardReplica> usable) {
+    var intactIndexes =
+        usable.values().stream()
+            .map(replica -> replica.location().index())
+            .collect(Collectors.toSet());
+    var unresponsive =
         failed.entrySet().stream()
-            .filter(entry -> isSilent(entry.getKey(), entry.getValue()))
+            .filter(entry -> isUnresponsive(entry.getKey(), entry.getValue()))
             .toList();
     long unreachable =
-        silent.stream()
-            .map(entry -> entry.getKey().at().index())
-            .filter(index -> !sound.contains(index))
+        unresponsive.stream()
+            .map(entry -> entry.getKey().location().index())
+            .filter(index -> !intactIndexes.contains(index))
             .distinct()
             .count();
-    boolean mayReturn = ReadSourceSelection.mayReturn(k, sound.size(), (int) unreachable);
-    boolean worthwhile =
-        silent.stream().anyMatch(entry -> RetryPolicy.isWorthwhile(entry.getValue()));
-    if (mayReturn && worthwhile && retries < RetryPolicy.DELAYS.size()) {
-      resting = true;
+    boolean recoverable =
+        ReadSourceSelection.isRecoverable(k, intactIndexes.size(), (int) unreachable);
+    boolean retryable =
+        unresponsive.stream().anyMatch(entry -> RetryPolicy.isRetryable(entry.getValue()));
+    if (recoverable && retryable && retries < RetryPolicy.DELAYS.size()) {
+      backingOff = true;
       env.after(RetryPolicy.DELAYS.get(retries++), this::retry);
       return;
     }
     var details = new TreeMap<String, String>();
-    failed.forEach((copy, failure) -> details.put(copy.at().originId(), failure.text()));
+    failed.forEach(
+        (replica, failure) -> details.put(replica.location().originId(), failure.text()));
     var reasons = details.toString();
-    if (mayReturn) {
+    if (recoverable) {
       details.put("what", "NO_ORIGIN_AVAILABLE");
     }
     done.tryFail(
         new KintsugiException(
-            mayReturn ? FailureCode.UNAVAILABLE : FailureCode.CORRUPT,
+            recoverable ? FailureCode.UNAVAILABLE : FailureCode.CORRUPT,
             "Cannot read stripe: %d shards required, %d intact, %d unreachable %s"
-                .formatted(k, sound.size(), unreachable, reasons),
+                .formatted(k, intactIndexes.size(), unreachable, reasons),
             details));
   }
 
   /// Returns whether the read failed without evidence of damage.
-  private static boolean isSilent(ShardReplica copy, KintsugiException failure) {
-    var lost = copy.lost();
-    boolean damaged = lost != null && lost.isDamage();
+  private static boolean isUnresponsive(ShardReplica replica, KintsugiException failure) {
+    var status = replica.failureStatus();
+    boolean damaged = status != null && status.isDamage();
     return !damaged && !failure.is(FailureCode.CORRUPT);
   }
 
   /// Requests the unresponsive replicas again.
   private void retry() {
-    resting = false;
-    var silent =
+    backingOff = false;
+    var unresponsive =
         failed.entrySet().stream()
-            .filter(entry -> isSilent(entry.getKey(), entry.getValue()))
+            .filter(entry -> isUnresponsive(entry.getKey(), entry.getValue()))
             .map(Map.Entry::getKey)
             .toList();
-    silent.forEach(copy -> {
-      failed.remove(copy);
-      asked.remove(copy);
-      late.remove(copy);
-      givenUp.remove(copy);
+    unresponsive.forEach(replica -> {
+      failed.remove(replica);
+      requests.remove(replica);
+      late.remove(replica);
+      replaced.remove(replica);
     });
-    step();
+    selectAndRead();
   }
 }

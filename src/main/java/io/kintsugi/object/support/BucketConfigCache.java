@@ -11,13 +11,13 @@ import java.util.Map;
 /// Caches bucket settings for one second. Stale entries are safe, because the commit checks the
 /// bucket again.
 public final class BucketConfigCache {
-  private static final long FRESH_NANOS = 1_000_000_000;
-  private static final int CACHED_MAX = 1_000;
+  private static final long TTL_NANOS = 1_000_000_000;
+  private static final int MAX_ENTRIES = 1_000;
 
   private final RuntimeEnvironment env;
   private final Map<String, Cached> cached = new HashMap<>();
 
-  private record Cached(Bucket bucket, long askedNanos) {}
+  private record Cached(Bucket bucket, long requestedNanos) {}
 
   public BucketConfigCache(RuntimeEnvironment env) {
     this.env = env;
@@ -25,20 +25,20 @@ public final class BucketConfigCache {
 
   public Future<Bucket> get(String name) {
     long nowNanos = env.nanos();
-    var known = cached.get(name);
-    if (known != null && nowNanos - known.askedNanos() < FRESH_NANOS) {
-      return Future.succeededFuture(known.bucket());
+    var entry = cached.get(name);
+    if (entry != null && nowNanos - entry.requestedNanos() < TTL_NANOS) {
+      return Future.succeededFuture(entry.bucket());
     }
     return env.bus()
         .request(CatalogContract.GET_BUCKET, new GetBucket(name))
-        .onSuccess(bucket -> remember(new Cached(bucket, nowNanos)))
+        .onSuccess(bucket -> put(new Cached(bucket, nowNanos)))
         .onFailure(_ -> cached.remove(name));
   }
 
-  private void remember(Cached fresh) {
-    if (cached.size() >= CACHED_MAX) {
+  private void put(Cached entry) {
+    if (cached.size() >= MAX_ENTRIES) {
       cached.clear();
     }
-    cached.put(fresh.bucket().name(), fresh);
+    cached.put(entry.bucket().name(), entry);
   }
 }

@@ -12,20 +12,20 @@ import io.kintsugi.format.ErasureGeometry;
 /// @param maxPackedBytes the largest segment that is stored in packs; negative disables packs
 /// @param commitMillis how long a commit with an unknown outcome is retried
 public record DataPathConfig(
-    long segmentBytesMax,
+    long maxSegmentBytes,
     long stallMillis,
     long stallFailMillis,
     long stragglerMillis,
     long slowReadMillis,
-    long packedBytesMax,
+    long maxPackedBytes,
     long commitMillis) {
-  public static final DataPathConfig USUAL =
+  public static final DataPathConfig DEFAULT =
       new DataPathConfig(
           4L << 30, 2_000, 30_000, 200, 1_000, ErasureGeometry.SMALL_SEGMENT_BYTES, 30_000);
 
   public DataPathConfig withoutPacks() {
     return new DataPathConfig(
-        segmentBytesMax,
+        maxSegmentBytes,
         stallMillis,
         stallFailMillis,
         stragglerMillis,

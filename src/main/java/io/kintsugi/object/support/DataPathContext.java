@@ -10,12 +10,12 @@ import io.kintsugi.object.write.PackWriteBatcher;
 /// The configuration, caches and limiters shared by all reads and writes of one verticle instance.
 public record DataPathContext(
     RuntimeEnvironment env,
-    DataPathConfig settings,
-    ClusterKey key,
+    DataPathConfig config,
+    ClusterKey clusterKey,
     WriteSessionManager sessions,
     BucketConfigCache buckets,
     OriginStateCache origins,
-    HedgedReadController hedges,
-    PackPlacementCache places,
-    PackWriteBatcher packer,
-    MemoryLimiter admission) {}
+    HedgedReadController hedging,
+    PackPlacementCache packPlacements,
+    PackWriteBatcher packBatcher,
+    MemoryLimiter memoryLimiter) {}

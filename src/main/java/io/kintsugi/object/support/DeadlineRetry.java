@@ -12,56 +12,57 @@ import java.util.function.Supplier;
 /// Retries an idempotent request with exponential backoff until its outcome is known or a deadline
 /// passes.
 public final class DeadlineRetry {
-  private static final Duration PAUSE_FIRST = Duration.ofMillis(100);
-  private static final Duration PAUSE_MAX = Duration.ofSeconds(2);
+  private static final Duration INITIAL_DELAY = Duration.ofMillis(100);
+  private static final Duration MAX_DELAY = Duration.ofSeconds(2);
 
   private DeadlineRetry() {}
 
   /// Returns whether the request may have taken effect despite this failure.
-  public static boolean isUnknown(KintsugiException failure) {
+  public static boolean isOutcomeUnknown(KintsugiException failure) {
     return failure.is(FailureCode.TIMEOUT) || failure.is(FailureCode.UNAVAILABLE);
   }
 
-  public static <A> Future<A> whileUnknown(
+  public static <A> Future<A> run(
       RuntimeEnvironment env, long totalMillis, Supplier<Future<A>> request) {
-    return whileUnknown(env, totalMillis, () -> true, request);
+    return run(env, totalMillis, () -> true, request);
   }
 
   /// @param callerWaiting retries stop when this returns false
-  public static <A> Future<A> whileUnknown(
+  public static <A> Future<A> run(
       RuntimeEnvironment env,
       long totalMillis,
-      BooleanSupplier awaited,
+      BooleanSupplier callerWaiting,
       Supplier<Future<A>> request) {
     long deadlineNanos = env.nanos() + totalMillis * 1_000_000;
-    return again(env, deadlineNanos, PAUSE_FIRST, awaited, request);
+    return attempt(env, deadlineNanos, INITIAL_DELAY, callerWaiting, request);
   }
 
-  private static <A> Future<A> again(
+  private static <A> Future<A> attempt(
       RuntimeEnvironment env,
       long deadlineNanos,
-      Duration pause,
-      BooleanSupplier awaited,
+      Duration delay,
+      BooleanSupplier callerWaiting,
       Supplier<Future<A>> request) {
     return request
         .get()
         .recover(cause -> {
-          boolean late = env.nanos() + pause.toNanos() - deadlineNanos > 0;
-          if (late || !isUnknown(KintsugiException.from(cause))) {
+          boolean expired = env.nanos() + delay.toNanos() - deadlineNanos > 0;
+          if (expired || !isOutcomeUnknown(KintsugiException.from(cause))) {
             return Future.failedFuture(cause);
           }
-          Promise<A> later = Promise.promise();
-          var longer = pause.compareTo(PAUSE_MAX) < 0 ? pause.multipliedBy(2) : PAUSE_MAX;
+          Promise<A> retried = Promise.promise();
+          var nextDelay = delay.compareTo(MAX_DELAY) < 0 ? delay.multipliedBy(2) : MAX_DELAY;
           env.after(
-              pause,
+              delay,
               () -> {
-                if (awaited.getAsBoolean()) {
-                  again(env, deadlineNanos, longer, awaited, request).onComplete(later);
+                if (callerWaiting.getAsBoolean()) {
+                  attempt(env, deadlineNanos, nextDelay, callerWaiting, request)
+                      .onComplete(retried);
                 } else {
-                  later.fail(cause);
+                  retried.fail(cause);
                 }
               });
-          return later.future();
+          return retried.future();
         });
   }
 }

@@ -13,20 +13,20 @@ import java.util.function.Predicate;
 /// as the instance becomes active, then every second until it is idle.
 public final class ForegroundLoadReporter {
   /// Larger uploads are not timed, because their duration depends on the client.
-  public static final long SHORT_BYTES = 1 << 20;
+  public static final long MAX_TIMED_BODY_BYTES = 1 << 20;
 
   private static final Duration PERIOD = Duration.ofSeconds(1);
   private static final double NANOS_PER_MILLI = 1e6;
 
   /// Further samples within one period overwrite the oldest.
-  private static final int SAMPLES_MAX = 4_096;
+  private static final int MAX_SAMPLES = 4_096;
 
   private final RuntimeEnvironment env;
   private final String source;
-  private final long[] nanos = new long[SAMPLES_MAX];
+  private final long[] samplesNanos = new long[MAX_SAMPLES];
   private int operations;
   private int inFlight;
-  private boolean told;
+  private boolean reportedActive;
 
   public ForegroundLoadReporter(RuntimeEnvironment env) {
     this.env = env;
@@ -38,19 +38,21 @@ public final class ForegroundLoadReporter {
   }
 
   /// Wraps a handler to count its in-flight requests and time those that match `isTimed`.
-  public <Q, A> Function<Q, Future<A>> timing(Function<Q, Future<A>> work, Predicate<Q> counts) {
+  public <Q, A> Function<Q, Future<A>> instrument(
+      Function<Q, Future<A>> handler, Predicate<Q> isTimed) {
     return request -> {
-      long beganNanos = env.nanos();
+      long startNanos = env.nanos();
       inFlight++;
-      if (!told) {
-        told = true;
+      if (!reportedActive) {
+        reportedActive = true;
         publish(new long[0]);
       }
-      return work.apply(request)
+      return handler
+          .apply(request)
           .onComplete(_ -> {
             inFlight--;
-            if (counts.test(request)) {
-              nanos[operations++ % SAMPLES_MAX] = env.nanos() - beganNanos;
+            if (isTimed.test(request)) {
+              samplesNanos[operations++ % MAX_SAMPLES] = env.nanos() - startNanos;
             }
           });
     };
@@ -58,12 +60,12 @@ public final class ForegroundLoadReporter {
 
   private void report() {
     boolean idle = operations == 0 && inFlight == 0;
-    if (!idle || told) {
-      var sorted = Arrays.copyOf(nanos, Math.min(operations, SAMPLES_MAX));
+    if (!idle || reportedActive) {
+      var sorted = Arrays.copyOf(samplesNanos, Math.min(operations, MAX_SAMPLES));
       Arrays.sort(sorted);
       publish(sorted);
     }
-    told = !idle;
+    reportedActive = !idle;
     operations = 0;
   }
 
@@ -72,12 +74,16 @@ public final class ForegroundLoadReporter {
         .publish(
             ObjectContract.LOAD_REPORTED,
             new LoadReported(
-                source, inFlight, operations, millis(sorted, 0.50), millis(sorted, 0.99)));
+                source,
+                inFlight,
+                operations,
+                quantileMillis(sorted, 0.50),
+                quantileMillis(sorted, 0.99)));
   }
 
-  private static double millis(long[] sorted, double part) {
+  private static double quantileMillis(long[] sorted, double quantile) {
     return sorted.length == 0
         ? 0
-        : sorted[(int) Math.ceil(part * sorted.length) - 1] / NANOS_PER_MILLI;
+        : sorted[(int) Math.ceil(quantile * sorted.length) - 1] / NANOS_PER_MILLI;
   }
 }

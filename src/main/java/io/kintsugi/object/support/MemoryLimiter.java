@@ -16,20 +16,20 @@ import java.util.Map;
 /// instead of slowing every client. Small requests have a reserve and may bypass the queue, so that
 /// slow transfers of large objects cannot starve them.
 public final class MemoryLimiter {
-  private static final Duration WAIT_MAX = Duration.ofSeconds(2);
+  private static final Duration MAX_WAIT = Duration.ofSeconds(2);
 
   /// A request is small if it needs at most 1/64 of the budget.
-  private static final int LITTLE = 64;
+  private static final int SMALL_REQUEST_DIVISOR = 64;
 
-  private static final int KEPT = 16;
+  private static final int RESERVE_DIVISOR = 16;
 
   private final RuntimeEnvironment env;
   private final long budgetBytes;
-  private final ArrayDeque<Waiting> queue = new ArrayDeque<>();
-  private long takenBytes;
-  private long littleBytes;
+  private final ArrayDeque<Waiter> queue = new ArrayDeque<>();
+  private long usedBytes;
+  private long smallRequestBytes;
 
-  private record Waiting(long costBytes, Promise<Permit> entered) {}
+  private record Waiter(long costBytes, Promise<Permit> granted) {}
 
   public MemoryLimiter(RuntimeEnvironment env, long budgetBytes) {
     this.env = env;
@@ -43,38 +43,38 @@ public final class MemoryLimiter {
 
     private Permit(long costBytes) {
       this.costBytes = costBytes;
-      takenBytes += costBytes;
-      littleBytes += isLittle(costBytes) ? costBytes : 0;
+      usedBytes += costBytes;
+      smallRequestBytes += isSmall(costBytes) ? costBytes : 0;
     }
 
     public void release() {
       if (!released) {
         released = true;
-        takenBytes -= costBytes;
-        littleBytes -= isLittle(costBytes) ? costBytes : 0;
+        usedBytes -= costBytes;
+        smallRequestBytes -= isSmall(costBytes) ? costBytes : 0;
         admitWaiting();
       }
     }
   }
 
-  public Future<Permit> enter(long wantedBytes) {
+  public Future<Permit> acquire(long requestedBytes) {
     // Cap oversized requests so that they can run alone.
-    long costBytes = Math.min(wantedBytes, budgetBytes - budgetBytes / KEPT);
-    if (fits(costBytes) && (queue.isEmpty() || mayPass(costBytes))) {
+    long costBytes = Math.min(requestedBytes, budgetBytes - budgetBytes / RESERVE_DIVISOR);
+    if (fits(costBytes) && (queue.isEmpty() || mayBypassQueue(costBytes))) {
       return Future.succeededFuture(new Permit(costBytes));
     }
-    Promise<Permit> entered = Promise.promise();
-    var waiting = new Waiting(costBytes, entered);
-    queue.add(waiting);
+    Promise<Permit> granted = Promise.promise();
+    var waiter = new Waiter(costBytes, granted);
+    queue.add(waiter);
     var timer =
         env.after(
-            WAIT_MAX,
+            MAX_WAIT,
             () -> {
-              queue.remove(waiting);
-              entered.tryFail(slowDown());
+              queue.remove(waiter);
+              granted.tryFail(slowDown());
               admitWaiting();
             });
-    return entered.future().onSuccess(_ -> timer.cancel());
+    return granted.future().onSuccess(_ -> timer.cancel());
   }
 
   private static KintsugiException slowDown() {
@@ -85,37 +85,37 @@ public final class MemoryLimiter {
   }
 
   /// Small requests bypass the queue only up to the reserve, so that large ones are not starved.
-  private boolean mayPass(long costBytes) {
-    return isLittle(costBytes) && littleBytes + costBytes <= budgetBytes / KEPT;
+  private boolean mayBypassQueue(long costBytes) {
+    return isSmall(costBytes) && smallRequestBytes + costBytes <= budgetBytes / RESERVE_DIVISOR;
   }
 
-  private boolean isLittle(long costBytes) {
-    return costBytes <= budgetBytes / LITTLE;
+  private boolean isSmall(long costBytes) {
+    return costBytes <= budgetBytes / SMALL_REQUEST_DIVISOR;
   }
 
   private boolean fits(long costBytes) {
-    long keptBytes = isLittle(costBytes) ? 0 : budgetBytes / KEPT;
-    return takenBytes + costBytes <= budgetBytes - keptBytes;
+    long reservedBytes = isSmall(costBytes) ? 0 : budgetBytes / RESERVE_DIVISOR;
+    return usedBytes + costBytes <= budgetBytes - reservedBytes;
   }
 
   private void admitWaiting() {
     var admitted = new ArrayList<Runnable>();
-    boolean passed = false;
-    for (var each = queue.iterator(); each.hasNext(); ) {
-      var waiting = each.next();
-      if (fits(waiting.costBytes()) && (!passed || mayPass(waiting.costBytes()))) {
-        each.remove();
-        var permit = new Permit(waiting.costBytes());
-        admitted.add(() -> waiting.entered().complete(permit));
+    boolean skippedWaiter = false;
+    for (var iterator = queue.iterator(); iterator.hasNext(); ) {
+      var waiter = iterator.next();
+      if (fits(waiter.costBytes()) && (!skippedWaiter || mayBypassQueue(waiter.costBytes()))) {
+        iterator.remove();
+        var permit = new Permit(waiter.costBytes());
+        admitted.add(() -> waiter.granted().complete(permit));
       } else {
-        passed = true;
+        skippedWaiter = true;
       }
     }
     // Complete after the loop, because callbacks may re-enter acquire or release.
     admitted.forEach(Runnable::run);
   }
 
-  long takenBytes() {
-    return takenBytes;
+  long usedBytes() {
+    return usedBytes;
   }
 }

@@ -7,7 +7,7 @@ import java.util.concurrent.Callable;
 /// Runs CPU-bound tasks off the event loop, one at a time in submission order.
 public final class OrderedComputeQueue {
   /// Smaller tasks run inline, because switching threads would cost more than the task.
-  public static final int SMALL_BYTES = 16 * 1024;
+  public static final int MAX_INLINE_BYTES = 16 * 1024;
 
   private final RuntimeEnvironment env;
   private Future<?> tail = Future.succeededFuture();
@@ -16,10 +16,10 @@ public final class OrderedComputeQueue {
     this.env = env;
   }
 
-  public <T> Future<T> then(int bytes, Callable<T> work) {
+  public <T> Future<T> submit(int bytes, Callable<T> work) {
     Future<T> result =
-        bytes <= SMALL_BYTES
-            ? tail.compose(_ -> atOnce(work))
+        bytes <= MAX_INLINE_BYTES
+            ? tail.compose(_ -> runInline(work))
             : tail.compose(_ -> env.compute(work));
     tail = result;
     return result;
@@ -27,10 +27,10 @@ public final class OrderedComputeQueue {
 
   /// Runs one task without ordering, inline or on the compute pool depending on its size.
   public static <T> Future<T> run(RuntimeEnvironment env, int bytes, Callable<T> work) {
-    return bytes <= SMALL_BYTES ? atOnce(work) : env.compute(work);
+    return bytes <= MAX_INLINE_BYTES ? runInline(work) : env.compute(work);
   }
 
-  private static <T> Future<T> atOnce(Callable<T> work) {
+  private static <T> Future<T> runInline(Callable<T> work) {
     try {
       return Future.succeededFuture(work.call());
     } catch (Exception e) {

@@ -17,13 +17,13 @@ import org.slf4j.LoggerFactory;
 /// evidence that data is intact or damaged.
 public final class OriginStateCache {
   private static final Logger LOG = LoggerFactory.getLogger(OriginStateCache.class);
-  private static final long FRESH_NANOS = 10_000_000_000L;
+  private static final long TTL_NANOS = 10_000_000_000L;
   private static final long LIST_TIMEOUT_MILLIS = 5_000;
 
   private final RuntimeEnvironment env;
   private final Map<String, OriginState> states = new HashMap<>();
-  private boolean listed;
-  private long askedNanos;
+  private boolean loaded;
+  private long requestedNanos;
 
   public OriginStateCache(RuntimeEnvironment env) {
     this.env = env;
@@ -31,26 +31,27 @@ public final class OriginStateCache {
   }
 
   /// Waits for the initial load, then refreshes in the background. Never fails.
-  public Future<Void> ready() {
-    if (!listed) {
+  public Future<Void> ensureLoaded() {
+    if (!loaded) {
       return refresh();
     }
-    if (env.nanos() - askedNanos > FRESH_NANOS) {
+    if (env.nanos() - requestedNanos > TTL_NANOS) {
       refresh();
     }
     return Future.succeededFuture();
   }
 
   private Future<Void> refresh() {
-    askedNanos = env.nanos();
+    requestedNanos = env.nanos();
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins(), LIST_TIMEOUT_MILLIS)
         .onSuccess(response -> {
-          listed = true;
+          loaded = true;
           states.clear();
           response.origins().forEach(state -> states.put(state.id(), state));
         })
-        .onFailure(cause -> LOG.debug("Failed to refresh origin states error={}", cause.getMessage()))
+        .onFailure(
+            cause -> LOG.debug("Failed to refresh origin states error={}", cause.getMessage()))
         .otherwiseEmpty()
         .mapEmpty();
   }
@@ -63,7 +64,7 @@ public final class OriginStateCache {
     return states.get(originId);
   }
 
-  public boolean isGone(ShardLocation location) {
+  public boolean isFromPreviousIncarnation(ShardLocation location) {
     var state = states.get(location.originId());
     return state != null
         && state.incarnation() != null

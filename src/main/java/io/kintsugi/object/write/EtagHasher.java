@@ -11,23 +11,23 @@ import java.util.HexFormat;
 /// Computes the MD5 ETag of a body across its segments. It runs in parallel with erasure coding,
 /// which takes about as long.
 public final class EtagHasher {
-  private final OrderedComputeQueue chain;
+  private final OrderedComputeQueue queue;
   private final MessageDigest md5 = newMd5();
 
   public EtagHasher(RuntimeEnvironment env) {
-    chain = new OrderedComputeQueue(env);
+    queue = new OrderedComputeQueue(env);
   }
 
   /// Hashes the data cells of a completely filled stripe.
-  Future<Void> add(StripeLayout striping, StripeBuffer stripe) {
-    return chain.then(
-        striping.stripeBytes(stripe.number()),
+  Future<Void> add(StripeLayout stripeLayout, StripeBuffer stripe) {
+    return queue.submit(
+        stripeLayout.stripeBytes(stripe.number()),
         () -> {
-          for (int shard = 0; shard < striping.geometry().k(); shard++) {
+          for (int shard = 0; shard < stripeLayout.geometry().k(); shard++) {
             md5.update(
                 stripe.blocks()[shard],
-                StripeLayout.HEAD_BYTES,
-                striping.dataBytes(stripe.number(), shard));
+                StripeLayout.BLOCK_HEADER_BYTES,
+                stripeLayout.dataBytes(stripe.number(), shard));
           }
           return null;
         });
@@ -35,7 +35,7 @@ public final class EtagHasher {
 
   /// Hashes an array, which must not be modified afterwards.
   Future<Void> add(byte[] bytes) {
-    return chain.then(
+    return queue.submit(
         bytes.length,
         () -> {
           md5.update(bytes);
@@ -45,7 +45,7 @@ public final class EtagHasher {
 
   /// Returns the MD5 as 32 lower-case hex digits.
   public Future<String> finish() {
-    return chain.then(0, () -> HexFormat.of().formatHex(md5.digest()));
+    return queue.submit(0, () -> HexFormat.of().formatHex(md5.digest()));
   }
 
   private static MessageDigest newMd5() {

@@ -3,8 +3,8 @@ package io.kintsugi.object.write;
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
+import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
-import io.kintsugi.contract.ObjectContract.Stored;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
@@ -26,130 +26,148 @@ import org.slf4j.LoggerFactory;
 /// Commits written segments to the catalog, which makes an object or part visible.
 public final class ObjectCommitter {
   private static final Logger LOG = LoggerFactory.getLogger(ObjectCommitter.class);
-  private static final long ASK_MILLIS_MAX = 10_000;
+  private static final long MAX_REQUEST_TIMEOUT_MILLIS = 10_000;
 
-  private final DataPathContext shop;
+  private final DataPathContext context;
 
-  public ObjectCommitter(DataPathContext shop) {
-    this.shop = shop;
+  public ObjectCommitter(DataPathContext context) {
+    this.context = context;
   }
 
-  public Future<Stored> commitObject(
+  public Future<ObjectStored> commitObject(
       WriteJob job,
-      ObjectDataWriter.Written written,
+      ObjectDataWriter.WriteResult result,
       WritePrecondition condition,
-      WriteSession.Hold hold,
-      BooleanSupplier awaited) {
+      WriteSession.Reservation reservation,
+      BooleanSupplier callerWaiting) {
     var info =
         new ObjectInfo(
             job.sizeBytes(),
-            written.etag(),
+            result.etag(),
             job.attributes().contentType(),
             job.attributes().headers(),
             job.attributes().metadata(),
             job.created());
     var request =
         new CommitObject(
-            hold.session().sessionId(),
+            reservation.session().sessionId(),
             job.bucket(),
             job.key(),
-            written.versionId(),
+            result.versionId(),
             info,
-            written.segments(),
+            result.segments(),
             condition);
-    return settle(
+    return commitWithRetry(
             job,
-            hold,
-            awaited,
-            () -> shop.env().bus().request(CatalogContract.COMMIT_OBJECT, request, askMillis()))
-        .onSuccess(_ -> hint(written))
+            reservation,
+            callerWaiting,
+            () ->
+                context
+                    .env()
+                    .bus()
+                    .request(CatalogContract.COMMIT_OBJECT, request, requestTimeoutMillis()))
+        .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(committed ->
-            new Stored(committed.versionId(), committed.info(), committed.publicId(), null));
+            new ObjectStored(committed.versionId(), committed.info(), committed.publicId(), null));
   }
 
   public Future<PartStored> commitPart(
       WriteJob job,
-      ObjectDataWriter.Written written,
-      WriteSession.Hold hold,
-      BooleanSupplier awaited) {
+      ObjectDataWriter.WriteResult result,
+      WriteSession.Reservation reservation,
+      BooleanSupplier callerWaiting) {
     var upload = Objects.requireNonNull(job.upload(), "A part commit requires an upload");
     var request =
         new CommitPart(
-            hold.session().sessionId(),
+            reservation.session().sessionId(),
             job.bucket(),
             job.key(),
             upload.id(),
             upload.part(),
             job.sizeBytes(),
-            written.etag(),
-            written.segments());
-    return settle(
+            result.etag(),
+            result.segments());
+    return commitWithRetry(
             job,
-            hold,
-            awaited,
+            reservation,
+            callerWaiting,
             () ->
-                shop.env()
+                context
+                    .env()
                     .bus()
-                    .request(CatalogMultipartContract.COMMIT_PART, request, askMillis()))
-        .onSuccess(_ -> hint(written))
+                    .request(CatalogMultipartContract.COMMIT_PART, request, requestTimeoutMillis()))
+        .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(part -> new PartStored(part.etag(), part.sizeBytes()));
   }
 
   /// Commits are idempotent by write id, so they are retried until the outcome is known. After the
   /// deadline nothing is rolled back, because the commit may have succeeded. The session is retired
   /// instead, and its low-water mark never passes this write.
-  private <A> Future<A> settle(
-      WriteJob job, WriteSession.Hold hold, BooleanSupplier awaited, Supplier<Future<A>> commit) {
-    CrashPoint.WRITE_LANDED.pass();
-    var session = hold.session();
+  private <A> Future<A> commitWithRetry(
+      WriteJob job,
+      WriteSession.Reservation reservation,
+      BooleanSupplier callerWaiting,
+      Supplier<Future<A>> commit) {
+    CrashPoint.WRITE_LANDED.hit();
+    var session = reservation.session();
     var committed =
-        awaited.getAsBoolean()
-            ? DeadlineRetry.whileUnknown(
-                shop.env(), shop.settings().commitMillis(), awaited, commit)
-            : Future.<A>failedFuture(forsaken());
+        callerWaiting.getAsBoolean()
+            ? DeadlineRetry.run(
+                context.env(), context.config().commitMillis(), callerWaiting, commit)
+            : Future.<A>failedFuture(abandonedError());
     return committed
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
-          if (DeadlineRetry.isUnknown(failure)) {
+          if (DeadlineRetry.isOutcomeUnknown(failure)) {
             LOG.atWarn()
                 .addKeyValue("bucket", job.bucket())
                 .addKeyValue("object", job.key())
                 .addKeyValue("code", failure.code())
-                .log("Commit outcome unknown write={} error={}", hold.first(), failure.text());
-            shop.sessions().retire(session);
+                .log(
+                    "Commit outcome unknown write={} error={}",
+                    reservation.writeId(),
+                    failure.text());
+            context.sessions().retire(session);
             return Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.TIMEOUT, "The commit timed out; the write may or may not have taken effect"));
+                    FailureCode.TIMEOUT,
+                    "The commit timed out; the write may or may not have taken effect"));
           }
-          hold.release();
+          reservation.release();
           if ("session".equals(failure.detail("what"))) {
-            shop.sessions().lose(session, failure.text());
+            context.sessions().invalidate(session, failure.text());
             return Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.UNAVAILABLE, "The write session expired. Retry the request.", "what", "session"));
+                    FailureCode.UNAVAILABLE,
+                    "The write session expired. Retry the request.",
+                    "what",
+                    "session"));
           }
           return Future.failedFuture(failure);
         })
         .onSuccess(_ -> {
-          hold.release();
-          CrashPoint.WRITE_COMMITTED.pass();
+          reservation.release();
+          CrashPoint.WRITE_COMMITTED.hit();
         });
   }
 
   /// An abandoned write must not commit, because its client may have written the key again.
-  public static KintsugiException forsaken() {
+  public static KintsugiException abandonedError() {
     return KintsugiException.of(FailureCode.CANCELLED, "The client abandoned the write");
   }
 
-  private long askMillis() {
-    return Math.min(ASK_MILLIS_MAX, shop.settings().commitMillis() / 2);
+  private long requestTimeoutMillis() {
+    return Math.min(MAX_REQUEST_TIMEOUT_MILLIS, context.config().commitMillis() / 2);
   }
 
-  private void hint(ObjectDataWriter.Written written) {
-    if (written.incomplete() > 0) {
-      shop.env()
+  private void notifyHealerIfDegraded(ObjectDataWriter.WriteResult result) {
+    if (result.degradedSegmentCount() > 0) {
+      context
+          .env()
           .bus()
-          .publish(HealContract.DAMAGE_REPORTED, new DamageReported("write", written.incomplete()));
+          .publish(
+              HealContract.DAMAGE_REPORTED,
+              new DamageReported("write", result.degradedSegmentCount()));
     }
   }
 }

@@ -7,8 +7,8 @@ import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
-import io.kintsugi.contract.origin.OriginContract.Place;
 import io.kintsugi.contract.origin.OriginContract.Placement;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -27,36 +27,38 @@ import org.jspecify.annotations.Nullable;
 /// Writes the data of one object or part, segment by segment. The data stays invisible until the
 /// result of [#finish] is committed.
 public final class ObjectDataWriter {
-  private final DataPathContext shop;
+  private final DataPathContext context;
   private final WriteJob job;
   private final WriteSession session;
   private final WriteId versionId;
   private final Bucket bucket;
-  private final EtagHasher sum;
+  private final EtagHasher etagHasher;
   private final List<Segment> segments = new ArrayList<>();
   private @Nullable SegmentSink segment;
-  private @Nullable KintsugiException failed;
+  private @Nullable KintsugiException failure;
   private long offset;
-  private long takenBytes;
+  private long receivedBytes;
 
   /// The written segments and the hex MD5 of all their data.
-  public record Written(String versionId, String etag, List<Segment> segments) {
-    int incomplete() {
+  public record WriteResult(String versionId, String etag, List<Segment> segments) {
+    int degradedSegmentCount() {
       return (int)
           segments.stream()
-              .filter(segment -> segment.locations().stream().anyMatch(at -> !at.landed()))
+              .filter(
+                  segment -> segment.locations().stream().anyMatch(location -> !location.durable()))
               .count();
     }
   }
 
   /// @param reservation supplies the version id, which is also the write id of the first segment
-  ObjectDataWriter(DataPathContext shop, WriteJob job, Bucket bucket, WriteSession.Hold hold) {
-    this.shop = shop;
+  ObjectDataWriter(
+      DataPathContext context, WriteJob job, Bucket bucket, WriteSession.Reservation reservation) {
+    this.context = context;
     this.job = job;
     this.bucket = bucket;
-    session = hold.session();
-    versionId = hold.first();
-    sum = new EtagHasher(shop.env());
+    session = reservation.session();
+    versionId = reservation.writeId();
+    etagHasher = new EtagHasher(context.env());
   }
 
   /// Completes when the first segment is ready for data.
@@ -65,48 +67,50 @@ public final class ObjectDataWriter {
   }
 
   private Future<Void> openSegment(WriteId writeId) {
-    long sizeBytes = job.segmentBytes(offset, shop.settings().segmentBytesMax());
-    var wanted = RedundancyPolicy.of(bucket).geometry(sizeBytes);
-    if (sizeBytes <= shop.settings().packedBytesMax()) {
-      return openSmall(writeId, sizeBytes, wanted);
+    long sizeBytes = job.segmentBytes(offset, context.config().maxSegmentBytes());
+    var geometry = RedundancyPolicy.of(bucket).geometry(sizeBytes);
+    if (sizeBytes <= context.config().maxPackedBytes()) {
+      return openSmall(writeId, sizeBytes, geometry);
     }
-    var layout = new ErasureLayout(wanted.k(), wanted.m());
-    var footerGuess = 1024;
+    var layout = new ErasureLayout(geometry.k(), geometry.m());
+    var estimatedFooterBytes = 1024;
     var request =
-        new Place(
+        new PlacementRequest(
             layout.shards(),
             List.of(),
             bucket.strategy(),
-            new StripeLayout(wanted, sizeBytes).shardFileBytes(footerGuess),
-            RedundancyPolicy.of(bucket).isByKey() ? keySpread() : writeId.counter());
-    return shop.env()
+            new StripeLayout(geometry, sizeBytes).shardFileBytes(estimatedFooterBytes),
+            RedundancyPolicy.of(bucket).isPlacedByKey() ? placementHash() : writeId.counter());
+    return context
+        .env()
         .bus()
-        .request(OriginContract.PLACE, request)
-        .map(placement -> begin(writeId, sizeBytes, layout, placement));
+        .request(OriginContract.PLACE_SHARDS, request)
+        .map(placement -> openStriped(writeId, sizeBytes, layout, placement));
   }
 
-  private @Nullable Void begin(
-      WriteId writeId, long sizeBytes, ErasureLayout wanted, Placement placement) {
+  private @Nullable Void openStriped(
+      WriteId writeId, long sizeBytes, ErasureLayout targetLayout, Placement placement) {
     requireSession();
     var origins = placement.origins();
-    switch (WriteLayoutDecision.decide(wanted, bucket.onShortage(), placement)) {
+    switch (WriteLayoutDecision.decide(targetLayout, bucket.onShortage(), placement)) {
       case WriteLayoutDecision.Refuse(String reason) ->
           throw new KintsugiException(
-              WriteLayoutDecision.code(wanted, bucket.onShortage(), placement),
+              WriteLayoutDecision.failureCode(targetLayout, bucket.onShortage(), placement),
               reason,
               Map.of("what", "origins"));
-      case WriteLayoutDecision.Write write -> begin(writeId, sizeBytes, write, origins);
+      case WriteLayoutDecision.Write write -> openStriped(writeId, sizeBytes, write, origins);
     }
     return null;
   }
 
-  private void begin(
+  private void openStriped(
       WriteId writeId, long sizeBytes, WriteLayoutDecision.Write write, List<OriginRef> origins) {
-    CrashPoint.WRITE_PLACED.pass();
+    CrashPoint.WRITE_PLACED.hit();
     var layout = write.layout();
     try {
-      var draft = draft(writeId, sizeBytes, new ErasureGeometry(layout.k(), layout.m()));
-      segment = new StripedSegmentWriter(shop, draft, origins, write.needed(), session, sum);
+      var draft = draftManifest(writeId, sizeBytes, new ErasureGeometry(layout.k(), layout.m()));
+      segment =
+          new StripedSegmentWriter(context, draft, origins, write.quorum(), session, etagHasher);
     } catch (IllegalArgumentException e) {
       throw KintsugiException.of(FailureCode.INVALID_REQUEST, String.valueOf(e.getMessage()));
     }
@@ -117,8 +121,9 @@ public final class ObjectDataWriter {
   private Future<Void> openSmall(WriteId writeId, long sizeBytes, ErasureGeometry geometry) {
     try {
       requireSession();
-      var draft = draft(writeId, sizeBytes, geometry);
-      segment = new SmallSegmentWriter(shop, draft, bucket, keySpread(), session, sum, 0);
+      var draft = draftManifest(writeId, sizeBytes, geometry);
+      segment =
+          new SmallSegmentWriter(context, draft, bucket, placementHash(), session, etagHasher, 0);
       return Future.succeededFuture();
     } catch (KintsugiException e) {
       return Future.failedFuture(e);
@@ -128,13 +133,13 @@ public final class ObjectDataWriter {
     }
   }
 
-  private long keySpread() {
+  private long placementHash() {
     var upload = job.upload();
     int number = segments.size() + (upload == null ? 0 : upload.part());
     return PlacementHash.of(job.bucket(), job.key(), number);
   }
 
-  private PartialManifest draft(WriteId writeId, long sizeBytes, ErasureGeometry geometry) {
+  private PartialManifest draftManifest(WriteId writeId, long sizeBytes, ErasureGeometry geometry) {
     boolean last = !job.isPart() && offset + sizeBytes == job.sizeBytes();
     return new PartialManifest(
         writeId,
@@ -150,11 +155,11 @@ public final class ObjectDataWriter {
 
   /// Writes data. The caller must wait for the returned future before writing more.
   public Future<Void> write(Buffer bytes) {
-    takenBytes += bytes.length();
-    if (takenBytes > job.sizeBytes()) {
+    receivedBytes += bytes.length();
+    if (receivedBytes > job.sizeBytes()) {
       return Future.failedFuture(wrongSize("The body is longer than its declared size"));
     }
-    if (!session.isGood(shop.env().nanos())) {
+    if (!session.isValid(context.env().nanos())) {
       return Future.failedFuture(sessionLost());
     }
     return write(bytes, 0);
@@ -162,52 +167,52 @@ public final class ObjectDataWriter {
 
   private Future<Void> write(Buffer bytes, int from) {
     var current = segment;
-    if (failed != null || current == null) {
-      return Future.failedFuture(failed != null ? failed : notOpen());
+    if (failure != null || current == null) {
+      return Future.failedFuture(failure != null ? failure : notOpen());
     }
-    int end = from + current.take(bytes, from);
+    int end = from + current.append(bytes, from);
     if (end == bytes.length()) {
-      return current.ready();
+      return current.whenWritable();
     }
     return nextSegment(current).compose(_ -> write(bytes, end));
   }
 
   private Future<Void> nextSegment(SegmentSink full) {
     return full.finish(null, null)
-        .compose(done -> {
+        .compose(finished -> {
           requireSession();
-          segments.add(done);
-          offset += done.sizeBytes();
-          return openSegment(session.draw());
+          segments.add(finished);
+          offset += finished.sizeBytes();
+          return openSegment(session.nextWriteId());
         });
   }
 
   /// Checks the declared size and seals the last segment.
-  Future<Written> finish() {
+  Future<WriteResult> finish() {
     var current = segment;
-    if (failed != null || current == null) {
-      return Future.failedFuture(failed != null ? failed : notOpen());
+    if (failure != null || current == null) {
+      return Future.failedFuture(failure != null ? failure : notOpen());
     }
-    if (takenBytes != job.sizeBytes()) {
+    if (receivedBytes != job.sizeBytes()) {
       return Future.failedFuture(wrongSize("The body is shorter than its declared size"));
     }
-    return sum.finish().compose(md5 -> finish(current, md5));
+    return etagHasher.finish().compose(md5 -> finish(current, md5));
   }
 
-  private Future<Written> finish(SegmentSink current, String md5) {
+  private Future<WriteResult> finish(SegmentSink current, String md5) {
     return current
         .finish(job.isPart() ? null : md5, job.isPart() ? md5 : null)
-        .map(done -> {
+        .map(finished -> {
           requireSession();
-          segments.add(done);
-          return new Written(versionId.toString(), md5, List.copyOf(segments));
+          segments.add(finished);
+          return new WriteResult(versionId.toString(), md5, List.copyOf(segments));
         });
   }
 
   /// Aborts the write. Shards that were already written become orphans for the garbage collector.
   void abort(KintsugiException reason) {
-    if (failed == null) {
-      failed = reason;
+    if (failure == null) {
+      failure = reason;
     }
     if (segment != null) {
       segment.abort(reason);
@@ -215,17 +220,20 @@ public final class ObjectDataWriter {
   }
 
   private void requireSession() {
-    if (failed != null) {
-      throw failed;
+    if (failure != null) {
+      throw failure;
     }
-    if (!session.isGood(shop.env().nanos())) {
+    if (!session.isValid(context.env().nanos())) {
       throw sessionLost();
     }
   }
 
   private static KintsugiException sessionLost() {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "The write session expired. Retry the request.", "what", "session");
+        FailureCode.UNAVAILABLE,
+        "The write session expired. Retry the request.",
+        "what",
+        "session");
   }
 
   private static KintsugiException wrongSize(String text) {

@@ -1,8 +1,8 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Place;
 import io.kintsugi.contract.origin.OriginContract.Placement;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.HashMap;
@@ -12,106 +12,110 @@ import java.util.Map;
 /// Sends the small segments of each time window to the same origins, so that they share flushes.
 /// Windows follow the wall clock, so all instances switch origins together.
 public final class PackPlacementCache {
-  private static final long MOMENT_MILLIS = 250;
+  private static final long WINDOW_MILLIS = 250;
 
   /// The bytes that this instance sends to one placement before it requests another.
-  private static final long MOMENT_BYTES_MAX = 4 << 20;
+  private static final long MAX_WINDOW_BYTES = 4 << 20;
 
-  private static final int KINDS_MAX = 100;
+  private static final int MAX_ENTRIES = 100;
 
   /// How long an origin is avoided after a failed write.
-  private static final long SHUN_NANOS = 2_000_000_000;
+  private static final long AVOID_NANOS = 2_000_000_000;
 
   private final RuntimeEnvironment env;
-  private final Map<Kind, Held> held = new HashMap<>();
-  private final Map<Kind, Future<Placement>> asking = new HashMap<>();
-  private final Map<String, Long> shunnedNanos = new HashMap<>();
+  private final Map<PlacementKey, CachedPlacement> entries = new HashMap<>();
+  private final Map<PlacementKey, Future<Placement>> pendingRequests = new HashMap<>();
+  private final Map<String, Long> avoidedUntilNanos = new HashMap<>();
 
-  private record Kind(String strategy, int count) {}
+  private record PlacementKey(String strategy, int count) {}
 
-  private static final class Held {
+  private static final class CachedPlacement {
     private final Placement placement;
-    private final long moment;
-    private long leftBytes = MOMENT_BYTES_MAX;
+    private final long window;
+    private long remainingBytes = MAX_WINDOW_BYTES;
 
-    Held(Placement placement, long moment) {
+    CachedPlacement(Placement placement, long window) {
       this.placement = placement;
-      this.moment = moment;
+      this.window = window;
     }
   }
 
   public PackPlacementCache(RuntimeEnvironment env) {
     this.env = env;
-    env.bus().subscribe(OriginContract.ORIGIN_CHANGED, _ -> held.clear());
+    env.bus().subscribe(OriginContract.ORIGIN_CHANGED, _ -> entries.clear());
   }
 
   /// Returns `count` origins, or fewer if not enough are writable.
-  Future<Placement> take(String strategy, int count, long shardBytes) {
-    var kind = new Kind(strategy, count);
-    long moment = env.clock().instant().toEpochMilli() / MOMENT_MILLIS;
-    var here = held.get(kind);
-    if (here == null || here.moment != moment) {
-      return ask(kind, moment, 0);
+  Future<Placement> select(String strategy, int count, long shardBytes) {
+    var key = new PlacementKey(strategy, count);
+    long window = env.clock().instant().toEpochMilli() / WINDOW_MILLIS;
+    var entry = entries.get(key);
+    if (entry == null || entry.window != window) {
+      return requestPlacement(key, window, 0);
     }
-    if (here.leftBytes < shardBytes) {
-      return ask(kind, moment, 1);
+    if (entry.remainingBytes < shardBytes) {
+      return requestPlacement(key, window, 1);
     }
-    here.leftBytes -= shardBytes;
-    return Future.succeededFuture(here.placement);
+    entry.remainingBytes -= shardBytes;
+    return Future.succeededFuture(entry.placement);
   }
 
   /// Bypasses the cache, because the placement depends on the object key.
-  Future<Placement> takeByKey(String strategy, int count, long keySpread) {
-    return ask(new Kind(strategy, count), keySpread);
+  Future<Placement> selectByKey(String strategy, int count, long placementHash) {
+    return requestPlacement(new PlacementKey(strategy, count), placementHash);
   }
 
-  void shun(String originId) {
-    shunnedNanos.put(originId, env.nanos() + SHUN_NANOS);
-    held.values()
-        .removeIf(here ->
-            here.placement.origins().stream().anyMatch(ref -> ref.originId().equals(originId)));
+  void avoid(String originId) {
+    avoidedUntilNanos.put(originId, env.nanos() + AVOID_NANOS);
+    entries
+        .values()
+        .removeIf(entry ->
+            entry.placement.origins().stream().anyMatch(ref -> ref.originId().equals(originId)));
   }
 
-  private Future<Placement> ask(Kind kind, long moment, int further) {
-    var pending = asking.get(kind);
+  private Future<Placement> requestPlacement(PlacementKey key, long window, int windowOffset) {
+    var pending = pendingRequests.get(key);
     if (pending != null) {
       return pending;
     }
-    var asked = ask(kind, moment + further).onSuccess(placement -> hold(kind, placement, moment));
-    if (!asked.isComplete()) {
-      asking.put(kind, asked);
-      asked.onComplete(_ -> asking.remove(kind));
+    var response =
+        requestPlacement(key, window + windowOffset)
+            .onSuccess(placement -> store(key, placement, window));
+    if (!response.isComplete()) {
+      pendingRequests.put(key, response);
+      response.onComplete(_ -> pendingRequests.remove(key));
     }
-    return asked;
+    return response;
   }
 
-  private Future<Placement> ask(Kind kind, long spread) {
+  private Future<Placement> requestPlacement(PlacementKey key, long spread) {
     long nowNanos = env.nanos();
-    shunnedNanos.values().removeIf(until -> until - nowNanos < 0);
-    var avoid = List.copyOf(shunnedNanos.keySet());
-    return ask(kind, avoid, spread)
+    avoidedUntilNanos.values().removeIf(until -> until - nowNanos < 0);
+    var avoid = List.copyOf(avoidedUntilNanos.keySet());
+    return requestPlacement(key, avoid, spread)
         .compose(placement ->
-            placement.origins().size() < kind.count() && !avoid.isEmpty()
-                ? ask(kind, List.of(), spread)
+            placement.origins().size() < key.count() && !avoid.isEmpty()
+                ? requestPlacement(key, List.of(), spread)
                 : Future.succeededFuture(placement));
   }
 
-  private Future<Placement> ask(Kind kind, List<String> avoid, long spread) {
+  private Future<Placement> requestPlacement(PlacementKey key, List<String> avoid, long spread) {
     return env.bus()
         .request(
-            OriginContract.PLACE,
+            OriginContract.PLACE_SHARDS,
             // Request capacity for the entire window, but classify the object as minimal in size.
-            new Place(kind.count(), avoid, kind.strategy(), MOMENT_BYTES_MAX, spread, 0L, null));
+            new PlacementRequest(
+                key.count(), avoid, key.strategy(), MAX_WINDOW_BYTES, spread, 0L, null));
   }
 
-  private void hold(Kind kind, Placement placement, long moment) {
-    if (placement.origins().size() < kind.count()) {
-      held.remove(kind);
+  private void store(PlacementKey key, Placement placement, long window) {
+    if (placement.origins().size() < key.count()) {
+      entries.remove(key);
       return;
     }
-    if (held.size() >= KINDS_MAX) {
-      held.clear();
+    if (entries.size() >= MAX_ENTRIES) {
+      entries.clear();
     }
-    held.put(kind, new Held(placement, moment));
+    entries.put(key, new CachedPlacement(placement, window));
   }
 }

@@ -20,136 +20,139 @@ import java.util.Map;
 /// Batches the small shards of concurrent writes so that they share one request and one flush. It
 /// keeps one request in flight per origin and queues new shards for the next.
 public final class PackWriteBatcher {
-  private static final int REQUEST_BYTES_MAX = 4 << 20;
-  private static final int REQUEST_RECORDS_MAX = 512;
+  private static final int MAX_BATCH_BYTES = 4 << 20;
+  private static final int MAX_BATCH_RECORDS = 512;
 
-  private static final long LINGER_NANOS_MAX = 12_000_000;
+  private static final long MAX_LINGER_NANOS = 12_000_000;
 
-  private static final long LINGER_NANOS_EACH = 2_000_000;
+  private static final long LINGER_NANOS_PER_RECORD = 2_000_000;
 
   private final RuntimeEnvironment env;
-  private final PackPlacementCache places;
-  private final Map<OriginRef, Lane> lanes = new HashMap<>();
+  private final PackPlacementCache placements;
+  private final Map<OriginRef, OriginQueue> queues = new HashMap<>();
 
   /// The number of small writes between their start and their commit.
-  private int underWay;
+  private int activeWrites;
 
   /// A decaying peak of `activeWrites`, which predicts the batch size.
-  private int expected;
+  private int expectedWrites;
 
-  public PackWriteBatcher(RuntimeEnvironment env, PackPlacementCache places) {
+  public PackWriteBatcher(RuntimeEnvironment env, PackPlacementCache placements) {
     this.env = env;
-    this.places = places;
+    this.placements = placements;
   }
 
-  void begun() {
-    underWay++;
-    expected = Math.max(expected, underWay);
+  void onWriteStarted() {
+    activeWrites++;
+    expectedWrites = Math.max(expectedWrites, activeWrites);
   }
 
-  void ended() {
-    underWay--;
+  void onWriteFinished() {
+    activeWrites--;
   }
 
   void add(PackedShardSender shard) {
-    var to = new OriginRef(shard.location().originId(), shard.location().incarnation());
-    lanes.computeIfAbsent(to, Lane::new).add(shard);
+    var origin = new OriginRef(shard.location().originId(), shard.location().incarnation());
+    queues.computeIfAbsent(origin, OriginQueue::new).add(shard);
   }
 
   /// The queue for one origin incarnation. Its size is bounded by the memory permits of the writes.
-  private final class Lane {
+  private final class OriginQueue {
     private final OriginRef origin;
     private final ArrayDeque<PackedShardSender> waiting = new ArrayDeque<>();
-    private final LingerTimer linger = new LingerTimer(env, this::ask);
-    private boolean asking;
-    private long lastNanos;
-    private int lastCompany;
+    private final LingerTimer linger = new LingerTimer(env, this::flush);
+    private boolean requestInFlight;
+    private long lastLatencyNanos;
+    private int lastExtraRecords;
 
-    Lane(OriginRef origin) {
+    OriginQueue(OriginRef origin) {
       this.origin = origin;
     }
 
     void add(PackedShardSender shard) {
       waiting.add(shard);
-      advance();
+      scheduleFlush();
     }
 
     /// Flushes once 5/8 of the expected writes are queued, since the rest are usually committing. A
     /// single write is sent immediately. Expected writers may have stalled, so the wait is limited
     /// to half the last flush latency, plus an allowance if the last batch was large.
-    private void advance() {
-      if (asking || waiting.isEmpty()) {
+    private void scheduleFlush() {
+      if (requestInFlight || waiting.isEmpty()) {
         return;
       }
-      if (waiting.size() >= 5 * Math.min(expected, REQUEST_RECORDS_MAX) / 8) {
-        linger.end();
+      if (waiting.size() >= 5 * Math.min(expectedWrites, MAX_BATCH_RECORDS) / 8) {
+        linger.flushNow();
       } else {
-        long nanos = lastNanos / 2 + lastCompany * LINGER_NANOS_EACH;
-        linger.atMost(Duration.ofNanos(Math.min(LINGER_NANOS_MAX, nanos)));
+        long nanos = lastLatencyNanos / 2 + lastExtraRecords * LINGER_NANOS_PER_RECORD;
+        linger.flushWithin(Duration.ofNanos(Math.min(MAX_LINGER_NANOS, nanos)));
       }
     }
 
-    private void ask() {
-      var sent = new ArrayList<PackedShardSender>();
+    private void flush() {
+      var batch = new ArrayList<PackedShardSender>();
       var records = new ArrayList<ShardRecord>();
       int bytes = 0;
-      while (!waiting.isEmpty() && records.size() < REQUEST_RECORDS_MAX) {
+      while (!waiting.isEmpty() && records.size() < MAX_BATCH_RECORDS) {
         var record = waiting.element().record();
         if (record != null) {
-          if (bytes + record.bytes().sizeBytes() > REQUEST_BYTES_MAX) {
+          if (bytes + record.bytes().sizeBytes() > MAX_BATCH_BYTES) {
             break;
           }
           bytes += record.bytes().sizeBytes();
           records.add(record);
-          sent.add(waiting.element());
+          batch.add(waiting.element());
         }
         waiting.remove();
       }
       // Decay the estimate when concurrency drops.
-      expected = Math.max(underWay, expected - Math.ceilDiv(expected, 8));
+      expectedWrites = Math.max(activeWrites, expectedWrites - Math.ceilDiv(expectedWrites, 8));
       if (records.isEmpty()) {
-        lanes.remove(origin, this);
+        queues.remove(origin, this);
         return;
       }
-      asking = true;
-      lastCompany = records.size() - 1;
-      long askedNanos = env.nanos();
+      requestInFlight = true;
+      lastExtraRecords = records.size() - 1;
+      long requestedNanos = env.nanos();
       env.bus()
           .request(
               OriginContract.WRITE_RECORDS.at(origin.originId()),
               new WriteRecords(origin.incarnation(), records))
           .onComplete(response -> {
-            asking = false;
-            lastNanos = env.nanos() - askedNanos;
-            advance();
-            settle(sent, response);
+            requestInFlight = false;
+            lastLatencyNanos = env.nanos() - requestedNanos;
+            scheduleFlush();
+            completeBatch(batch, response);
           });
     }
 
-    private void settle(List<PackedShardSender> sent, AsyncResult<RecordsWritten> response) {
+    private void completeBatch(
+        List<PackedShardSender> batch, AsyncResult<RecordsWritten> response) {
       if (response.failed()) {
-        lose(sent, KintsugiException.from(response.cause()));
+        failBatch(batch, KintsugiException.from(response.cause()));
         return;
       }
       var written = response.result().records();
-      if (written.size() != sent.size()) {
-        lose(
-            sent,
-            KintsugiException.of(FailureCode.INTERNAL_ERROR, "The origin returned the wrong number of record results"));
+      if (written.size() != batch.size()) {
+        failBatch(
+            batch,
+            KintsugiException.of(
+                FailureCode.INTERNAL_ERROR,
+                "The origin returned the wrong number of record results"));
         return;
       }
-      for (int i = 0; i < sent.size(); i++) {
-        if (written.get(i).failedCode() != null) {
-          places.shun(origin.originId());
+      for (int i = 0; i < batch.size(); i++) {
+        if (written.get(i).failureCode() != null) {
+          placements.avoid(origin.originId());
         }
-        sent.get(i).written(written.get(i));
+        batch.get(i).onResponse(written.get(i));
       }
     }
 
     /// The records may have been written, but without confirmation they do not count as durable.
-    private void lose(List<PackedShardSender> sent, KintsugiException reason) {
-      places.shun(origin.originId());
-      sent.forEach(shard -> shard.drop(reason));
+    private void failBatch(List<PackedShardSender> batch, KintsugiException reason) {
+      placements.avoid(origin.originId());
+      batch.forEach(shard -> shard.drop(reason));
     }
   }
 }

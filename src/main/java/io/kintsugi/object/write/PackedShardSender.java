@@ -10,25 +10,25 @@ import io.kintsugi.core.RuntimeEnvironment;
 import org.jspecify.annotations.Nullable;
 
 /// Tracks the write of one small shard that [PackWriteBatcher] sends to a pack.
-final class PackedShardSender implements WriteQuorumTracker.Shard {
+final class PackedShardSender implements WriteQuorumTracker.ShardWrite {
   private final RuntimeEnvironment env;
-  private final ShardLocation place;
-  private final Runnable changed;
-  private final long begunNanos;
+  private final ShardLocation target;
+  private final Runnable onStateChanged;
+  private final long startNanos;
   private @Nullable ShardRecord record;
   private @Nullable PackLocation packed;
-  private long landedAfterNanos;
-  private boolean landed;
-  private @Nullable KintsugiException gone;
+  private long flushLatencyNanos;
+  private boolean durable;
+  private @Nullable KintsugiException failure;
 
   /// @param onStateChanged called when the shard becomes durable or fails
   PackedShardSender(
-      RuntimeEnvironment env, ShardLocation place, ShardRecord record, Runnable changed) {
+      RuntimeEnvironment env, ShardLocation target, ShardRecord record, Runnable onStateChanged) {
     this.env = env;
-    this.place = place;
+    this.target = target;
     this.record = record;
-    this.changed = changed;
-    begunNanos = env.nanos();
+    this.onStateChanged = onStateChanged;
+    startNanos = env.nanos();
   }
 
   /// Returns the record to send, or null once the write has completed or was dropped.
@@ -36,21 +36,21 @@ final class PackedShardSender implements WriteQuorumTracker.Shard {
     return record;
   }
 
-  void written(RecordWritten response) {
-    var code = response.failedCode();
+  void onResponse(RecordWritten response) {
+    var code = response.failureCode();
     if (code != null) {
-      var text = response.failedText();
-      drop(KintsugiException.of(code(code), text == null ? code : text));
-    } else if (gone == null) {
+      var text = response.failureMessage();
+      drop(KintsugiException.of(parseCode(code), text == null ? code : text));
+    } else if (failure == null) {
       record = null;
-      packed = response.packed();
-      landed = true;
-      landedAfterNanos = env.nanos() - begunNanos;
-      changed.run();
+      packed = response.packLocation();
+      durable = true;
+      flushLatencyNanos = env.nanos() - startNanos;
+      onStateChanged.run();
     }
   }
 
-  private static FailureCode code(String name) {
+  private static FailureCode parseCode(String name) {
     for (var code : FailureCode.values()) {
       if (code.name().equals(name)) {
         return code;
@@ -61,31 +61,36 @@ final class PackedShardSender implements WriteQuorumTracker.Shard {
 
   @Override
   public void drop(KintsugiException reason) {
-    if (!landed && gone == null) {
-      gone = reason;
+    if (!durable && failure == null) {
+      failure = reason;
       record = null;
-      changed.run();
+      onStateChanged.run();
     }
   }
 
   @Override
-  public boolean hasLanded() {
-    return landed;
+  public boolean isDurable() {
+    return durable;
   }
 
   @Override
-  public @Nullable KintsugiException gone() {
-    return gone;
+  public @Nullable KintsugiException failure() {
+    return failure;
   }
 
   @Override
-  public long landedAfterNanos() {
-    return landedAfterNanos;
+  public long flushLatencyNanos() {
+    return flushLatencyNanos;
   }
 
   @Override
   public ShardLocation location() {
     return new ShardLocation(
-        place.index(), place.attemptId(), place.originId(), place.incarnation(), landed, packed);
+        target.index(),
+        target.attemptId(),
+        target.originId(),
+        target.incarnation(),
+        durable,
+        packed);
   }
 }

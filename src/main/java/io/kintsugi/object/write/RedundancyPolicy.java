@@ -8,24 +8,24 @@ import io.kintsugi.format.ErasureGeometry;
 @Pure
 public record RedundancyPolicy(Bucket bucket) {
   private static final String REPLICATED = "Replicated";
-  private static final String BY_KEY = "ConsistentHash";
+  private static final String CONSISTENT_HASH = "ConsistentHash";
 
   public static RedundancyPolicy of(Bucket bucket) {
     return new RedundancyPolicy(bucket);
   }
 
   /// Returns whether every origin stores a full replica, regardless of the layout.
-  boolean isEverywhere() {
+  boolean isReplicated() {
     return bucket.strategy().equals(REPLICATED);
   }
 
-  public boolean isByKey() {
-    return bucket.strategy().equals(BY_KEY);
+  public boolean isPlacedByKey() {
+    return bucket.strategy().equals(CONSISTENT_HASH);
   }
 
   /// Returns the widest geometry for a segment of this size.
   public ErasureGeometry geometry(long sizeBytes) {
-    return isEverywhere()
+    return isReplicated()
         ? new ErasureGeometry(1, ErasureGeometry.MAX_M)
         : new ErasureGeometry(bucket.layout().k(), bucket.layout().m()).forSize(sizeBytes);
   }

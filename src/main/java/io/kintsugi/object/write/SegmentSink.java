@@ -9,10 +9,10 @@ import org.jspecify.annotations.Nullable;
 /// Accepts the data of one segment and writes its shards.
 public interface SegmentSink {
   /// Consumes bytes up to the end of the segment and returns their number.
-  int take(Buffer bytes, int from);
+  int append(Buffer bytes, int from);
 
   /// Completes when more data may be appended.
-  Future<Void> ready();
+  Future<Void> whenWritable();
 
   /// Seals the fully appended segment. Completes when a quorum of shards is durable.
   Future<Segment> finish(@Nullable String etag, @Nullable String partMd5);

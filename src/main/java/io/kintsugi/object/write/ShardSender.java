@@ -13,47 +13,54 @@ import io.vertx.core.buffer.Buffer;
 import org.jspecify.annotations.Nullable;
 
 /// Streams one shard to its origin and tracks whether it became durable or failed.
-final class ShardSender implements WriteQuorumTracker.Shard {
+final class ShardSender implements WriteQuorumTracker.ShardWrite {
   private final RuntimeEnvironment env;
-  private final ShardLocation place;
+  private final ShardLocation target;
   private final long sizeBytes;
   private final ByteStreamSink sink;
-  private final Runnable changed;
+  private final Runnable onStateChanged;
   private int waitingWrites;
   private long waitingSinceNanos;
   private long endedNanos;
-  private long landedAfterNanos;
-  private boolean landed;
-  private @Nullable KintsugiException gone;
+  private long flushLatencyNanos;
+  private boolean durable;
+  private @Nullable KintsugiException failure;
 
   /// Starts the write request.
   ///
   /// @param onStateChanged called when the shard becomes durable or fails
   ShardSender(
-      RuntimeEnvironment env, ShardLocation place, String name, long sizeBytes, Runnable changed) {
+      RuntimeEnvironment env,
+      ShardLocation target,
+      String name,
+      long sizeBytes,
+      Runnable onStateChanged) {
     this.env = env;
-    this.place = place;
+    this.target = target;
     this.sizeBytes = sizeBytes;
-    this.changed = changed;
+    this.onStateChanged = onStateChanged;
     sink = env.streams().offer();
-    var request = new WriteShard(name, place.incarnation(), sizeBytes, sink.offer());
+    var request = new WriteShard(name, target.incarnation(), sizeBytes, sink.offer());
     env.bus()
-        .requestWithBody(sink, OriginContract.WRITE_SHARD.at(place.originId()), request)
-        .onSuccess(this::written)
+        .requestWithBody(sink, OriginContract.WRITE_SHARD.at(target.originId()), request)
+        .onSuccess(this::onResponse)
         .onFailure(cause -> drop(KintsugiException.from(cause)));
   }
 
-  private void written(ShardWritten response) {
-    if (gone != null) {
+  private void onResponse(ShardWritten response) {
+    if (failure != null) {
       return;
     }
     if (endedNanos == 0 || response.sizeBytes() != sizeBytes) {
-      drop(KintsugiException.of(FailureCode.INTERNAL_ERROR, "The origin confirmed the shard prematurely or with the wrong size"));
+      drop(
+          KintsugiException.of(
+              FailureCode.INTERNAL_ERROR,
+              "The origin confirmed the shard prematurely or with the wrong size"));
       return;
     }
-    landed = true;
-    landedAfterNanos = env.nanos() - endedNanos;
-    changed.run();
+    durable = true;
+    flushLatencyNanos = env.nanos() - endedNanos;
+    onStateChanged.run();
   }
 
   /// Completes when the data is sent or the shard is dropped. Never fails.
@@ -86,39 +93,39 @@ final class ShardSender implements WriteQuorumTracker.Shard {
   @Override
   public void drop(KintsugiException reason) {
     if (isOpen()) {
-      gone = reason;
+      failure = reason;
       sink.abort(reason);
-      changed.run();
+      onStateChanged.run();
     }
   }
 
   /// How long the stream has been waiting for credit.
-  long waitedNanos(long nowNanos) {
+  long stalledNanos(long nowNanos) {
     return isOpen() && waitingWrites > 0 ? nowNanos - waitingSinceNanos : 0;
   }
 
   boolean isOpen() {
-    return !landed && gone == null;
+    return !durable && failure == null;
   }
 
   @Override
-  public boolean hasLanded() {
-    return landed;
+  public boolean isDurable() {
+    return durable;
   }
 
   @Override
-  public @Nullable KintsugiException gone() {
-    return gone;
+  public @Nullable KintsugiException failure() {
+    return failure;
   }
 
   @Override
-  public long landedAfterNanos() {
-    return landedAfterNanos;
+  public long flushLatencyNanos() {
+    return flushLatencyNanos;
   }
 
   @Override
   public ShardLocation location() {
     return new ShardLocation(
-        place.index(), place.attemptId(), place.originId(), place.incarnation(), landed);
+        target.index(), target.attemptId(), target.originId(), target.incarnation(), durable);
   }
 }

@@ -16,99 +16,107 @@ import java.util.function.IntFunction;
 /// Streams all shards of a segment in parallel. Stalled shards are dropped as long as the quorum
 /// can still be reached.
 final class ShardSenderGroup {
-  private static final Duration WATCH_PERIOD = Duration.ofMillis(250);
+  private static final Duration STALL_CHECK_INTERVAL = Duration.ofMillis(250);
 
   private final RuntimeEnvironment env;
-  private final DataPathConfig settings;
-  private final int needed;
+  private final DataPathConfig config;
+  private final int quorum;
   private final List<ShardSender> senders = new ArrayList<>();
-  private final WriteQuorumTracker landing;
+  private final WriteQuorumTracker quorumTracker;
 
-  record Lane(ShardLocation place, String name, long sizeBytes) {}
+  record ShardDestination(ShardLocation location, String name, long sizeBytes) {}
 
   ShardSenderGroup(
       RuntimeEnvironment env,
-      DataPathConfig settings,
+      DataPathConfig config,
       PartialManifest draft,
-      List<Lane> lanes,
-      int needed) {
+      List<ShardDestination> targets,
+      int quorum) {
     this.env = env;
-    this.settings = settings;
-    this.needed = needed;
-    landing = new WriteQuorumTracker(env, settings, draft, needed);
-    for (var lane : lanes) {
+    this.config = config;
+    this.quorum = quorum;
+    quorumTracker = new WriteQuorumTracker(env, config, draft, quorum);
+    for (var target : targets) {
       var sender =
-          new ShardSender(env, lane.place(), lane.name(), lane.sizeBytes(), landing::decide);
+          new ShardSender(
+              env, target.location(), target.name(), target.sizeBytes(), quorumTracker::evaluate);
       senders.add(sender);
-      landing.add(sender);
+      quorumTracker.add(sender);
     }
-    var watch = env.every(WATCH_PERIOD, this::look);
-    landing.outcome().onComplete(_ -> watch.cancel());
+    var stallTimer = env.every(STALL_CHECK_INTERVAL, this::checkStalls);
+    quorumTracker.outcome().onComplete(_ -> stallTimer.cancel());
   }
 
   /// Completes when every shard has accepted its data or failed. Fails if the quorum is lost.
-  Future<Void> send(IntFunction<Buffer> bytesOf) {
+  Future<Void> send(IntFunction<Buffer> dataByIndex) {
     var sent = new ArrayList<Future<Void>>();
     for (int index = 0; index < senders.size(); index++) {
-      sent.add(senders.get(index).send(bytesOf.apply(index)));
+      sent.add(senders.get(index).send(dataByIndex.apply(index)));
     }
     return Future.all(sent)
         .compose(_ ->
-            landing.outcome().failed() ? landing.outcome().mapEmpty() : Future.succeededFuture());
+            quorumTracker.outcome().failed()
+                ? quorumTracker.outcome().mapEmpty()
+                : Future.succeededFuture());
   }
 
   /// Ends all streams and waits for the quorum.
   Future<List<ShardLocation>> finish() {
     senders.forEach(ShardSender::end);
-    landing.sent();
-    return landing.outcome();
+    quorumTracker.markAllSent();
+    return quorumTracker.outcome();
   }
 
   /// Completes when a quorum of shards is durable, or fails as soon as that is impossible.
   Future<List<ShardLocation>> outcome() {
-    return landing.outcome();
+    return quorumTracker.outcome();
   }
 
   void abort(KintsugiException reason) {
-    landing.abort(reason);
+    quorumTracker.abort(reason);
   }
 
-  private void look() {
+  private void checkStalls() {
     long nowNanos = env.nanos();
-    var waited = senders.stream().mapToLong(sender -> sender.waitedNanos(nowNanos)).toArray();
-    for (int index = 0; index < waited.length; index++) {
-      if (waited[index] > 0) {
-        look(index, waited);
+    var stalledNanos =
+        senders.stream().mapToLong(sender -> sender.stalledNanos(nowNanos)).toArray();
+    for (int index = 0; index < stalledNanos.length; index++) {
+      if (stalledNanos[index] > 0) {
+        checkStall(index, stalledNanos);
       }
     }
   }
 
-  private void look(int index, long[] waitedNanos) {
-    int spare = new WriteQuorum.Tally(senders.size(), needed, 0, landing.failed()).spare();
-    var siblings = siblings(index, waitedNanos);
-    var stall =
+  private void checkStall(int index, long[] stalledNanos) {
+    int spare =
+        new WriteQuorum.ShardCounts(senders.size(), quorum, 0, quorumTracker.failedCount()).spare();
+    var peers = peerStallNanos(index, stalledNanos);
+    var decision =
         StalledWriteDecision.decide(
-            waitedNanos[index],
-            siblings,
+            stalledNanos[index],
+            peers,
             spare,
-            settings.stallMillis() * 1_000_000,
-            settings.stallFailMillis() * 1_000_000);
-    var slow = KintsugiException.of(FailureCode.TIMEOUT, "The shard write stalled");
-    switch (stall) {
+            config.stallMillis() * 1_000_000,
+            config.stallFailMillis() * 1_000_000);
+    var timeout = KintsugiException.of(FailureCode.TIMEOUT, "The shard write stalled");
+    switch (decision) {
       case KEEP -> {}
-      case DROP -> senders.get(index).drop(slow);
+      case DROP -> senders.get(index).drop(timeout);
       case FAIL ->
-          abort(KintsugiException.of(FailureCode.UNAVAILABLE, "The write stalled on an origin that is required for the quorum"));
+          abort(
+              KintsugiException.of(
+                  FailureCode.UNAVAILABLE,
+                  "The write stalled on an origin that is required for the quorum"));
     }
   }
 
-  private long[] siblings(int index, long[] waitedNanos) {
-    var siblings = new ArrayList<Long>();
-    for (int other = 0; other < waitedNanos.length; other++) {
-      if (other != index && senders.get(other).gone() == null) {
-        siblings.add(waitedNanos[other]);
+  private long[] peerStallNanos(int index, long[] stalledNanos) {
+    var peers = new ArrayList<Long>();
+    for (int other = 0; other < stalledNanos.length; other++) {
+      if (other != index && senders.get(other).failure() == null) {
+        peers.add(stalledNanos[other]);
       }
     }
-    return siblings.stream().mapToLong(Long::longValue).toArray();
+    return peers.stream().mapToLong(Long::longValue).toArray();
   }
 }

@@ -16,12 +16,12 @@ import org.jspecify.annotations.Nullable;
 /// replicas differ only in their shard and block headers.
 @Pure
 final class SmallSegmentEncoder {
-  private final List<byte[]> pieces;
+  private final List<byte[]> records;
   private final String footerSha256;
   private final List<String> shardSha256;
 
-  private SmallSegmentEncoder(List<byte[]> pieces, String footerSha256, List<String> shardSha256) {
-    this.pieces = pieces;
+  private SmallSegmentEncoder(List<byte[]> records, String footerSha256, List<String> shardSha256) {
+    this.records = records;
     this.footerSha256 = footerSha256;
     this.shardSha256 = shardSha256;
   }
@@ -32,42 +32,43 @@ final class SmallSegmentEncoder {
   /// @param body the entire segment, at most one block
   static SmallSegmentEncoder encode(
       PartialManifest draft,
-      ShardHeader first,
+      ShardHeader firstHeader,
       byte[] body,
       @Nullable String etag,
       @Nullable String partMd5,
       ClusterKey key) {
     var geometry = draft.geometry();
-    if (geometry.k() != 1 || first.blocks() > 1) {
+    if (geometry.k() != 1 || firstHeader.blocks() > 1) {
       throw new IllegalArgumentException("not a small segment: " + geometry);
     }
-    int blockBytes = first.blocks() == 0 ? 0 : StripeLayout.HEAD_BYTES + body.length;
+    int blockBytes = firstHeader.blocks() == 0 ? 0 : StripeLayout.BLOCK_HEADER_BYTES + body.length;
     int footerOffset = ShardHeader.BYTES + blockBytes;
-    var pieces = new ArrayList<byte[]>();
-    var sums = new ArrayList<String>();
+    var records = new ArrayList<byte[]>();
+    var digests = new ArrayList<String>();
     for (int index = 0; index < geometry.n(); index++) {
-      var header = first.withIndex(index);
-      var piece = new byte[footerOffset + first.footerBytes()];
-      System.arraycopy(header.encode(), 0, piece, 0, ShardHeader.BYTES);
+      var header = firstHeader.withIndex(index);
+      var record = new byte[footerOffset + firstHeader.footerBytes()];
+      System.arraycopy(header.encode(), 0, record, 0, ShardHeader.BYTES);
       if (blockBytes > 0) {
-        System.arraycopy(body, 0, piece, ShardHeader.BYTES + StripeLayout.HEAD_BYTES, body.length);
-        ShardBlock.encodeHead(
-            piece, ShardHeader.BYTES, draft.writeId(), index, 1, geometry.m(), 0, body.length);
+        System.arraycopy(
+            body, 0, record, ShardHeader.BYTES + StripeLayout.BLOCK_HEADER_BYTES, body.length);
+        ShardBlock.encodeHeader(
+            record, ShardHeader.BYTES, draft.writeId(), index, 1, geometry.m(), 0, body.length);
       }
       var digest = new ShardDigest(header);
-      digest.update(piece, ShardHeader.BYTES, blockBytes);
-      sums.add(digest.finish());
-      pieces.add(piece);
+      digest.update(record, ShardHeader.BYTES, blockBytes);
+      digests.add(digest.finish());
+      records.add(record);
     }
-    var footer = ShardFooter.encode(draft.seal(etag, partMd5, sums), key);
-    for (var piece : pieces) {
-      System.arraycopy(footer, 0, piece, footerOffset, footer.length);
+    var footer = ShardFooter.encode(draft.seal(etag, partMd5, digests), key);
+    for (var record : records) {
+      System.arraycopy(footer, 0, record, footerOffset, footer.length);
     }
-    return new SmallSegmentEncoder(pieces, ShardDigest.ofFooter(footer), sums);
+    return new SmallSegmentEncoder(records, ShardDigest.ofFooter(footer), digests);
   }
 
-  byte[] piece(int index) {
-    return pieces.get(index);
+  byte[] record(int index) {
+    return records.get(index);
   }
 
   String footerSha256() {

@@ -30,22 +30,22 @@ import org.jspecify.annotations.Nullable;
 /// Writes a small segment to packs. The data is buffered until the body is complete and verified,
 /// and each replica is then sent in a batch with those of other writes.
 public final class SmallSegmentWriter implements SegmentSink {
-  private final DataPathContext shop;
-  private final PartialManifest widest;
+  private final DataPathContext context;
+  private final PartialManifest targetManifest;
   private final ShardHeader header;
   private final Bucket bucket;
-  private final long keySpread;
+  private final long placementHash;
   private final WriteSession session;
-  private final EtagHasher sum;
-  private final int needed;
+  private final EtagHasher etagHasher;
+  private final int quorum;
   private final byte[] body;
   private int filledBytes;
-  private @Nullable Made made;
-  private @Nullable WriteQuorumTracker landing;
-  private @Nullable KintsugiException failed;
+  private @Nullable EncodedSegment encoded;
+  private @Nullable WriteQuorumTracker quorumTracker;
+  private @Nullable KintsugiException failure;
 
   /// The encoded replicas. Retries reuse them, so that one write id never has two layouts.
-  private record Made(
+  private record EncodedSegment(
       PartialManifest draft,
       ErasureLayout layout,
       ShardHeader header,
@@ -57,37 +57,37 @@ public final class SmallSegmentWriter implements SegmentSink {
   /// @param placementHash used if the bucket places by key
   /// @param quorum the minimum number of durable replicas, if above the normal write quorum
   public SmallSegmentWriter(
-      DataPathContext shop,
-      PartialManifest widest,
+      DataPathContext context,
+      PartialManifest targetManifest,
       Bucket bucket,
-      long keySpread,
+      long placementHash,
       WriteSession session,
-      EtagHasher sum,
-      int needed) {
-    this.shop = shop;
-    this.widest = widest;
+      EtagHasher etagHasher,
+      int quorum) {
+    this.context = context;
+    this.targetManifest = targetManifest;
     this.bucket = bucket;
-    this.keySpread = keySpread;
+    this.placementHash = placementHash;
     this.session = session;
-    this.sum = sum;
-    this.needed = needed;
-    header = widest.header(0);
-    body = new byte[(int) widest.segment().sizeBytes()];
+    this.etagHasher = etagHasher;
+    this.quorum = quorum;
+    header = targetManifest.header(0);
+    body = new byte[(int) targetManifest.segment().sizeBytes()];
   }
 
   @Override
-  public int take(Buffer bytes, int from) {
+  public int append(Buffer bytes, int from) {
     int length = Math.min(bytes.length() - from, body.length - filledBytes);
     bytes.getBytes(from, from + length, body, filledBytes);
     filledBytes += length;
     if (length > 0 && filledBytes == body.length) {
-      sum.add(body);
+      etagHasher.add(body);
     }
     return length;
   }
 
   @Override
-  public Future<Void> ready() {
+  public Future<Void> whenWritable() {
     return Future.succeededFuture();
   }
 
@@ -99,46 +99,48 @@ public final class SmallSegmentWriter implements SegmentSink {
               FailureCode.INTERNAL_ERROR,
               "Incomplete segment: received %d of %d bytes".formatted(filledBytes, body.length)));
     }
-    return RetryPolicy.run(shop.env(), RetryPolicy.DELAYS, () -> place(etag, partMd5));
+    return RetryPolicy.run(context.env(), RetryPolicy.DELAYS, () -> placeAndSend(etag, partMd5));
   }
 
   /// Makes one attempt. The data is in memory, so a retry can use different origins.
-  private Future<Segment> place(@Nullable String etag, @Nullable String partMd5) {
-    int copies = widest.geometry().n();
-    var places = shop.places();
-    var placed =
-        RedundancyPolicy.of(bucket).isByKey()
-            ? places.takeByKey(bucket.strategy(), copies, keySpread)
-            : places.take(bucket.strategy(), copies, pieceBytes());
-    return placed.compose(placement -> {
-      var write = decide(placement);
-      return made(write.layout(), etag, partMd5)
-          .compose(ready -> send(ready, Math.max(needed, write.needed()), placement.origins()))
-          .map(this::segment);
+  private Future<Segment> placeAndSend(@Nullable String etag, @Nullable String partMd5) {
+    int replicaCount = targetManifest.geometry().n();
+    var placements = context.packPlacements();
+    var selected =
+        RedundancyPolicy.of(bucket).isPlacedByKey()
+            ? placements.selectByKey(bucket.strategy(), replicaCount, placementHash)
+            : placements.select(bucket.strategy(), replicaCount, recordBytes());
+    return selected.compose(placement -> {
+      var write = chooseLayout(placement);
+      return encodeOnce(write.layout(), etag, partMd5)
+          .compose(
+              replicas -> send(replicas, Math.max(quorum, write.quorum()), placement.origins()))
+          .map(this::toSegment);
     });
   }
 
-  private int pieceBytes() {
-    return ShardHeader.BYTES + StripeLayout.HEAD_BYTES + body.length + header.footerBytes();
+  private int recordBytes() {
+    return ShardHeader.BYTES + StripeLayout.BLOCK_HEADER_BYTES + body.length + header.footerBytes();
   }
 
-  private WriteLayoutDecision.Write decide(Placement placement) {
-    var layout = new ErasureLayout(widest.geometry().k(), widest.geometry().m());
+  private WriteLayoutDecision.Write chooseLayout(Placement placement) {
+    var layout = new ErasureLayout(targetManifest.geometry().k(), targetManifest.geometry().m());
     return switch (WriteLayoutDecision.decide(layout, bucket.onShortage(), placement)) {
       case WriteLayoutDecision.Write write -> write;
       case WriteLayoutDecision.Refuse(String reason) ->
           throw new KintsugiException(
-              WriteLayoutDecision.code(layout, bucket.onShortage(), placement),
+              WriteLayoutDecision.failureCode(layout, bucket.onShortage(), placement),
               reason,
               Map.of("what", "origins"));
     };
   }
 
-  private Future<Made> made(ErasureLayout layout, @Nullable String etag, @Nullable String partMd5) {
-    var before = made;
-    if (before != null) {
-      return before.layout().shards() <= layout.shards()
-          ? Future.succeededFuture(before)
+  private Future<EncodedSegment> encodeOnce(
+      ErasureLayout layout, @Nullable String etag, @Nullable String partMd5) {
+    var previous = encoded;
+    if (previous != null) {
+      return previous.layout().shards() <= layout.shards()
+          ? Future.succeededFuture(previous)
           : Future.failedFuture(
               KintsugiException.of(
                   FailureCode.UNAVAILABLE,
@@ -146,83 +148,88 @@ public final class SmallSegmentWriter implements SegmentSink {
                   "what",
                   "origins"));
     }
-    boolean full = layout.shards() == widest.geometry().n();
-    var draft = full ? widest : widest.as(new ErasureGeometry(layout.k(), layout.m()));
-    var first = full ? header : draft.header(0);
+    boolean fullLayout = layout.shards() == targetManifest.geometry().n();
+    var draft =
+        fullLayout
+            ? targetManifest
+            : targetManifest.withGeometry(new ErasureGeometry(layout.k(), layout.m()));
+    var firstHeader = fullLayout ? header : draft.header(0);
     return OrderedComputeQueue.run(
-            shop.env(),
+            context.env(),
             body.length,
-            () -> SmallSegmentEncoder.encode(draft, first, body, etag, partMd5, shop.key()))
+            () ->
+                SmallSegmentEncoder.encode(
+                    draft, firstHeader, body, etag, partMd5, context.clusterKey()))
         .map(shards -> {
-          var ready = new Made(draft, layout, first, shards);
-          made = ready;
-          return ready;
+          var replicas = new EncodedSegment(draft, layout, firstHeader, shards);
+          encoded = replicas;
+          return replicas;
         });
   }
 
-  private record Sent(Made made, List<ShardLocation> locations) {}
+  private record SentSegment(EncodedSegment encoded, List<ShardLocation> locations) {}
 
-  private Future<Sent> send(Made ready, int needed, List<OriginRef> origins) {
-    if (failed != null) {
-      return Future.failedFuture(failed);
+  private Future<SentSegment> send(EncodedSegment replicas, int quorum, List<OriginRef> origins) {
+    if (failure != null) {
+      return Future.failedFuture(failure);
     }
-    CrashPoint.WRITE_PLACED.pass();
-    var crossing = new WriteQuorumTracker(shop.env(), shop.settings(), ready.draft(), needed);
-    landing = crossing;
-    var sent = new ArrayList<PackedShardSender>();
-    for (int index = 0; index < ready.layout().shards(); index++) {
-      var shard = shard(ready.shards(), index, origins.get(index), crossing);
-      crossing.add(shard);
-      sent.add(shard);
+    CrashPoint.WRITE_PLACED.hit();
+    var tracker = new WriteQuorumTracker(context.env(), context.config(), replicas.draft(), quorum);
+    quorumTracker = tracker;
+    var senders = new ArrayList<PackedShardSender>();
+    for (int index = 0; index < replicas.layout().shards(); index++) {
+      var shard = createSender(replicas.shards(), index, origins.get(index), tracker);
+      tracker.add(shard);
+      senders.add(shard);
     }
-    sent.forEach(shop.packer()::add);
-    crossing.sent();
-    return crossing
+    senders.forEach(context.packBatcher()::add);
+    tracker.markAllSent();
+    return tracker
         .outcome()
         .onSuccess(locations ->
             locations.stream()
-                .filter(at -> !at.landed())
-                .forEach(at -> shop.places().shun(at.originId())))
-        .map(locations -> new Sent(ready, locations));
+                .filter(location -> !location.durable())
+                .forEach(location -> context.packPlacements().avoid(location.originId())))
+        .map(locations -> new SentSegment(replicas, locations));
   }
 
-  private PackedShardSender shard(
-      SmallSegmentEncoder shards, int index, OriginRef origin, WriteQuorumTracker crossing) {
-    var attempt = session.draw();
-    var place =
+  private PackedShardSender createSender(
+      SmallSegmentEncoder shards, int index, OriginRef origin, WriteQuorumTracker tracker) {
+    var attempt = session.nextWriteId();
+    var target =
         new ShardLocation(
             index, attempt.toString(), origin.originId(), origin.incarnation(), false);
-    var name = StoragePaths.shard(widest.writeId(), index, attempt);
+    var name = StoragePaths.shardPath(targetManifest.writeId(), index, attempt);
     return new PackedShardSender(
-        shop.env(),
-        place,
-        new ShardRecord(name, InlineBytes.of(shards.piece(index))),
-        crossing::decide);
+        context.env(),
+        target,
+        new ShardRecord(name, InlineBytes.of(shards.record(index))),
+        tracker::evaluate);
   }
 
-  private Segment segment(Sent sent) {
-    var ready = sent.made();
-    var piece = widest.segment();
+  private Segment toSegment(SentSegment sent) {
+    var replicas = sent.encoded();
+    var position = targetManifest.segment();
     return new Segment(
-        piece.ordinal(),
-        widest.writeId().toString(),
-        piece.offset(),
-        piece.sizeBytes(),
-        ready.layout(),
-        ready.header().footerBytes(),
-        ready.shards().footerSha256(),
-        ready.shards().shardSha256(),
-        ready.header().fileBytes(),
+        position.ordinal(),
+        targetManifest.writeId().toString(),
+        position.offset(),
+        position.sizeBytes(),
+        replicas.layout(),
+        replicas.header().footerBytes(),
+        replicas.shards().footerSha256(),
+        replicas.shards().shardSha256(),
+        replicas.header().fileBytes(),
         sent.locations());
   }
 
   @Override
   public void abort(KintsugiException reason) {
-    if (failed == null) {
-      failed = reason;
+    if (failure == null) {
+      failure = reason;
     }
-    if (landing != null) {
-      landing.abort(reason);
+    if (quorumTracker != null) {
+      quorumTracker.abort(reason);
     }
   }
 }

@@ -17,14 +17,18 @@ enum StalledWriteDecision {
   ///
   /// @param spare how many more shards may fail
   static StalledWriteDecision decide(
-      long waitedNanos, long[] siblingNanos, int spare, long limitNanos, long lastNanos) {
-    if (waitedNanos <= Math.max(limitNanos, 4 * median(siblingNanos))) {
-      return waitedNanos > lastNanos ? FAIL : KEEP;
+      long stalledNanos,
+      long[] peerStalledNanos,
+      int spare,
+      long dropAfterNanos,
+      long failAfterNanos) {
+    if (stalledNanos <= Math.max(dropAfterNanos, 4 * median(peerStalledNanos))) {
+      return stalledNanos > failAfterNanos ? FAIL : KEEP;
     }
     if (spare > 0) {
       return DROP;
     }
-    return waitedNanos > lastNanos ? FAIL : KEEP;
+    return stalledNanos > failAfterNanos ? FAIL : KEEP;
   }
 
   static long median(long[] values) {

@@ -28,7 +28,7 @@ final class StripeEncoder {
   private final List<ShardDigest> digests = new ArrayList<>();
 
   /// The footer of all shards and the digests for the catalog.
-  record Sealed(Buffer footer, String footerSha256, List<String> shardSha256) {}
+  record SealedFooter(Buffer footer, String footerSha256, List<String> shardSha256) {}
 
   StripeEncoder(PartialManifest draft) {
     this.draft = draft;
@@ -49,29 +49,31 @@ final class StripeEncoder {
   /// Fills in the parity cells and block headers.
   StripeBuffer encode(StripeBuffer stripe) {
     var blocks = stripe.blocks();
-    var sums = new CRC32C[blocks.length];
-    Arrays.setAll(sums, index -> ShardBlock.begin(blocks[index], header(index), stripe.number()));
-    int end = StripeLayout.HEAD_BYTES + stripe.cellBytes();
-    for (int from = StripeLayout.HEAD_BYTES; from < end; from += TILE_BYTES) {
+    var checksums = new CRC32C[blocks.length];
+    Arrays.setAll(
+        checksums, index -> ShardBlock.begin(blocks[index], header(index), stripe.number()));
+    int end = StripeLayout.BLOCK_HEADER_BYTES + stripe.cellBytes();
+    for (int from = StripeLayout.BLOCK_HEADER_BYTES; from < end; from += TILE_BYTES) {
       int length = Math.min(TILE_BYTES, end - from);
       if (codec.m() > 0) {
         codec.encode(blocks, from, length);
       }
       for (int index = 0; index < blocks.length; index++) {
-        sums[index].update(blocks[index], from, length);
+        checksums[index].update(blocks[index], from, length);
       }
     }
     for (int index = 0; index < blocks.length; index++) {
-      ShardBlock.seal(blocks[index], sums[index]);
+      ShardBlock.seal(blocks[index], checksums[index]);
       digests.get(index).update(blocks[index], 0, blocks[index].length);
     }
     return stripe;
   }
 
   /// Finishes the digests and encodes the footer. Call it once, after the last stripe.
-  Sealed seal(@Nullable String etag, @Nullable String partMd5, ClusterKey key) {
-    var sums = digests.stream().map(ShardDigest::finish).toList();
-    var footer = ShardFooter.encode(draft.seal(etag, partMd5, sums), key);
-    return new Sealed(ZeroCopyBuffers.of(footer), ShardDigest.ofFooter(footer), sums);
+  SealedFooter seal(@Nullable String etag, @Nullable String partMd5, ClusterKey key) {
+    var shardDigests = digests.stream().map(ShardDigest::finish).toList();
+    var footer = ShardFooter.encode(draft.seal(etag, partMd5, shardDigests), key);
+    return new SealedFooter(
+        ZeroCopyBuffers.wrap(footer), ShardDigest.ofFooter(footer), shardDigests);
   }
 }

@@ -8,30 +8,35 @@ import org.jspecify.annotations.Nullable;
 
 /// Splits the incoming data of a segment into stripes.
 final class StripeFiller {
-  private final StripeLayout striping;
-  private int number;
+  private final StripeLayout stripeLayout;
+  private int stripeIndex;
   private int filledBytes;
   private @Nullable StripeBuffer current;
 
-  StripeFiller(StripeLayout striping) {
-    this.striping = striping;
+  StripeFiller(StripeLayout stripeLayout) {
+    this.stripeLayout = stripeLayout;
   }
 
   /// Consumes bytes up to the end of the current stripe and returns their number, or 0 if the
   /// segment is full.
-  int take(Buffer bytes, int from) {
-    if (number == striping.stripes()) {
+  int append(Buffer bytes, int from) {
+    if (stripeIndex == stripeLayout.stripes()) {
       return 0;
     }
-    var stripe = current == null ? begin() : current;
-    int total = Math.min(bytes.length() - from, striping.stripeBytes(number) - filledBytes);
-    for (int taken = 0; taken < total; ) {
+    var stripe = current == null ? allocateStripe() : current;
+    int total =
+        Math.min(bytes.length() - from, stripeLayout.stripeBytes(stripeIndex) - filledBytes);
+    for (int copied = 0; copied < total; ) {
       int cell = filledBytes / stripe.cellBytes();
-      int at = filledBytes % stripe.cellBytes();
-      int length = Math.min(total - taken, stripe.cellBytes() - at);
-      int begin = from + taken;
-      bytes.getBytes(begin, begin + length, stripe.blocks()[cell], StripeLayout.HEAD_BYTES + at);
-      taken += length;
+      int cellOffset = filledBytes % stripe.cellBytes();
+      int length = Math.min(total - copied, stripe.cellBytes() - cellOffset);
+      int start = from + copied;
+      bytes.getBytes(
+          start,
+          start + length,
+          stripe.blocks()[cell],
+          StripeLayout.BLOCK_HEADER_BYTES + cellOffset);
+      copied += length;
       filledBytes += length;
     }
     return total;
@@ -40,28 +45,29 @@ final class StripeFiller {
   /// Removes and returns the current stripe if it is full, otherwise returns null.
   @Nullable StripeBuffer poll() {
     var stripe = current;
-    if (stripe == null || filledBytes < striping.stripeBytes(number)) {
+    if (stripe == null || filledBytes < stripeLayout.stripeBytes(stripeIndex)) {
       return null;
     }
     current = null;
     filledBytes = 0;
-    number++;
+    stripeIndex++;
     return stripe;
   }
 
   boolean isFull() {
-    return number == striping.stripes();
+    return stripeIndex == stripeLayout.stripes();
   }
 
-  private StripeBuffer begin() {
-    int cellBytes = striping.cellBytes(number);
-    var blocks = new byte[striping.geometry().n()][];
-    Arrays.setAll(blocks, _ -> BlockBufferPool.take(StripeLayout.HEAD_BYTES + cellBytes));
-    for (int cell = 0; cell < striping.geometry().k(); cell++) {
-      int padding = StripeLayout.HEAD_BYTES + striping.dataBytes(number, cell);
+  private StripeBuffer allocateStripe() {
+    int cellBytes = stripeLayout.cellBytes(stripeIndex);
+    var blocks = new byte[stripeLayout.geometry().n()][];
+    Arrays.setAll(
+        blocks, _ -> BlockBufferPool.acquire(StripeLayout.BLOCK_HEADER_BYTES + cellBytes));
+    for (int cell = 0; cell < stripeLayout.geometry().k(); cell++) {
+      int padding = StripeLayout.BLOCK_HEADER_BYTES + stripeLayout.dataBytes(stripeIndex, cell);
       Arrays.fill(blocks[cell], padding, blocks[cell].length, (byte) 0);
     }
-    var stripe = new StripeBuffer(number, cellBytes, blocks);
+    var stripe = new StripeBuffer(stripeIndex, cellBytes, blocks);
     current = stripe;
     return stripe;
   }

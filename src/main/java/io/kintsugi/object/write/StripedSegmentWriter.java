@@ -30,156 +30,158 @@ import org.jspecify.annotations.Nullable;
 /// Writes one erasure-coded segment as a pipeline: one stripe is filled while earlier ones are
 /// encoded and sent.
 public final class StripedSegmentWriter implements SegmentSink {
-  private static final int STRIPES_IN_FLIGHT_MAX = 2;
+  private static final int MAX_STRIPES_IN_FLIGHT = 2;
 
   /// Shards up to this size are sent as a single buffer.
-  private static final int ONE_PIECE_BYTES = 160 * 1024;
+  private static final int MAX_SINGLE_WRITE_BYTES = 160 * 1024;
 
   private final PartialManifest draft;
-  private final StripeLayout striping;
-  private final EtagHasher sum;
+  private final StripeLayout stripeLayout;
+  private final EtagHasher etagHasher;
   private final ClusterKey key;
-  private final OrderedComputeQueue coding;
+  private final OrderedComputeQueue encodeQueue;
   private final StripeEncoder encoder;
   private final StripeFiller filler;
-  private final ShardSenderGroup shards;
+  private final ShardSenderGroup senders;
   private final long shardBytes;
   private final int footerBytes;
   private final List<Future<Void>> inFlight = new ArrayList<>();
-  private final @Nullable List<Buffer> oneBlockEach;
-  private @Nullable KintsugiException failed;
+  private final @Nullable List<Buffer> bufferedBlocks;
+  private @Nullable KintsugiException failure;
 
   public StripedSegmentWriter(
-      DataPathContext shop,
+      DataPathContext context,
       PartialManifest draft,
       List<OriginRef> origins,
-      int needed,
+      int quorum,
       WriteSession session,
-      EtagHasher sum) {
+      EtagHasher etagHasher) {
     this.draft = draft;
-    this.sum = sum;
-    key = shop.key();
-    RuntimeEnvironment env = shop.env();
-    striping = draft.striping();
+    this.etagHasher = etagHasher;
+    key = context.clusterKey();
+    RuntimeEnvironment env = context.env();
+    stripeLayout = draft.layout();
     footerBytes = draft.footerBytes();
-    shardBytes = striping.shardFileBytes(footerBytes);
-    coding = new OrderedComputeQueue(env);
+    shardBytes = stripeLayout.shardFileBytes(footerBytes);
+    encodeQueue = new OrderedComputeQueue(env);
     encoder = new StripeEncoder(draft);
-    filler = new StripeFiller(striping);
-    oneBlockEach = shardBytes <= ONE_PIECE_BYTES ? new ArrayList<>() : null;
-    shards = new ShardSenderGroup(env, shop.settings(), draft, lanes(origins, session), needed);
-    shards.outcome().onFailure(cause -> failed = KintsugiException.from(cause));
-    if (oneBlockEach == null) {
-      shards.send(index -> ZeroCopyBuffers.of(encoder.header(index).encodeFileHead()));
+    filler = new StripeFiller(stripeLayout);
+    bufferedBlocks = shardBytes <= MAX_SINGLE_WRITE_BYTES ? new ArrayList<>() : null;
+    senders =
+        new ShardSenderGroup(env, context.config(), draft, createTargets(origins, session), quorum);
+    senders.outcome().onFailure(cause -> failure = KintsugiException.from(cause));
+    if (bufferedBlocks == null) {
+      senders.send(index -> ZeroCopyBuffers.wrap(encoder.header(index).encodePadded()));
     }
   }
 
-  private List<ShardSenderGroup.Lane> lanes(List<OriginRef> origins, WriteSession session) {
-    var lanes = new ArrayList<ShardSenderGroup.Lane>();
+  private List<ShardSenderGroup.ShardDestination> createTargets(
+      List<OriginRef> origins, WriteSession session) {
+    var targets = new ArrayList<ShardSenderGroup.ShardDestination>();
     for (int index = 0; index < draft.geometry().n(); index++) {
       var origin = origins.get(index);
-      var attempt = session.draw();
-      var place =
+      var attempt = session.nextWriteId();
+      var location =
           new ShardLocation(
               index, attempt.toString(), origin.originId(), origin.incarnation(), false);
-      var name = StoragePaths.shard(draft.writeId(), index, attempt);
-      lanes.add(new ShardSenderGroup.Lane(place, name, shardBytes));
+      var name = StoragePaths.shardPath(draft.writeId(), index, attempt);
+      targets.add(new ShardSenderGroup.ShardDestination(location, name, shardBytes));
     }
-    return lanes;
+    return targets;
   }
 
   @Override
-  public int take(Buffer bytes, int from) {
-    int at = from;
-    while (at < bytes.length() && !filler.isFull()) {
-      at += filler.take(bytes, at);
+  public int append(Buffer bytes, int from) {
+    int position = from;
+    while (position < bytes.length() && !filler.isFull()) {
+      position += filler.append(bytes, position);
       var stripe = filler.poll();
       if (stripe != null) {
-        dispatch(stripe);
+        encodeAndSend(stripe);
       }
     }
-    return at - from;
+    return position - from;
   }
 
   @Override
-  public Future<Void> ready() {
-    var failure = failed;
-    if (failure != null) {
-      return Future.failedFuture(failure);
+  public Future<Void> whenWritable() {
+    var cause = failure;
+    if (cause != null) {
+      return Future.failedFuture(cause);
     }
-    if (inFlight.size() <= STRIPES_IN_FLIGHT_MAX) {
+    if (inFlight.size() <= MAX_STRIPES_IN_FLIGHT) {
       return Future.succeededFuture();
     }
-    return inFlight.getFirst().compose(_ -> ready());
+    return inFlight.getFirst().compose(_ -> whenWritable());
   }
 
-  private void dispatch(StripeBuffer stripe) {
+  private void encodeAndSend(StripeBuffer stripe) {
     // One lease per block, so that a slow origin does not delay the reuse of other blocks.
-    var loans =
+    var leases =
         Arrays.stream(stripe.blocks())
-            .map(block -> new BufferLease(() -> BlockBufferPool.giveBack(block)))
+            .map(block -> new BufferLease(() -> BlockBufferPool.release(block)))
             .toList();
-    var summed = sum.add(striping, stripe);
+    var hashed = etagHasher.add(stripeLayout, stripe);
     var sent =
-        coding
-            .then(striping.stripeBytes(stripe.number()), () -> encoder.encode(stripe))
-            .compose(_ -> send(stripe, loans));
-    Promise<Void> gone = Promise.promise();
-    inFlight.add(gone.future());
-    Future.all(summed, sent)
+        encodeQueue
+            .submit(stripeLayout.stripeBytes(stripe.number()), () -> encoder.encode(stripe))
+            .compose(_ -> send(stripe, leases));
+    Promise<Void> completed = Promise.promise();
+    inFlight.add(completed.future());
+    Future.all(hashed, sent)
         .onComplete(result -> {
-          inFlight.remove(gone.future());
+          inFlight.remove(completed.future());
           if (result.failed()) {
             // Do not close the leases: the hasher or the encoder may still be using the blocks.
             abort(KintsugiException.from(result.cause()));
           } else {
-            loans.forEach(BufferLease::close);
+            leases.forEach(BufferLease::close);
           }
-          gone.handle(result.mapEmpty());
+          completed.handle(result.mapEmpty());
         });
   }
 
-  private Future<Void> send(StripeBuffer stripe, List<BufferLease> loans) {
+  private Future<Void> send(StripeBuffer stripe, List<BufferLease> leases) {
     IntFunction<Buffer> block =
-        index -> loans.get(index).share(ByteBuffer.wrap(stripe.blocks()[index]));
-    if (oneBlockEach != null) {
-      IntStream.range(0, loans.size()).mapToObj(block).forEach(oneBlockEach::add);
+        index -> leases.get(index).share(ByteBuffer.wrap(stripe.blocks()[index]));
+    if (bufferedBlocks != null) {
+      IntStream.range(0, leases.size()).mapToObj(block).forEach(bufferedBlocks::add);
       return Future.succeededFuture();
     }
-    return shards.send(block);
+    return senders.send(block);
   }
 
   @Override
   public Future<Segment> finish(@Nullable String etag, @Nullable String partMd5) {
     return Future.all(List.copyOf(inFlight))
-        .compose(_ -> coding.then(footerWork(), () -> encoder.seal(etag, partMd5, key)))
+        .compose(_ -> encodeQueue.submit(footerCostBytes(), () -> encoder.seal(etag, partMd5, key)))
         .compose(this::sendFooter)
         .onFailure(cause -> abort(KintsugiException.from(cause)));
   }
 
-  private int footerWork() {
-    return oneBlockEach == null ? OrderedComputeQueue.SMALL_BYTES + 1 : 0;
+  private int footerCostBytes() {
+    return bufferedBlocks == null ? OrderedComputeQueue.MAX_INLINE_BYTES + 1 : 0;
   }
 
-  private Future<Segment> sendFooter(StripeEncoder.Sealed seal) {
-    if (oneBlockEach == null) {
-      shards.send(_ -> seal.footer().copy());
+  private Future<Segment> sendFooter(StripeEncoder.SealedFooter sealed) {
+    if (bufferedBlocks == null) {
+      senders.send(_ -> sealed.footer().copy());
     } else {
-      shards.send(index -> wholeShard(oneBlockEach, index, seal));
+      senders.send(index -> assembleShard(bufferedBlocks, index, sealed));
     }
-    return shards.finish().map(locations -> segment(seal, locations));
+    return senders.finish().map(locations -> toSegment(sealed, locations));
   }
 
-  private Buffer wholeShard(List<Buffer> blocks, int index, StripeEncoder.Sealed seal) {
-    var whole = Buffer.buffer((int) shardBytes);
-    whole.appendBytes(encoder.header(index).encodeFileHead());
-    for (int at = index; at < blocks.size(); at += draft.geometry().n()) {
-      whole.appendBuffer(blocks.get(at));
+  private Buffer assembleShard(List<Buffer> blocks, int index, StripeEncoder.SealedFooter sealed) {
+    var shard = Buffer.buffer((int) shardBytes);
+    shard.appendBytes(encoder.header(index).encodePadded());
+    for (int position = index; position < blocks.size(); position += draft.geometry().n()) {
+      shard.appendBuffer(blocks.get(position));
     }
-    return whole.appendBuffer(seal.footer());
+    return shard.appendBuffer(sealed.footer());
   }
 
-  private Segment segment(StripeEncoder.Sealed seal, List<ShardLocation> locations) {
+  private Segment toSegment(StripeEncoder.SealedFooter sealed, List<ShardLocation> locations) {
     return new Segment(
         draft.segment().ordinal(),
         draft.writeId().toString(),
@@ -187,17 +189,17 @@ public final class StripedSegmentWriter implements SegmentSink {
         draft.segment().sizeBytes(),
         new ErasureLayout(draft.geometry().k(), draft.geometry().m()),
         footerBytes,
-        seal.footerSha256(),
-        seal.shardSha256(),
+        sealed.footerSha256(),
+        sealed.shardSha256(),
         shardBytes,
         locations);
   }
 
   @Override
   public void abort(KintsugiException reason) {
-    if (failed == null) {
-      failed = reason;
+    if (failure == null) {
+      failure = reason;
     }
-    shards.abort(reason);
+    senders.abort(reason);
   }
 }

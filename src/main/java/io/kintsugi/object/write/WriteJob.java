@@ -20,8 +20,8 @@ public record WriteJob(
   }
 
   /// Returns the size of the segment that starts at `offset`. A part is always a single segment.
-  long segmentBytes(long offset, long segmentBytesMax) {
-    long rest = sizeBytes - offset;
-    return isPart() ? rest : Math.min(rest, segmentBytesMax);
+  long segmentBytes(long offset, long maxSegmentBytes) {
+    long remainingBytes = sizeBytes - offset;
+    return isPart() ? remainingBytes : Math.min(remainingBytes, maxSegmentBytes);
   }
 }

@@ -21,23 +21,23 @@ public final class WriteJobFactory {
   }
 
   /// @param info supplies the content type, headers and user metadata
-  public Future<WriteJob> object(String bucket, String key, long sizeBytes, ObjectInfo info) {
-    return job(bucket, key, sizeBytes, info, null);
+  public Future<WriteJob> forObject(String bucket, String key, long sizeBytes, ObjectInfo info) {
+    return create(bucket, key, sizeBytes, info, null);
   }
 
   /// A part inherits the attributes of its upload, so that every shard is self-describing.
-  public Future<WriteJob> part(
+  public Future<WriteJob> forPart(
       String bucket, String key, String uploadId, int number, long sizeBytes) {
     return env.bus()
         .request(CatalogMultipartContract.FIND_UPLOAD, new FindUpload(bucket, key, uploadId))
         .compose(
-            upload -> job(bucket, key, sizeBytes, upload.info(), new PartOf(uploadId, number)));
+            upload -> create(bucket, key, sizeBytes, upload.info(), new PartId(uploadId, number)));
   }
 
-  private record PartOf(String uploadId, int number) {}
+  private record PartId(String uploadId, int number) {}
 
-  private Future<WriteJob> job(
-      String bucket, String key, long sizeBytes, ObjectInfo info, @Nullable PartOf part) {
+  private Future<WriteJob> create(
+      String bucket, String key, long sizeBytes, ObjectInfo info, @Nullable PartId part) {
     if (sizeBytes < 0) {
       return Future.failedFuture(invalid("The body size must not be negative"));
     }

@@ -11,66 +11,73 @@ import org.jspecify.annotations.Nullable;
 /// Chooses the layout and write quorum of a segment for the number of writable origins.
 @Pure
 public sealed interface WriteLayoutDecision {
-  int COPIES_MAX = 1 + ErasureGeometry.MAX_M;
+  int MAX_REPLICAS = 1 + ErasureGeometry.MAX_M;
 
   /// Proceed with this layout.
   ///
   /// @param quorum the number of shards that must be durable before the commit
-  record Write(ErasureLayout layout, int needed) implements WriteLayoutDecision {}
+  record Write(ErasureLayout layout, int quorum) implements WriteLayoutDecision {}
 
   record Refuse(String reason) implements WriteLayoutDecision {}
 
   /// Returns `STORAGE_ERROR` if the write was refused only because origins are full, otherwise
   /// `UNAVAILABLE`.
-  static FailureCode code(ErasureLayout wanted, String onShortage, Placement placement) {
-    int full = Objects.requireNonNullElse(placement.full(), 0);
-    return decide(wanted, onShortage, placement.origins().size() + full, placement.acks())
+  static FailureCode failureCode(ErasureLayout target, String onShortage, Placement placement) {
+    int fullOrigins = Objects.requireNonNullElse(placement.fullDomains(), 0);
+    return decide(
+                target,
+                onShortage,
+                placement.origins().size() + fullOrigins,
+                placement.requiredAcks())
             instanceof Write
         ? FailureCode.STORAGE_ERROR
         : FailureCode.UNAVAILABLE;
   }
 
-  static WriteLayoutDecision decide(ErasureLayout wanted, String onShortage, Placement placement) {
-    return decide(wanted, onShortage, placement.origins().size(), placement.acks());
+  static WriteLayoutDecision decide(ErasureLayout target, String onShortage, Placement placement) {
+    return decide(target, onShortage, placement.origins().size(), placement.requiredAcks());
   }
 
   private static WriteLayoutDecision decide(
-      ErasureLayout wanted, String onShortage, int writable, @Nullable Integer acks) {
-    return acks == null ? decide(wanted, onShortage, writable) : copies(writable, acks);
+      ErasureLayout target, String onShortage, int writable, @Nullable Integer acks) {
+    return acks == null ? decide(target, onShortage, writable) : replicate(writable, acks);
   }
 
   /// Reduces data shards but never parity: a narrow segment can be restriped later, but lost data
   /// cannot be restored.
-  static WriteLayoutDecision decide(ErasureLayout wanted, String onShortage, int writable) {
-    if (writable >= wanted.shards()) {
-      return new Write(wanted, WriteQuorum.needed(wanted));
+  static WriteLayoutDecision decide(ErasureLayout target, String onShortage, int writable) {
+    if (writable >= target.shards()) {
+      return new Write(target, WriteQuorum.requiredShards(target));
     }
     if (onShortage.equals("refuse")) {
       return new Refuse(
-          "The bucket requires layout %s, but only %d origins are writable".formatted(wanted, writable));
+          "The bucket requires layout %s, but only %d origins are writable"
+              .formatted(target, writable));
     }
-    int k = Math.min(wanted.k(), writable - wanted.m());
+    int k = Math.min(target.k(), writable - target.m());
     if (k < 1) {
       return new Refuse(
           "Cannot store data and %d parity shards: only %d origins are writable"
-              .formatted(wanted.m(), writable));
+              .formatted(target.m(), writable));
     }
-    var layout = new ErasureLayout(k, wanted.m());
-    return new Write(layout, WriteQuorum.needed(layout));
+    var layout = new ErasureLayout(k, target.m());
+    return new Write(layout, WriteQuorum.requiredShards(layout));
   }
 
   /// Places a replica on every writable origin, of which `acks` must be durable.
-  static WriteLayoutDecision copies(int writable, int acks) {
-    if (acks > COPIES_MAX) {
+  static WriteLayoutDecision replicate(int writable, int acks) {
+    if (acks > MAX_REPLICAS) {
       return new Refuse(
-          ("%d durable replicas are required (replication_factor, min_healthy_backends), but the maximum is %d")
-              .formatted(acks, COPIES_MAX));
+          ("%d durable replicas are required (replication_factor, min_healthy_backends), but the"
+                  + " maximum is %d")
+              .formatted(acks, MAX_REPLICAS));
     }
-    int copies = Math.min(writable, COPIES_MAX);
-    return copies == 0 || copies < acks
+    int replicas = Math.min(writable, MAX_REPLICAS);
+    return replicas == 0 || replicas < acks
         ? new Refuse(
-            ("%d durable replicas are required (replication_factor, min_healthy_backends), but only %d origins are writable")
-                .formatted(acks, copies))
-        : new Write(new ErasureLayout(1, copies - 1), acks);
+            ("%d durable replicas are required (replication_factor, min_healthy_backends), but only"
+                    + " %d origins are writable")
+                .formatted(acks, replicas))
+        : new Write(new ErasureLayout(1, replicas - 1), acks);
   }
 }

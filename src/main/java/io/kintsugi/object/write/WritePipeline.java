@@ -13,23 +13,23 @@ import java.util.function.Function;
 /// the data and commit.
 public final class WritePipeline {
   /// The stripes in memory per write: filling, encoding, sending and buffered at the origins.
-  private static final int STRIPES_HELD = 4;
+  private static final int BUFFERED_STRIPES = 4;
 
   private static final int OVERHEAD_BYTES = 16 * 1024;
 
-  private final DataPathContext shop;
+  private final DataPathContext context;
 
-  public WritePipeline(DataPathContext shop) {
-    this.shop = shop;
+  public WritePipeline(DataPathContext context) {
+    this.context = context;
   }
 
   /// Supplies the data of a write and commits it.
   public interface Body<A> {
     /// Completes when the writer has accepted all data.
-    Future<Void> feed(ObjectDataWriter writer);
+    Future<Void> writeTo(ObjectDataWriter writer);
 
     /// Commits the write, and releases the reservation only if the outcome is known.
-    Future<A> commit(ObjectDataWriter.Written written, WriteSession.Hold hold);
+    Future<A> commit(ObjectDataWriter.WriteResult result, WriteSession.Reservation reservation);
 
     /// Returns the memory that the source needs in addition to the writer's.
     default long memoryBytes() {
@@ -38,43 +38,48 @@ public final class WritePipeline {
   }
 
   public <A> Future<A> write(WriteJob job, Body<A> body) {
-    var written = shop.sessions().take().compose(session -> write(job, body, session.hold()));
-    if (job.sizeBytes() <= shop.settings().packedBytesMax()) {
-      shop.packer().begun();
-      written.onComplete(_ -> shop.packer().ended());
+    var result =
+        context.sessions().acquire().compose(session -> write(job, body, session.reserve()));
+    if (job.sizeBytes() <= context.config().maxPackedBytes()) {
+      context.packBatcher().onWriteStarted();
+      result.onComplete(_ -> context.packBatcher().onWriteFinished());
     }
-    return written;
+    return result;
   }
 
-  private <A> Future<A> write(WriteJob job, Body<A> body, WriteSession.Hold hold) {
-    CrashPoint.WRITE_BEGUN.pass();
-    return shop.buckets()
+  private <A> Future<A> write(WriteJob job, Body<A> body, WriteSession.Reservation reservation) {
+    CrashPoint.WRITE_BEGUN.hit();
+    return context
+        .buckets()
         .get(job.bucket())
-        .compose(bucket -> admit(job, body, bucket, writer -> send(body, writer), hold))
-        .onFailure(_ -> hold.release())
-        .compose(written -> body.commit(written, hold));
+        .compose(
+            bucket -> writeWithPermit(job, body, bucket, writer -> send(body, writer), reservation))
+        .onFailure(_ -> reservation.release())
+        .compose(result -> body.commit(result, reservation));
   }
 
-  private <A> Future<ObjectDataWriter.Written> admit(
+  private <A> Future<ObjectDataWriter.WriteResult> writeWithPermit(
       WriteJob job,
       Body<A> body,
       Bucket bucket,
-      Function<ObjectDataWriter, Future<ObjectDataWriter.Written>> send,
-      WriteSession.Hold hold) {
+      Function<ObjectDataWriter, Future<ObjectDataWriter.WriteResult>> send,
+      WriteSession.Reservation reservation) {
     long costBytes = body.memoryBytes() + memoryBytes(job, bucket);
-    return shop.admission()
-        .enter(costBytes)
+    return context
+        .memoryLimiter()
+        .acquire(costBytes)
         .compose(permit ->
             // Starting from a future ensures that a thrown exception also releases the permit.
-            Future.succeededFuture(new ObjectDataWriter(shop, job, bucket, hold))
+            Future.succeededFuture(new ObjectDataWriter(context, job, bucket, reservation))
                 .compose(send)
                 .onComplete(_ -> permit.release()));
   }
 
-  private static <A> Future<ObjectDataWriter.Written> send(Body<A> body, ObjectDataWriter writer) {
+  private static <A> Future<ObjectDataWriter.WriteResult> send(
+      Body<A> body, ObjectDataWriter writer) {
     return writer
         .open()
-        .compose(_ -> body.feed(writer))
+        .compose(_ -> body.writeTo(writer))
         .compose(_ -> writer.finish())
         .onFailure(cause -> writer.abort(KintsugiException.from(cause)));
   }
@@ -82,6 +87,6 @@ public final class WritePipeline {
   private static long memoryBytes(WriteJob job, Bucket bucket) {
     var geometry = RedundancyPolicy.of(bucket).geometry(job.sizeBytes());
     long shardBytes = job.sizeBytes() / geometry.k() + OVERHEAD_BYTES;
-    return geometry.n() * Math.min(shardBytes, (long) STRIPES_HELD * StripeLayout.BLOCK_BYTES);
+    return geometry.n() * Math.min(shardBytes, (long) BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES);
   }
 }

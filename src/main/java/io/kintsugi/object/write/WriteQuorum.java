@@ -18,34 +18,34 @@ sealed interface WriteQuorum {
   record Fail(String reason) implements WriteQuorum {}
 
   /// The progress of a segment's shard writes.
-  record Tally(int shards, int needed, int landed, int failed) {
+  record ShardCounts(int shards, int quorum, int durable, int failed) {
     int pending() {
-      return shards - landed - failed;
+      return shards - durable - failed;
     }
 
     /// How many more may fail.
     int spare() {
-      return shards - needed - failed;
+      return shards - quorum - failed;
     }
   }
 
   /// Returns k+1, or k without parity, so that a committed segment survives the loss of a shard.
-  static int needed(ErasureLayout layout) {
+  static int requiredShards(ErasureLayout layout) {
     return layout.k() + Math.min(1, layout.m());
   }
 
   /// @param medianNanos the median flush latency of the durable shards
   /// @param graceNanos the minimum wait for stragglers
-  static WriteQuorum decide(Tally tally, long medianNanos, long graceNanos) {
-    if (tally.spare() < 0) {
+  static WriteQuorum decide(ShardCounts counts, long medianNanos, long graceNanos) {
+    if (counts.spare() < 0) {
       return new Fail(
           "Write quorum not reached: %d of %d shards failed and %d must be durable"
-              .formatted(tally.failed(), tally.shards(), tally.needed()));
+              .formatted(counts.failed(), counts.shards(), counts.quorum()));
     }
-    if (tally.landed() < tally.needed()) {
+    if (counts.durable() < counts.quorum()) {
       return new Wait();
     }
-    return tally.pending() == 0
+    return counts.pending() == 0
         ? new Commit()
         : new WaitAtMost(Math.max(graceNanos, 2 * medianNanos));
   }

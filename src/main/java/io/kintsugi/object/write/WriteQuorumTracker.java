@@ -22,22 +22,22 @@ final class WriteQuorumTracker {
   private static final Logger LOG = LoggerFactory.getLogger(WriteQuorumTracker.class);
 
   private final RuntimeEnvironment env;
-  private final DataPathConfig settings;
+  private final DataPathConfig config;
   private final PartialManifest draft;
-  private final int needed;
-  private final List<Shard> shards = new ArrayList<>();
+  private final int quorum;
+  private final List<ShardWrite> shards = new ArrayList<>();
   private final Promise<List<ShardLocation>> outcome = Promise.promise();
-  private boolean sent;
-  private RuntimeEnvironment.@Nullable Timer straggling;
+  private boolean allSent;
+  private RuntimeEnvironment.@Nullable Timer stragglerTimer;
 
   /// A shard write, which ends as either durable or failed.
-  interface Shard {
-    boolean hasLanded();
+  interface ShardWrite {
+    boolean isDurable();
 
-    @Nullable KintsugiException gone();
+    @Nullable KintsugiException failure();
 
     /// Returns the time from sending the last byte to the origin's confirmation.
-    long landedAfterNanos();
+    long flushLatencyNanos();
 
     ShardLocation location();
 
@@ -46,23 +46,23 @@ final class WriteQuorumTracker {
   }
 
   WriteQuorumTracker(
-      RuntimeEnvironment env, DataPathConfig settings, PartialManifest draft, int needed) {
+      RuntimeEnvironment env, DataPathConfig config, PartialManifest draft, int quorum) {
     this.env = env;
-    this.settings = settings;
+    this.config = config;
     this.draft = draft;
-    this.needed = needed;
+    this.quorum = quorum;
     outcome
         .future()
         .onComplete(_ -> {
-          if (straggling != null) {
-            straggling.cancel();
+          if (stragglerTimer != null) {
+            stragglerTimer.cancel();
           }
         });
     // The first shards may have failed before the last were begun.
     outcome.future().onFailure(cause -> abort(KintsugiException.from(cause)));
   }
 
-  void add(Shard shard) {
+  void add(ShardWrite shard) {
     shards.add(shard);
   }
 
@@ -71,9 +71,9 @@ final class WriteQuorumTracker {
     return outcome.future();
   }
 
-  void sent() {
-    sent = true;
-    decide();
+  void markAllSent() {
+    allSent = true;
+    evaluate();
   }
 
   void abort(KintsugiException reason) {
@@ -82,73 +82,78 @@ final class WriteQuorumTracker {
   }
 
   /// Must be called whenever a shard becomes durable or fails.
-  void decide() {
+  void evaluate() {
     if (outcome.future().isComplete()) {
       return;
     }
-    int landed = (int) shards.stream().filter(Shard::hasLanded).count();
-    int failed = failed();
-    if (landed + failed == 0 && !sent) {
+    int durable = (int) shards.stream().filter(ShardWrite::isDurable).count();
+    int failed = failedCount();
+    if (durable + failed == 0 && !allSent) {
       return;
     }
-    var tally = new WriteQuorum.Tally(draft.geometry().n(), needed, landed, failed);
-    long graceNanos = settings.stragglerMillis() * 1_000_000;
-    switch (WriteQuorum.decide(tally, medianNanos(), graceNanos)) {
-      case WriteQuorum.Commit() -> commit();
+    var counts = new WriteQuorum.ShardCounts(draft.geometry().n(), quorum, durable, failed);
+    long graceNanos = config.stragglerMillis() * 1_000_000;
+    switch (WriteQuorum.decide(counts, medianNanos(), graceNanos)) {
+      case WriteQuorum.Commit() -> complete();
       case WriteQuorum.Wait() -> {}
       case WriteQuorum.WaitAtMost(long nanos) -> waitAtMost(nanos);
-      case WriteQuorum.Fail(String reason) -> abort(tooMany(reason));
+      case WriteQuorum.Fail(String reason) -> abort(quorumFailure(reason));
     }
   }
 
-  int failed() {
-    return (int) shards.stream().filter(shard -> shard.gone() != null).count();
+  int failedCount() {
+    return (int) shards.stream().filter(shard -> shard.failure() != null).count();
   }
 
-  private KintsugiException tooMany(String reason) {
-    var gone = shards.stream().filter(shard -> shard.gone() != null).toList();
+  private KintsugiException quorumFailure(String reason) {
+    var failedShards = shards.stream().filter(shard -> shard.failure() != null).toList();
     var causes =
-        gone.stream()
+        failedShards.stream()
             .map(shard ->
-                shard.location().originId() + ": " + Objects.requireNonNull(shard.gone()).text())
+                shard.location().originId() + ": " + Objects.requireNonNull(shard.failure()).text())
             .toList();
-    boolean full =
-        gone.stream()
-            .map(Shard::gone)
+    boolean allFull =
+        failedShards.stream()
+            .map(ShardWrite::failure)
             .filter(Objects::nonNull)
             .allMatch(failure -> failure.is(FailureCode.STORAGE_ERROR));
-    var code = full ? FailureCode.STORAGE_ERROR : FailureCode.UNAVAILABLE;
+    var code = allFull ? FailureCode.STORAGE_ERROR : FailureCode.UNAVAILABLE;
     return KintsugiException.of(code, reason + " " + causes);
   }
 
   private void waitAtMost(long nanos) {
-    if (straggling == null) {
-      straggling = env.after(Duration.ofNanos(nanos), this::commit);
+    if (stragglerTimer == null) {
+      stragglerTimer = env.after(Duration.ofNanos(nanos), this::complete);
     }
   }
 
-  private void commit() {
-    var late = KintsugiException.of(FailureCode.TIMEOUT, "The shard was not durable within the straggler timeout");
-    outcome.tryComplete(shards.stream().map(Shard::location).toList());
+  private void complete() {
+    var timeout =
+        KintsugiException.of(
+            FailureCode.TIMEOUT, "The shard was not durable within the straggler timeout");
+    outcome.tryComplete(shards.stream().map(ShardWrite::location).toList());
     for (var shard : shards) {
-      shard.drop(late);
-      var gone = shard.gone();
-      if (gone != null) {
+      shard.drop(timeout);
+      var failure = shard.failure();
+      if (failure != null) {
         LOG.atWarn()
             .addKeyValue("bucket", draft.bucket())
             .addKeyValue("object", draft.key())
-            .addKeyValue("code", gone.code())
+            .addKeyValue("code", failure.code())
             .log(
                 "Shard write failed; continuing with quorum origin={} attempt={} reason=\"{}\"",
                 shard.location().originId(),
                 shard.location().attemptId(),
-                gone.text());
+                failure.text());
       }
     }
   }
 
   private long medianNanos() {
     return StalledWriteDecision.median(
-        shards.stream().filter(Shard::hasLanded).mapToLong(Shard::landedAfterNanos).toArray());
+        shards.stream()
+            .filter(ShardWrite::isDurable)
+            .mapToLong(ShardWrite::flushLatencyNanos)
+            .toArray());
   }
 }

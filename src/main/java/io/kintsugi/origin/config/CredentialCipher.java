@@ -22,25 +22,25 @@ public final class CredentialCipher {
   }
 
   /// Returns null if there are no credentials.
-  public @Nullable String close(String originId, OriginCredentials secrets) {
-    if (secrets.values().isEmpty()) {
+  public @Nullable String encrypt(String originId, OriginCredentials credentials) {
+    if (credentials.values().isEmpty()) {
       return null;
     }
     var json = new JsonObject();
-    secrets.values().forEach(json::put);
+    credentials.values().forEach(json::put);
     return SecretCipher.wrap(
         keys, purpose(originId), json.encode().getBytes(StandardCharsets.UTF_8));
   }
 
   /// Returns no credentials if decryption fails. The origin then reports them as missing.
-  public OriginCredentials open(String originId, @Nullable String wrapped) {
-    if (wrapped == null) {
+  public OriginCredentials decrypt(String originId, @Nullable String ciphertext) {
+    if (ciphertext == null) {
       return OriginCredentials.NONE;
     }
     try {
-      var plain = SecretCipher.unwrap(keys, purpose(originId), wrapped);
+      var plaintext = SecretCipher.unwrap(keys, purpose(originId), ciphertext);
       var values = new HashMap<String, String>();
-      new JsonObject(new String(plain, StandardCharsets.UTF_8))
+      new JsonObject(new String(plaintext, StandardCharsets.UTF_8))
           .forEach(entry -> values.put(entry.getKey(), String.valueOf(entry.getValue())));
       return new OriginCredentials(values);
     } catch (IllegalArgumentException e) {

@@ -20,13 +20,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Validates origin definitions, resolves their credentials and opens the matching [StorageDriver].
 public final class DriverFactory {
-  private static final Pattern ID = Pattern.compile("[a-z0-9][a-z0-9-]{0,62}");
-  private static final int SECRET_MAX_BYTES = 64 << 10;
-  private static final double WEIGHT_MAX = 1_000_000;
+  private static final Pattern ID_PATTERN = Pattern.compile("[a-z0-9][a-z0-9-]{0,62}");
+  private static final int MAX_CREDENTIAL_BYTES = 64 << 10;
+  private static final double MAX_WEIGHT = 1_000_000;
 
   /// Opens drivers of one kind. May block briefly.
-  public interface Maker {
-    StorageDriver open(OriginDefinition definition, OriginCredentials secrets);
+  public interface DriverProvider {
+    StorageDriver open(OriginDefinition definition, OriginCredentials credentials);
   }
 
   /// Provides environment variables.
@@ -35,13 +35,13 @@ public final class DriverFactory {
   }
 
   /// The standard variables, used if an S3 origin configures no credentials.
-  private static final Map<String, String> OF_BUCKETS =
+  private static final Map<String, String> AWS_CREDENTIAL_VARIABLES =
       Map.of(
           "access_key", "AWS_ACCESS_KEY_ID",
           "secret_key", "AWS_SECRET_ACCESS_KEY",
           "session_token", "AWS_SESSION_TOKEN");
 
-  private final Map<OriginKind, Maker> makers = new HashMap<>();
+  private final Map<OriginKind, DriverProvider> providers = new HashMap<>();
   private final Environment environment;
 
   DriverFactory() {
@@ -52,15 +52,15 @@ public final class DriverFactory {
     this.environment = environment;
   }
 
-  public DriverFactory with(OriginKind kind, Maker maker) {
-    makers.put(kind, maker);
+  public DriverFactory register(OriginKind kind, DriverProvider provider) {
+    providers.put(kind, provider);
     return this;
   }
 
   /// Creates a factory that supports only local origins.
-  public static DriverFactory ofDirectories(Function<Path, StorageDriver> local) {
+  public static DriverFactory withLocalDriver(Function<Path, StorageDriver> local) {
     return new DriverFactory()
-        .with(
+        .register(
             OriginKind.LOCAL,
             (definition, _) ->
                 local.apply(Path.of(definition.settings().getOrDefault("path", ""))));
@@ -68,18 +68,19 @@ public final class DriverFactory {
 
   /// Opens a driver, blocking while credential files are read. Fails with INVALID_REQUEST if the
   /// definition is unusable.
-  public StorageDriver open(OriginDefinition definition, OriginCredentials given) {
-    var kind = kind(definition);
-    var maker = makers.get(kind);
-    if (maker == null) {
-      throw objection(definition, "kind " + kind.word() + " is not supported by this node");
+  public StorageDriver open(OriginDefinition definition, OriginCredentials credentials) {
+    var kind = parseKind(definition);
+    var provider = providers.get(kind);
+    if (provider == null) {
+      throw invalidDefinition(
+          definition, "kind " + kind.label() + " is not supported by this node");
     }
-    var values = new HashMap<>(given.values());
-    for (var name : kind.secrets()) {
-      secret(definition, name).ifPresent(value -> values.putIfAbsent(name, value));
+    var values = new HashMap<>(credentials.values());
+    for (var name : kind.credentialNames()) {
+      readCredential(definition, name).ifPresent(value -> values.putIfAbsent(name, value));
     }
     if (kind == OriginKind.S3 && values.isEmpty()) {
-      OF_BUCKETS.forEach((name, variable) -> {
+      AWS_CREDENTIAL_VARIABLES.forEach((name, variable) -> {
         var value = environment.get(variable);
         if (value != null) {
           values.put(name, value);
@@ -87,19 +88,19 @@ public final class DriverFactory {
       });
     }
     try {
-      return maker.open(definition, new OriginCredentials(values));
+      return provider.open(definition, new OriginCredentials(values));
     } catch (IllegalArgumentException e) {
-      throw objection(definition, String.valueOf(e.getMessage()));
+      throw invalidDefinition(definition, String.valueOf(e.getMessage()));
     }
   }
 
-  private Optional<String> secret(OriginDefinition definition, String name) {
+  private Optional<String> readCredential(OriginDefinition definition, String name) {
     var settings = definition.settings();
     var variable = settings.get(name + "_env");
     if (variable != null) {
       var value = environment.get(variable);
       if (value == null) {
-        throw objection(definition, "environment variable " + variable + " is not set");
+        throw invalidDefinition(definition, "environment variable " + variable + " is not set");
       }
       return Optional.of(value);
     }
@@ -109,131 +110,140 @@ public final class DriverFactory {
     }
     try {
       var path = Path.of(file);
-      if (Files.size(path) > SECRET_MAX_BYTES) {
-        throw objection(definition, "credential file " + file + " is larger than 64 KiB");
+      if (Files.size(path) > MAX_CREDENTIAL_BYTES) {
+        throw invalidDefinition(definition, "credential file " + file + " is larger than 64 KiB");
       }
       return Optional.of(Files.readString(path).strip());
     } catch (IOException | InvalidPathException e) {
-      throw objection(definition, "credential file " + file + " cannot be read: " + e.getClass().getSimpleName());
+      throw invalidDefinition(
+          definition,
+          "credential file " + file + " cannot be read: " + e.getClass().getSimpleName());
     }
   }
 
-  private static OriginKind kind(OriginDefinition definition) {
-    return OriginKind.of(definition.kind())
+  private static OriginKind parseKind(OriginDefinition definition) {
+    return OriginKind.parse(definition.kind())
         .orElseThrow(() ->
-            objection(
+            invalidDefinition(
                 definition,
-                "unknown kind '" + definition.kind() + "'; valid kinds: " + OriginKind.words()));
+                "unknown kind '" + definition.kind() + "'; valid kinds: " + OriginKind.labels()));
   }
 
-  private static KintsugiException objection(OriginDefinition definition, String what) {
+  private static KintsugiException invalidDefinition(OriginDefinition definition, String problem) {
     return KintsugiException.of(
-        FailureCode.INVALID_REQUEST, "Invalid origin " + definition.id() + ": " + what, "what", "origin");
+        FailureCode.INVALID_REQUEST,
+        "Invalid origin " + definition.id() + ": " + problem,
+        "what",
+        "origin");
   }
 
   /// Returns the definition with a normalized path, or fails with INVALID_REQUEST.
-  public static OriginDefinition normal(OriginDefinition given) {
-    if (!ID.matcher(given.id()).matches()) {
+  public static OriginDefinition validateAndNormalize(OriginDefinition definition) {
+    if (!ID_PATTERN.matcher(definition.id()).matches()) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
-          "Invalid origin id '" + given.id() + "': use 1 to 63 characters from a-z, 0-9 and -",
+          "Invalid origin id '" + definition.id() + "': use 1 to 63 characters from a-z, 0-9 and -",
           "field",
           "id");
     }
-    kind(given)
-        .objection(given.settings())
-        .ifPresent(what -> {
-          throw objection(given, what);
+    parseKind(definition)
+        .validate(definition.settings())
+        .ifPresent(problem -> {
+          throw invalidDefinition(definition, problem);
         });
     try {
-      WatchConfig.of(given.settings());
+      WatchConfig.parse(definition.settings());
     } catch (IllegalArgumentException e) {
-      throw objection(given, String.valueOf(e.getMessage()));
+      throw invalidDefinition(definition, String.valueOf(e.getMessage()));
     }
-    var role = given.role();
+    var role = definition.role();
     require(
-        given,
+        definition,
         role == null || role.equals(OriginDefinition.SHARDS) || role.equals(OriginDefinition.FILES),
         "role must be shards or files");
-    require(given, !given.domain().isBlank(), "domain must not be empty");
-    require(given, given.reserveBytes() >= 0, "reserve_bytes must not be negative");
-    require(given, given.capacityBytes() >= 0, "capacity must not be negative");
-    require(given, given.costPerGb() >= 0, "cost_per_gb must not be negative");
-    var threshold = given.sizeThresholdBytes();
-    require(given, threshold == null || threshold >= 0, "size_threshold must not be negative");
+    require(definition, !definition.domain().isBlank(), "domain must not be empty");
+    require(definition, definition.reserveBytes() >= 0, "reserve_bytes must not be negative");
+    require(definition, definition.capacityBytes() >= 0, "capacity must not be negative");
+    require(definition, definition.costPerGb() >= 0, "cost_per_gb must not be negative");
+    var threshold = definition.sizeThresholdBytes();
+    require(definition, threshold == null || threshold >= 0, "size_threshold must not be negative");
     require(
-        given, given.weight() > 0 && given.weight() <= WEIGHT_MAX, "weight must be greater than 0 and at most 1000000");
-    return absolute(given);
+        definition,
+        definition.weight() > 0 && definition.weight() <= MAX_WEIGHT,
+        "weight must be greater than 0 and at most 1000000");
+    return normalizePath(definition);
   }
 
-  private static void require(OriginDefinition definition, boolean holds, String otherwise) {
-    if (!holds) {
-      throw objection(definition, otherwise);
+  private static void require(OriginDefinition definition, boolean condition, String message) {
+    if (!condition) {
+      throw invalidDefinition(definition, message);
     }
   }
 
-  private static OriginDefinition absolute(OriginDefinition given) {
-    boolean directory = given.kind().equals("local") || given.kind().equals("nfs");
-    if (!directory) {
-      return given;
+  private static OriginDefinition normalizePath(OriginDefinition definition) {
+    boolean hasLocalPath = definition.kind().equals("local") || definition.kind().equals("nfs");
+    if (!hasLocalPath) {
+      return definition;
     }
-    var settings = new HashMap<>(given.settings());
+    var settings = new HashMap<>(definition.settings());
     try {
       var path = Path.of(settings.getOrDefault("path", ""));
       // The caller's working directory may differ from the node's.
-      require(given, path.isAbsolute(), "path must be absolute, not '" + path + "'");
+      require(definition, path.isAbsolute(), "path must be absolute, not '" + path + "'");
       settings.put("path", path.normalize().toString());
     } catch (InvalidPathException e) {
-      throw objection(given, "path is invalid: " + e.getReason());
+      throw invalidDefinition(definition, "path is invalid: " + e.getReason());
     }
-    return given.draft().settings(settings).done();
+    return definition.toBuilder().settings(settings).build();
   }
 
   /// Returns the origin's path or URL, without credentials.
-  public static String place(OriginDefinition definition) {
-    var s = definition.settings();
-    var path = s.getOrDefault("path", "");
+  public static String location(OriginDefinition definition) {
+    var settings = definition.settings();
+    var path = settings.getOrDefault("path", "");
     return switch (definition.kind()) {
-      case "smb" -> "smb://" + host(s) + "/" + s.get("share") + slashed(path);
-      case "sftp" -> "sftp://" + s.get("user") + "@" + host(s) + slashed(path);
+      case "smb" ->
+          "smb://" + hostAndPort(settings) + "/" + settings.get("share") + withLeadingSlash(path);
+      case "sftp" ->
+          "sftp://" + settings.get("user") + "@" + hostAndPort(settings) + withLeadingSlash(path);
       case "s3" ->
           "s3://"
-              + s.get("bucket")
-              + slashed(s.getOrDefault("prefix", ""))
-              + (s.containsKey("endpoint") ? " at " + s.get("endpoint") : "");
+              + settings.get("bucket")
+              + withLeadingSlash(settings.getOrDefault("prefix", ""))
+              + (settings.containsKey("endpoint") ? " at " + settings.get("endpoint") : "");
       default -> path;
     };
   }
 
   /// Returns whether two locations are equal or nested. Such origins would modify each other's
   /// files and fail together.
-  public static boolean collide(OriginDefinition a, OriginDefinition b) {
-    var one = address(a);
-    var other = address(b);
-    return within(one, other) || within(other, one);
+  public static boolean overlaps(OriginDefinition a, OriginDefinition b) {
+    var first = hierarchicalAddress(a);
+    var second = hierarchicalAddress(b);
+    return isWithin(first, second) || isWithin(second, first);
   }
 
   /// Returns the location with the broadest component first, for prefix comparison.
-  private static String address(OriginDefinition definition) {
-    var s = definition.settings();
+  private static String hierarchicalAddress(OriginDefinition definition) {
+    var settings = definition.settings();
     return definition.kind().equals("s3")
-        ? s.getOrDefault("endpoint", "s3:")
+        ? settings.getOrDefault("endpoint", "s3:")
             + "/"
-            + s.get("bucket")
-            + slashed(s.getOrDefault("prefix", ""))
-        : place(definition);
+            + settings.get("bucket")
+            + withLeadingSlash(settings.getOrDefault("prefix", ""))
+        : location(definition);
   }
 
-  private static boolean within(String inner, String outer) {
+  private static boolean isWithin(String inner, String outer) {
     return inner.equals(outer) || inner.startsWith(outer.endsWith("/") ? outer : outer + "/");
   }
 
-  private static String host(Map<String, String> settings) {
+  private static String hostAndPort(Map<String, String> settings) {
     var port = settings.get("port");
     return settings.get("host") + (port == null ? "" : ":" + port);
   }
 
-  private static String slashed(String path) {
+  private static String withLeadingSlash(String path) {
     return path.isEmpty() || path.startsWith("/") ? path : "/" + path;
   }
 }

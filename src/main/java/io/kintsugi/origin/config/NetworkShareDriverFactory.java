@@ -19,82 +19,90 @@ public final class NetworkShareDriverFactory {
   /// The `mount_point` value that disables the mount check.
   private static final String NO_MOUNT = "none";
 
-  private static final int PORT_MAX = 65_535;
+  private static final int MAX_PORT = 65_535;
 
   private NetworkShareDriverFactory() {}
 
-  public static void makers(DriverFactory kinds) {
-    kinds
-        .with(OriginKind.NFS, (given, _) -> new MountedDriver(mount(given.settings())))
-        .with(OriginKind.SFTP, (given, secrets) -> new SftpDriver(sftp(given.settings(), secrets)))
-        .with(OriginKind.SMB, (given, secrets) -> new SmbDriver(smb(given.settings(), secrets)));
+  public static void registerProviders(DriverFactory driverFactory) {
+    driverFactory
+        .register(
+            OriginKind.NFS,
+            (definition, _) -> new MountedDriver(mountSettings(definition.settings())))
+        .register(
+            OriginKind.SFTP,
+            (definition, credentials) ->
+                new SftpDriver(sftpSettings(definition.settings(), credentials)))
+        .register(
+            OriginKind.SMB,
+            (definition, credentials) ->
+                new SmbDriver(smbSettings(definition.settings(), credentials)));
   }
 
   /// By default the path itself must be a mount point.
-  static MountSettings mount(Map<String, String> given) {
-    var path = Path.of(given.getOrDefault("path", ""));
-    var point = given.get("mount_point");
-    return point == null
+  static MountSettings mountSettings(Map<String, String> settings) {
+    var path = Path.of(settings.getOrDefault("path", ""));
+    var mountPoint = settings.get("mount_point");
+    return mountPoint == null
         ? new MountSettings(path)
-        : new MountSettings(path, point.equals(NO_MOUNT) ? null : Path.of(point));
+        : new MountSettings(path, mountPoint.equals(NO_MOUNT) ? null : Path.of(mountPoint));
   }
 
   /// By default host keys are read from the current user's `~/.ssh/known_hosts`.
-  static SftpSettings sftp(Map<String, String> given, OriginCredentials secrets) {
-    var key = given.get("key_file");
-    var hosts = given.get("known_hosts");
+  static SftpSettings sftpSettings(Map<String, String> settings, OriginCredentials credentials) {
+    var keyFile = settings.get("key_file");
+    var knownHostsFile = settings.get("known_hosts");
     return new SftpSettings(
-        given.getOrDefault("host", ""),
-        port(given, SftpSettings.USUAL_PORT),
-        given.getOrDefault("user", ""),
-        given.getOrDefault("path", ""),
-        secret(secrets, "password"),
-        key == null ? null : Path.of(key),
-        secret(secrets, "passphrase"),
-        hosts == null
+        settings.getOrDefault("host", ""),
+        parsePort(settings, SftpSettings.DEFAULT_PORT),
+        settings.getOrDefault("user", ""),
+        settings.getOrDefault("path", ""),
+        optionalSecret(credentials, "password"),
+        keyFile == null ? null : Path.of(keyFile),
+        optionalSecret(credentials, "passphrase"),
+        knownHostsFile == null
             ? Path.of(System.getProperty("user.home", "/"), ".ssh", "known_hosts")
-            : Path.of(hosts),
-        ConnectionPoolSettings.USUAL);
+            : Path.of(knownHostsFile),
+        ConnectionPoolSettings.DEFAULT);
   }
 
-  static SmbSettings smb(Map<String, String> given, OriginCredentials secrets) {
-    var password = secret(secrets, "password");
+  static SmbSettings smbSettings(Map<String, String> settings, OriginCredentials credentials) {
+    var password = optionalSecret(credentials, "password");
     if (password == null) {
       throw new IllegalArgumentException("password is missing: set password_file or password_env");
     }
     return new SmbSettings(
-        given.getOrDefault("host", ""),
-        port(given, SmbSettings.USUAL_PORT),
-        given.getOrDefault("share", ""),
-        given.getOrDefault("path", ""),
-        given.getOrDefault("user", ""),
-        given.get("workgroup"),
+        settings.getOrDefault("host", ""),
+        parsePort(settings, SmbSettings.DEFAULT_PORT),
+        settings.getOrDefault("share", ""),
+        settings.getOrDefault("path", ""),
+        settings.getOrDefault("user", ""),
+        settings.get("workgroup"),
         password,
-        isTrue(given, "encrypt"),
-        ConnectionPoolSettings.USUAL);
+        parseBoolean(settings, "encrypt"),
+        ConnectionPoolSettings.DEFAULT);
   }
 
-  private static int port(Map<String, String> given, int usual) {
-    var text = given.get("port");
+  private static int parsePort(Map<String, String> settings, int defaultValue) {
+    var text = settings.get("port");
     if (text == null) {
-      return usual;
+      return defaultValue;
     }
-    if (!text.matches("[0-9]{1,5}") || Integer.parseInt(text) > PORT_MAX) {
+    if (!text.matches("[0-9]{1,5}") || Integer.parseInt(text) > MAX_PORT) {
       throw new IllegalArgumentException("port must be 1 to 65535, not '" + text + "'");
     }
     return Integer.parseInt(text);
   }
 
-  private static boolean isTrue(Map<String, String> given, String name) {
-    return switch (given.getOrDefault(name, "false")) {
+  private static boolean parseBoolean(Map<String, String> settings, String name) {
+    return switch (settings.getOrDefault(name, "false")) {
       case "true" -> true;
       case "false" -> false;
       default -> throw new IllegalArgumentException(name + " must be true or false");
     };
   }
 
-  private static @Nullable Secret secret(OriginCredentials secrets, String name) {
-    var value = secrets.values().get(name);
+  private static @Nullable Secret optionalSecret(OriginCredentials credentials, String name) {
+    var value = credentials.values().get(name);
     return value == null || value.isEmpty() ? null : new Secret(value);
   }
 }

@@ -29,7 +29,7 @@ public record OriginConfig(
     Duration checkTimeout,
     Duration operationTimeout,
     int threads) {
-  private static final Set<String> MEMBER_KEYS =
+  private static final Set<String> ORIGIN_KEYS =
       Set.of(
           "id",
           "kind",
@@ -57,24 +57,24 @@ public record OriginConfig(
 
   /// The current definition and probe interval of a running origin. Updated only on its host's
   /// context.
-  public static final class Member {
+  public static final class LiveConfig {
     private OriginDefinition definition;
-    private @Nullable Duration interval;
+    private @Nullable Duration probeInterval;
 
-    public Member(OriginDefinition definition) {
+    public LiveConfig(OriginDefinition definition) {
       this.definition = definition;
     }
 
-    public void probeEvery(Duration said) {
-      interval = said;
+    public void setProbeInterval(Duration interval) {
+      probeInterval = interval;
     }
 
     /// Returns the time between probes of a healthy origin.
-    public Duration interval(Duration usual) {
-      return interval == null ? usual : interval;
+    public Duration probeInterval(Duration defaultValue) {
+      return probeInterval == null ? defaultValue : probeInterval;
     }
 
-    public void become(OriginDefinition changed) {
+    public void update(OriginDefinition changed) {
       definition = changed;
     }
 
@@ -88,7 +88,7 @@ public record OriginConfig(
 
     /// Returns the path or URL for display.
     public String path() {
-      return DriverFactory.place(definition);
+      return DriverFactory.location(definition);
     }
 
     public int priority() {
@@ -126,42 +126,41 @@ public record OriginConfig(
 
   /// Parses the verticle's configuration. Errors name the offending key.
   public static OriginConfig parse(JsonObject config) {
-    var members = new ArrayList<OriginDefinition>();
+    var definitions = new ArrayList<OriginDefinition>();
     var ids = new HashSet<String>();
     for (var entry : config.getJsonArray("origins", new JsonArray())) {
       require(entry instanceof JsonObject, "origins: each entry must be an object");
-      var member = member((JsonObject) entry);
-      require(ids.add(member.id()), "origins: duplicate id " + member.id());
-      members.add(member);
+      var definition = parseOrigin((JsonObject) entry);
+      require(ids.add(definition.id()), "origins: duplicate id " + definition.id());
+      definitions.add(definition);
     }
     return new OriginConfig(
-        members,
-        pool(config.getJsonObject("pool", new JsonObject())),
-        path("keyFile", text(config, "keyFile")),
-        millis(
+        definitions,
+        parsePool(config.getJsonObject("pool", new JsonObject())),
+        parsePath("keyFile", requireString(config, "keyFile")),
+        parseMillis(
             config,
             "checkIntervalMillis",
-            pool(config.getJsonObject("pool", new JsonObject())).healthCheckIntervalMillis()),
-        millis(config, "checkTimeoutMillis", 5_000),
-        millis(config, "operationTimeoutMillis", 30_000),
-        threads(config));
+            parsePool(config.getJsonObject("pool", new JsonObject())).healthCheckIntervalMillis()),
+        parseMillis(config, "checkTimeoutMillis", 5_000),
+        parseMillis(config, "operationTimeoutMillis", 30_000),
+        parseThreads(config));
   }
 
-  private static OriginDefinition member(JsonObject entry) {
-    var id = text(entry, "id");
+  private static OriginDefinition parseOrigin(JsonObject entry) {
+    var id = requireString(entry, "id");
     for (var key : entry.fieldNames()) {
-      require(MEMBER_KEYS.contains(key), "origin " + id + ": unknown key " + key);
+      require(ORIGIN_KEYS.contains(key), "origin " + id + ": unknown key " + key);
     }
     var settings = new HashMap<String, String>();
     entry
         .getJsonObject("settings", new JsonObject())
         .forEach(setting -> settings.put(setting.getKey(), String.valueOf(setting.getValue())));
     if (entry.containsKey("path")) {
-      settings.put("path", path("path", text(entry, "path")).toString());
+      settings.put("path", parsePath("path", requireString(entry, "path")).toString());
     }
-    return DriverFactory.normal(
-        OriginDefinition.of(id, entry.getString("kind", "local"), settings)
-            .draft()
+    return DriverFactory.validateAndNormalize(
+        OriginDefinition.of(id, entry.getString("kind", "local"), settings).toBuilder()
             .priority(entry.getInteger("priority"))
             .domain(entry.getString("domain"))
             .enabled(entry.getBoolean("enabled"))
@@ -173,36 +172,36 @@ public record OriginConfig(
             .sizeThresholdBytes(entry.getLong("sizeThresholdBytes"))
             .weight(entry.getDouble("weight"))
             .role(entry.getString("role"))
-            .done());
+            .build());
   }
 
-  private static PoolConfig pool(JsonObject entry) {
-    var usual = PoolConfig.DEFAULT;
+  private static PoolConfig parsePool(JsonObject entry) {
+    var defaults = PoolConfig.DEFAULT;
     for (var key : entry.fieldNames()) {
       require(POOL_KEYS.contains(key), "pool: unknown key " + key);
     }
-    return PoolConstraints.normal(
+    return PoolConstraints.validate(
         new PoolConfig(
-            entry.getString("strategy", usual.strategy()),
-            entry.getInteger("replicationFactor", usual.replicationFactor()),
-            entry.getLong("healthCheckIntervalMillis", usual.healthCheckIntervalMillis()),
-            entry.getBoolean("autoFailover", usual.autoFailover()),
-            entry.getInteger("minHealthyBackends", usual.minHealthyBackends())));
+            entry.getString("strategy", defaults.strategy()),
+            entry.getInteger("replicationFactor", defaults.replicationFactor()),
+            entry.getLong("healthCheckIntervalMillis", defaults.healthCheckIntervalMillis()),
+            entry.getBoolean("autoFailover", defaults.autoFailover()),
+            entry.getInteger("minHealthyBackends", defaults.minHealthyBackends())));
   }
 
-  private static int threads(JsonObject config) {
+  private static int parseThreads(JsonObject config) {
     int threads = config.getInteger("threads", 4);
     require(threads >= 1 && threads <= MAX_THREADS, "threads must be 1 to " + MAX_THREADS);
     return threads;
   }
 
-  private static Duration millis(JsonObject config, String key, long usual) {
-    long millis = config.getLong(key, usual);
+  private static Duration parseMillis(JsonObject config, String key, long defaultValue) {
+    long millis = config.getLong(key, defaultValue);
     require(millis > 0, key + " must be positive");
     return Duration.ofMillis(millis);
   }
 
-  private static String text(JsonObject config, String key) {
+  private static String requireString(JsonObject config, String key) {
     var text = config.getString(key);
     if (text == null || text.isBlank()) {
       throw new IllegalArgumentException(key + " is missing");
@@ -210,7 +209,7 @@ public record OriginConfig(
     return text;
   }
 
-  private static Path path(String key, String text) {
+  private static Path parsePath(String key, String text) {
     try {
       return Path.of(text);
     } catch (InvalidPathException e) {
@@ -218,9 +217,9 @@ public record OriginConfig(
     }
   }
 
-  private static void require(boolean holds, String otherwise) {
-    if (!holds) {
-      throw new IllegalArgumentException(otherwise);
+  private static void require(boolean condition, String message) {
+    if (!condition) {
+      throw new IllegalArgumentException(message);
     }
   }
 }

@@ -18,73 +18,86 @@ import org.jspecify.annotations.Nullable;
 public final class OriginDefinitionMerger {
   private OriginDefinitionMerger() {}
 
-  public static OriginDefinition changed(OriginDefinition old, OriginChange change) {
-    return change.saidOf(old).settings(merged(old.settings(), change.settings())).done();
+  public static OriginDefinition merge(OriginDefinition current, OriginChange change) {
+    return change
+        .applyTo(current)
+        .settings(mergeEntries(current.settings(), change.settings()))
+        .build();
   }
 
-  public static OriginCredentials changed(
-      OriginCredentials old, @Nullable OriginCredentials change) {
-    return change == null ? old : new OriginCredentials(merged(old.values(), change.values()));
+  public static OriginCredentials merge(
+      OriginCredentials current, @Nullable OriginCredentials change) {
+    return change == null
+        ? current
+        : new OriginCredentials(mergeEntries(current.values(), change.values()));
   }
 
-  private static Map<String, String> merged(
-      Map<String, String> old, @Nullable Map<String, String> change) {
-    var all = new HashMap<>(old);
+  private static Map<String, String> mergeEntries(
+      Map<String, String> current, @Nullable Map<String, String> change) {
+    var merged = new HashMap<>(current);
     if (change != null) {
-      all.putAll(change);
-      all.values().removeIf(String::isEmpty);
+      merged.putAll(change);
+      merged.values().removeIf(String::isEmpty);
     }
-    return all;
+    return merged;
   }
 
   /// Makes a local path inside the data directory relative, so that the stored definition stays
   /// valid when that directory is moved or copied.
-  public static OriginDefinition kept(OriginDefinition said, @Nullable String data) {
-    var path = said.settings().getOrDefault("path", "");
-    boolean below = said.kind().equals("local") && path.startsWith(data + "/");
-    return data != null && below ? at(said, path.substring(data.length() + 1)) : said;
+  public static OriginDefinition relativize(
+      OriginDefinition definition, @Nullable String dataDirectory) {
+    var path = definition.settings().getOrDefault("path", "");
+    boolean inDataDirectory =
+        definition.kind().equals("local") && path.startsWith(dataDirectory + "/");
+    return dataDirectory != null && inDataDirectory
+        ? withPath(definition, path.substring(dataDirectory.length() + 1))
+        : definition;
   }
 
   /// Reverses [#relativize] against the current data directory.
-  public static OriginDefinition found(OriginDefinition kept, @Nullable String data) {
-    var path = kept.settings().getOrDefault("path", "");
-    boolean below = kept.kind().equals("local") && !path.isEmpty() && !path.startsWith("/");
-    return data != null && below ? at(kept, data + "/" + path) : kept;
+  public static OriginDefinition resolve(OriginDefinition stored, @Nullable String dataDirectory) {
+    var path = stored.settings().getOrDefault("path", "");
+    boolean inDataDirectory =
+        stored.kind().equals("local") && !path.isEmpty() && !path.startsWith("/");
+    return dataDirectory != null && inDataDirectory
+        ? withPath(stored, dataDirectory + "/" + path)
+        : stored;
   }
 
-  private static OriginDefinition at(OriginDefinition definition, String path) {
-    var settings = merged(definition.settings(), Map.of("path", path));
-    return definition.draft().settings(settings).done();
+  private static OriginDefinition withPath(OriginDefinition definition, String path) {
+    var settings = mergeEntries(definition.settings(), Map.of("path", path));
+    return definition.toBuilder().settings(settings).build();
   }
 
   /// Returns whether the change requires a new driver.
-  public static boolean movesPlace(OriginDefinition old, OriginDefinition changed) {
-    return !old.settings().equals(changed.settings())
-        || old.enabled() != changed.enabled()
-        || (old.kind().equals("s3") && old.capacityBytes() != changed.capacityBytes());
+  public static boolean requiresReopen(OriginDefinition current, OriginDefinition changed) {
+    return !current.settings().equals(changed.settings())
+        || current.enabled() != changed.enabled()
+        || (current.kind().equals("s3") && current.capacityBytes() != changed.capacityBytes());
   }
 
   /// Returns the names of the fields that differ.
   public static List<String> differences(OriginDefinition a, OriginDefinition b) {
     var names = new ArrayList<String>();
-    note(names, "kind", a.kind(), b.kind());
-    note(names, "priority", a.priority(), b.priority());
-    note(names, "domain", a.domain(), b.domain());
-    note(names, "enabled", a.enabled(), b.enabled());
-    note(names, "read_enabled", a.readEnabled(), b.readEnabled());
-    note(names, "write_enabled", a.writeEnabled(), b.writeEnabled());
-    note(names, "reserve_bytes", a.reserveBytes(), b.reserveBytes());
-    note(names, "capacity", a.capacityBytes(), b.capacityBytes());
-    note(names, "cost_per_gb", a.costPerGb(), b.costPerGb());
-    note(names, "size_threshold", a.sizeThresholdBytes(), b.sizeThresholdBytes());
-    note(names, "weight", a.weight(), b.weight());
+    addIfDifferent(names, "kind", a.kind(), b.kind());
+    addIfDifferent(names, "priority", a.priority(), b.priority());
+    addIfDifferent(names, "domain", a.domain(), b.domain());
+    addIfDifferent(names, "enabled", a.enabled(), b.enabled());
+    addIfDifferent(names, "read_enabled", a.readEnabled(), b.readEnabled());
+    addIfDifferent(names, "write_enabled", a.writeEnabled(), b.writeEnabled());
+    addIfDifferent(names, "reserve_bytes", a.reserveBytes(), b.reserveBytes());
+    addIfDifferent(names, "capacity", a.capacityBytes(), b.capacityBytes());
+    addIfDifferent(names, "cost_per_gb", a.costPerGb(), b.costPerGb());
+    addIfDifferent(names, "size_threshold", a.sizeThresholdBytes(), b.sizeThresholdBytes());
+    addIfDifferent(names, "weight", a.weight(), b.weight());
     var settings = new TreeSet<>(a.settings().keySet());
     settings.addAll(b.settings().keySet());
-    settings.forEach(name -> note(names, name, a.settings().get(name), b.settings().get(name)));
+    settings.forEach(
+        name -> addIfDifferent(names, name, a.settings().get(name), b.settings().get(name)));
     return names;
   }
 
-  private static void note(
+  private static void addIfDifferent(
       List<String> names, String name, @Nullable Object a, @Nullable Object b) {
     if (!Objects.equals(a, b)) {
       names.add(name);

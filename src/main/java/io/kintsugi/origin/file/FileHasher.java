@@ -19,26 +19,26 @@ import java.util.HexFormat;
 /// Computes the SHA-256 of a user file in rate-limited reads on the origin's I/O threads. Fails if
 /// the file changes in the process.
 public final class FileHasher {
-  private static final Duration YOUNG = Duration.ofMinutes(1);
-  private static final int PIECE_BYTES = 1 << 20;
+  private static final Duration RECENT_WRITE_WINDOW = Duration.ofMinutes(1);
+  private static final int READ_BYTES = 1 << 20;
   private static final long NANOS_PER_SECOND = 1_000_000_000;
 
-  private final FileOrigin place;
+  private final FileOrigin origin;
   private final HashFile request;
-  private final StorageDriver.Reading file;
+  private final StorageDriver.ReadHandle file;
   private final MessageDigest digest;
-  private final Promise<FileHash> done = Promise.promise();
-  private final long beginNanos;
-  private final long limitNanos;
+  private final Promise<FileHash> result = Promise.promise();
+  private final long startNanos;
+  private final long deadlineNanos;
   private long offset;
 
   private FileHasher(
-      FileOrigin place, HashFile request, StorageDriver.Reading file, long limitNanos) {
-    this.place = place;
+      FileOrigin origin, HashFile request, StorageDriver.ReadHandle file, long deadlineNanos) {
+    this.origin = origin;
     this.request = request;
     this.file = file;
-    this.limitNanos = limitNanos;
-    beginNanos = place.env().nanos();
+    this.deadlineNanos = deadlineNanos;
+    startNanos = origin.env().nanos();
     try {
       digest = MessageDigest.getInstance("SHA-256");
     } catch (NoSuchAlgorithmException e) {
@@ -46,79 +46,80 @@ public final class FileHasher {
     }
   }
 
-  public static Future<FileHash> start(FileOrigin place, HashFile request) {
+  public static Future<FileHash> start(FileOrigin origin, HashFile request) {
     if (request.bytesPerSecond() < 0) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + request.bytesPerSecond());
+          FailureCode.INVALID_REQUEST,
+          "Rate limit must not be negative: " + request.bytesPerSecond());
     }
-    long limit = place.env().nanos() + Duration.ofMillis(request.limitMillis()).toNanos();
-    return settled(place, request)
-        .compose(_ -> FileRangeReader.open(place, request.path(), request.stamp()))
+    long deadlineNanos =
+        origin.env().nanos() + Duration.ofMillis(request.timeoutMillis()).toNanos();
+    return awaitStableFingerprint(origin, request)
+        .compose(_ -> FileRangeReader.open(origin, request.path(), request.fingerprint()))
         .compose(opened -> {
           var file = opened.file;
           if (file == null) {
-            return Future.failedFuture(FileStat.changed(place, request.path()));
+            return Future.failedFuture(FileStat.fileChanged(origin, request.path()));
           }
-          var hashing = new FileHasher(place, request, file, limit);
-          file.expect(0, request.stamp().sizeBytes());
-          hashing.next();
-          return hashing.done.future().onComplete(_ -> place.release(file));
+          var hasher = new FileHasher(origin, request, file, deadlineNanos);
+          file.adviseSequentialRead(0, request.fingerprint().sizeBytes());
+          hasher.readNext();
+          return hasher.result.future().onComplete(_ -> origin.closeAsync(file));
         });
   }
 
   /// A file written within the backend's timestamp granularity could change again without a new
   /// fingerprint.
-  private static Future<Void> settled(FileOrigin place, HashFile request) {
-    var young = place.env().clock().instant().minus(YOUNG);
-    return request.stamp().modified().isAfter(young)
-        ? ChunkIndexLoader.settled(place, UserFilePaths.stamp(request.stamp()))
+  private static Future<Void> awaitStableFingerprint(FileOrigin origin, HashFile request) {
+    var cutoff = origin.env().clock().instant().minus(RECENT_WRITE_WINDOW);
+    return request.fingerprint().modified().isAfter(cutoff)
+        ? ChunkIndexLoader.awaitStableFingerprint(
+            origin, UserFilePaths.toFileFingerprint(request.fingerprint()))
         : Future.succeededFuture();
   }
 
-  private void next() {
-    if (place.env().nanos() - limitNanos >= 0) {
-      done.fail(
-          KintsugiException.of(
-              FailureCode.TIMEOUT, "Timed out hashing " + request.path()));
+  private void readNext() {
+    if (origin.env().nanos() - deadlineNanos >= 0) {
+      result.fail(KintsugiException.of(FailureCode.TIMEOUT, "Timed out hashing " + request.path()));
       return;
     }
-    place
+    origin
         .run(() -> {
-          var piece = new byte[PIECE_BYTES];
-          int read = file.read(ByteBuffer.wrap(piece), offset);
-          digest.update(piece, 0, read);
-          return read;
+          var buffer = new byte[READ_BYTES];
+          int bytesRead = file.read(ByteBuffer.wrap(buffer), offset);
+          digest.update(buffer, 0, bytesRead);
+          return bytesRead;
         })
-        .onSuccess(this::took)
-        .onFailure(cause -> done.fail(place.fail(IoOperationType.READ, cause)));
+        .onSuccess(this::onRead)
+        .onFailure(cause -> result.fail(origin.recordFailure(IoOperationType.READ, cause)));
   }
 
-  private void took(int read) {
-    offset += read;
-    if (read < PIECE_BYTES) {
+  private void onRead(int bytesRead) {
+    offset += bytesRead;
+    if (bytesRead < READ_BYTES) {
       finish();
       return;
     }
     long rate = request.bytesPerSecond();
-    long dueNanos = rate == 0 ? 0 : beginNanos + (long) (offset * (double) NANOS_PER_SECOND / rate);
-    long waitNanos = rate == 0 ? 0 : Math.min(dueNanos, limitNanos) - place.env().nanos();
+    long dueNanos = rate == 0 ? 0 : startNanos + (long) (offset * (double) NANOS_PER_SECOND / rate);
+    long waitNanos = rate == 0 ? 0 : Math.min(dueNanos, deadlineNanos) - origin.env().nanos();
     if (waitNanos <= 0) {
-      next();
+      readNext();
     } else {
-      place.env().after(Duration.ofNanos(waitNanos), this::next);
+      origin.env().after(Duration.ofNanos(waitNanos), this::readNext);
     }
   }
 
   private void finish() {
-    place
-        .run(() -> FileStat.of(place, request.path()))
-        .onSuccess(now -> {
-          if (now.equals(request.stamp()) && offset == now.sizeBytes()) {
-            done.complete(new FileHash(HexFormat.of().formatHex(digest.digest()), offset));
+    origin
+        .run(() -> FileStat.fingerprint(origin, request.path()))
+        .onSuccess(current -> {
+          if (current.equals(request.fingerprint()) && offset == current.sizeBytes()) {
+            result.complete(new FileHash(HexFormat.of().formatHex(digest.digest()), offset));
           } else {
-            done.fail(FileStat.changed(place, request.path()));
+            result.fail(FileStat.fileChanged(origin, request.path()));
           }
         })
-        .onFailure(cause -> done.fail(place.fail(IoOperationType.READ, cause)));
+        .onFailure(cause -> result.fail(origin.recordFailure(IoOperationType.READ, cause)));
   }
 }

@@ -5,7 +5,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
-import io.kintsugi.contract.origin.OriginFileReadContract.UnreadPath;
+import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DirectoryWalker;
@@ -27,200 +27,216 @@ import org.jspecify.annotations.Nullable;
 /// Lists and looks up user files on a file origin. The walker of a recursive listing is cached
 /// briefly, so that the next page need not start from the root.
 public final class FileLister {
-  private static final int PAGE_MAX = 5000;
-  private static final int WALKS_KEPT = 4;
-  private static final Duration KEPT_FOR = Duration.ofSeconds(10);
+  private static final int MAX_PAGE_SIZE = 5000;
+  private static final int MAX_CACHED_WALKERS = 4;
+  private static final Duration WALKER_TTL = Duration.ofSeconds(10);
 
   /// Bounds the work for a page that encounters only directories.
-  private static final int BATCHES_MAX = 16;
+  private static final int MAX_BATCHES = 16;
 
   /// A page ends after this many unreadable paths.
-  private static final int UNREAD_MAX = 100;
+  private static final int MAX_UNREADABLE = 100;
 
-  private record Bookmark(String directory, String after) {}
+  private record ListingCursor(String directory, String after) {}
 
-  private record Kept(DirectoryWalker walk, long untilNanos) {}
+  private record CachedWalker(DirectoryWalker walker, long expiryNanos) {}
 
   /// A page and the walker positioned at its end.
   ///
   /// @param ioError a path that was skipped because of an I/O error, if any
-  private record Walked(
-      FilePage page, @Nullable DirectoryWalker walk, DirectoryWalker.@Nullable Unread erred) {}
+  private record WalkResult(
+      FilePage page,
+      @Nullable DirectoryWalker walker,
+      DirectoryWalker.@Nullable UnreadablePath ioError) {}
 
-  private final FileOrigin place;
-  private final Map<Bookmark, Kept> walks = new LinkedHashMap<>();
+  private final FileOrigin origin;
+  private final Map<ListingCursor, CachedWalker> walkers = new LinkedHashMap<>();
 
-  public FileLister(FileOrigin place) {
-    this.place = place;
+  public FileLister(FileOrigin origin) {
+    this.origin = origin;
   }
 
   public Future<FilePage> list(ListFiles request) {
-    if (request.max() < 1 || request.max() > PAGE_MAX) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "max must be 1 to " + PAGE_MAX);
+    if (request.max() < 1 || request.max() > MAX_PAGE_SIZE) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "max must be 1 to " + MAX_PAGE_SIZE);
     }
     var directory = request.directory();
     if (!directory.isEmpty()
-        && (UserFilePaths.isOwn(directory) || !sound(directory).equals(directory))) {
+        && (UserFilePaths.isReserved(directory) || !validPrefix(directory).equals(directory))) {
       return Future.succeededFuture(new FilePage(List.of(), null));
     }
     // Listing time depends on the contents, so it is not recorded as latency.
-    return place
-        .guarded(
+    return origin
+        .withCircuitBreaker(
             IoOperationType.LIST,
             () ->
-                (request.deep() ? deep(request) : place.open(() -> flat(request), _ -> {}))
-                    .recover(cause -> place.failed(IoOperationType.LIST, cause, request.within())))
-        .recover(FileLister::nothing);
+                (request.recursive()
+                        ? listRecursive(request)
+                        : origin.runChecked(() -> listChildren(request), _ -> {}))
+                    .recover(cause ->
+                        origin.confirmFailure(
+                            IoOperationType.LIST, cause, request.requiredDirectory())))
+        .recover(FileLister::emptyIfNotFound);
   }
 
-  private static Future<FilePage> nothing(Throwable cause) {
+  private static Future<FilePage> emptyIfNotFound(Throwable cause) {
     return KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
         ? Future.succeededFuture(new FilePage(List.of(), null))
         : Future.failedFuture(cause);
   }
 
-  private Future<FilePage> deep(ListFiles request) {
-    long now = place.env().nanos();
-    walks.values().removeIf(kept -> kept.untilNanos() - now < 0);
-    var kept = walks.remove(new Bookmark(request.directory(), request.after()));
-    return place
-        .open(
+  private Future<FilePage> listRecursive(ListFiles request) {
+    long now = origin.env().nanos();
+    walkers.values().removeIf(cached -> cached.expiryNanos() - now < 0);
+    var cached = walkers.remove(new ListingCursor(request.directory(), request.after()));
+    return origin
+        .runChecked(
             () -> {
-              var walked = deep(request, kept == null ? begin(request) : kept.walk());
+              var result = readPage(request, cached == null ? newWalker(request) : cached.walker());
               // If the required directory disappeared during the walk, its files must not appear
               // deleted.
-              FileStat.requireStanding(place, request.within());
-              return walked;
+              FileStat.requireAvailableDirectory(origin, request.requiredDirectory());
+              return result;
             },
             _ -> {})
-        .map(walked -> {
-          keep(request.directory(), walked);
-          if (walked.erred() != null) {
-            place.doubt(IoOperationType.LIST, walked.erred().fault());
+        .map(result -> {
+          cacheWalker(request.directory(), result);
+          if (result.ioError() != null) {
+            origin.recordIsolatedFailure(IoOperationType.LIST, result.ioError().error());
           }
-          return walked.page();
+          return result.page();
         });
   }
 
-  private void keep(String directory, Walked walked) {
-    var next = walked.page().next();
-    var walk = walked.walk();
-    if (next == null || walk == null) {
+  private void cacheWalker(String directory, WalkResult result) {
+    var next = result.page().next();
+    var walker = result.walker();
+    if (next == null || walker == null) {
       return;
     }
-    if (walks.size() >= WALKS_KEPT) {
-      walks.remove(walks.keySet().iterator().next());
+    if (walkers.size() >= MAX_CACHED_WALKERS) {
+      walkers.remove(walkers.keySet().iterator().next());
     }
-    long until = place.env().nanos() + KEPT_FOR.toNanos();
-    walks.put(new Bookmark(directory, next), new Kept(walk, until));
+    long expiryNanos = origin.env().nanos() + WALKER_TTL.toNanos();
+    walkers.put(new ListingCursor(directory, next), new CachedWalker(walker, expiryNanos));
   }
 
-  private DirectoryWalker begin(ListFiles request) throws DriverException {
+  private DirectoryWalker newWalker(ListFiles request) throws DriverException {
     var directory = request.directory();
-    FileStat.requireDirectory(place, directory);
-    var after = sound(request.after());
-    var top = directory.isEmpty() ? "" : directory + "/";
-    return DirectoryWalker.patient(place.driver(), directory, after.isEmpty() ? "" : top + after);
+    FileStat.requireDirectory(origin, directory);
+    var after = validPrefix(request.after());
+    var prefix = directory.isEmpty() ? "" : directory + "/";
+    return DirectoryWalker.skippingUnreadable(
+        origin.driver(), directory, after.isEmpty() ? "" : prefix + after);
   }
 
   /// Returns the path up to its first invalid segment.
-  private static String sound(String path) {
-    int at = 0;
+  private static String validPrefix(String path) {
+    int offset = 0;
     for (var segment : path.split("/", -1)) {
-      boolean last = at + segment.length() == path.length();
-      boolean odd =
+      boolean last = offset + segment.length() == path.length();
+      boolean invalid =
           (segment.isEmpty() && !last)
               || segment.equals(".")
               || segment.equals("..")
               || segment.indexOf('\0') >= 0;
-      if (odd) {
-        return path.substring(0, at);
+      if (invalid) {
+        return path.substring(0, offset);
       }
-      at += segment.length() + 1;
+      offset += segment.length() + 1;
     }
     return path;
   }
 
-  private Walked deep(ListFiles request, DirectoryWalker begun) throws DriverException {
-    var walk = begun;
-    int top = request.directory().isEmpty() ? 0 : request.directory().length() + 1;
+  private WalkResult readPage(ListFiles request, DirectoryWalker initialWalker)
+      throws DriverException {
+    var walker = initialWalker;
+    int prefixLength = request.directory().isEmpty() ? 0 : request.directory().length() + 1;
     var files = new ArrayList<ListedFile>();
-    var unread = new ArrayList<UnreadPath>();
-    DirectoryWalker.@Nullable Unread erred = null;
+    var unreadable = new ArrayList<UnreadablePath>();
+    DirectoryWalker.@Nullable UnreadablePath ioError = null;
     var next = request.after();
     for (int i = 0;
-        i < BATCHES_MAX && files.size() < request.max() && unread.size() < UNREAD_MAX;
+        i < MAX_BATCHES && files.size() < request.max() && unreadable.size() < MAX_UNREADABLE;
         i++) {
-      @Nullable DirectoryWalker around = null;
-      var batch = walk.next(request.max() - files.size());
-      for (var found : batch.found()) {
-        next = found.cursor().substring(top);
-        if (UserFilePaths.isOwn(found.cursor())) {
-          around =
-              DirectoryWalker.patient(
-                  place.driver(), request.directory(), UserFilePaths.behind(found.cursor()));
+      @Nullable DirectoryWalker restarted = null;
+      var batch = walker.next(request.max() - files.size());
+      for (var found : batch.entries()) {
+        next = found.cursor().substring(prefixLength);
+        if (UserFilePaths.isReserved(found.cursor())) {
+          restarted =
+              DirectoryWalker.skippingUnreadable(
+                  origin.driver(), request.directory(), UserFilePaths.cursorAfter(found.cursor()));
           break;
         }
         if (found.entry().kind() == StorageDriver.Kind.FILE) {
-          files.add(new ListedFile(next, FileStat.of(found.entry())));
+          files.add(new ListedFile(next, FileStat.fingerprint(found.entry())));
         }
       }
-      for (var one : batch.unread()) {
+      for (var skipped : batch.unreadable()) {
         // The walker that restarts after a reserved directory will report later paths again.
-        boolean again = around != null && Utf8NameOrder.INSTANCE.compare(one.path(), next) > 0;
-        if (!again && !UserFilePaths.isOwn(one.path())) {
-          unread.add(new UnreadPath(one.path().substring(top), one.fault().text()));
-          erred = one.fault() instanceof DriverError.Io ? one : erred;
+        boolean willRevisit =
+            restarted != null && Utf8NameOrder.INSTANCE.compare(skipped.path(), next) > 0;
+        if (!willRevisit && !UserFilePaths.isReserved(skipped.path())) {
+          unreadable.add(
+              new UnreadablePath(
+                  skipped.path().substring(prefixLength), skipped.error().describe()));
+          ioError = skipped.error() instanceof DriverError.Io ? skipped : ioError;
         }
       }
-      if (around != null) {
-        walk = around;
+      if (restarted != null) {
+        walker = restarted;
       } else if (batch.end()) {
-        return new Walked(new FilePage(files, null, unread), null, erred);
+        return new WalkResult(new FilePage(files, null, unreadable), null, ioError);
       }
     }
-    return new Walked(new FilePage(files, next, unread), walk, erred);
+    return new WalkResult(new FilePage(files, next, unreadable), walker, ioError);
   }
 
-  private FilePage flat(ListFiles request) throws DriverException {
-    FileStat.requireDirectory(place, request.directory());
-    var page = place.driver().list(request.directory(), sound(request.after()), request.max());
+  private FilePage listChildren(ListFiles request) throws DriverException {
+    FileStat.requireDirectory(origin, request.directory());
+    var page =
+        origin.driver().list(request.directory(), validPrefix(request.after()), request.max());
     var files = new ArrayList<ListedFile>();
-    var unread = new ArrayList<UnreadPath>();
+    var unreadable = new ArrayList<UnreadablePath>();
     for (var entry : page.entries()) {
-      if (request.directory().isEmpty() && UserFilePaths.isOwn(entry.name())) {
+      if (request.directory().isEmpty() && UserFilePaths.isReserved(entry.name())) {
         continue;
       }
       switch (entry.kind()) {
-        case FILE -> files.add(new ListedFile(entry.name(), FileStat.of(entry)));
-        case FOLDER -> files.add(new ListedFile(entry.name() + "/", null));
+        case FILE -> files.add(new ListedFile(entry.name(), FileStat.fingerprint(entry)));
+        case DIRECTORY -> files.add(new ListedFile(entry.name() + "/", null));
         case OTHER -> {}
-        case UNTOLD -> unread.add(new UnreadPath(entry.name(), "its attributes cannot be read"));
+        case UNREADABLE ->
+            unreadable.add(new UnreadablePath(entry.name(), "its attributes cannot be read"));
       }
     }
-    return new FilePage(files, page.next(), unread);
+    return new FilePage(files, page.next(), unreadable);
   }
 
   /// Returns the fingerprint of a file without opening it.
   public Future<FoundFile> find(FindFile request) {
     var path = request.path();
     if (path.isEmpty()
-        || !sound(path).equals(path)
+        || !validPrefix(path).equals(path)
         || path.endsWith("/")
-        || TempFileNames.is(path.substring(path.lastIndexOf('/') + 1))) {
-      return place.failed(
+        || TempFileNames.isTemporary(path.substring(path.lastIndexOf('/') + 1))) {
+      return origin.confirmFailure(
           IoOperationType.READ,
           new DriverException(new DriverError.NotFound(path)),
-          request.within());
+          request.requiredDirectory());
     }
-    long began = place.env().nanos();
-    return place.guarded(
+    long startNanos = origin.env().nanos();
+    return origin.withCircuitBreaker(
         IoOperationType.READ,
         () ->
-            place
-                .open(() -> FileStat.of(place, path), _ -> {})
-                .onSuccess(_ -> place.took(IoOperationType.READ, place.env().nanos() - began))
+            origin
+                .runChecked(() -> FileStat.fingerprint(origin, path), _ -> {})
+                .onSuccess(_ ->
+                    origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos))
                 .map(FoundFile::new)
-                .recover(cause -> place.failed(IoOperationType.READ, cause, request.within())));
+                .recover(cause ->
+                    origin.confirmFailure(
+                        IoOperationType.READ, cause, request.requiredDirectory())));
   }
 }

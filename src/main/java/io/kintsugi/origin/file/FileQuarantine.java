@@ -25,7 +25,7 @@ import org.jspecify.annotations.Nullable;
 /// A file to be replaced is copied, so its path always exists. A retry after a crash reuses the
 /// quarantine name unless that holds different content. Only operators delete quarantined files.
 public final class FileQuarantine {
-  private static final String DIRECTORY = UserFilePaths.OWN + "-quarantine";
+  private static final String DIRECTORY = UserFilePaths.RESERVED_PREFIX + "-quarantine";
 
   /// Small enough to copy within the operation timeout and large enough for an S3 part.
   private static final long COPY_BYTES = 64L << 20;
@@ -34,176 +34,186 @@ public final class FileQuarantine {
   private static final int ID_DIGITS = 16;
 
   /// Keeps the name, including its id prefix, within every backend's limit.
-  private static final int NAME_BYTES_MAX = 200;
+  private static final int MAX_NAME_BYTES = 200;
 
-  private final FileOrigin place;
+  private final FileOrigin origin;
   private final String path;
-  private final FileFingerprint stamp;
-  private final BooleanSupplier gone;
+  private final FileFingerprint fingerprint;
+  private final BooleanSupplier cancelled;
 
   public FileQuarantine(
-      FileOrigin place, String path, FileFingerprint stamp, BooleanSupplier gone) {
-    this.place = place;
+      FileOrigin origin, String path, FileFingerprint fingerprint, BooleanSupplier cancelled) {
+    this.origin = origin;
     this.path = path;
-    this.stamp = stamp;
-    this.gone = gone;
+    this.fingerprint = fingerprint;
+    this.cancelled = cancelled;
   }
 
   /// Returns the deterministic quarantine path for this version of the file.
-  static String name(String path, FileFingerprint stamp) {
-    return name(path, ChunkIndexStore.digest(path + "\0" + stamp).substring(0, ID_DIGITS));
+  static String quarantinePath(String path, FileFingerprint fingerprint) {
+    return quarantinePath(
+        path, ChunkIndexStore.sha256Hex(path + "\0" + fingerprint).substring(0, ID_DIGITS));
   }
 
   /// Moves a file that is being removed to quarantine, which needs no extra space. Blocks.
-  static void move(FileOrigin place, String path) throws DriverException {
-    var name = freshName(place, path);
-    place.driver().move(path, name);
-    if (place.hasDirectories()) {
-      place.directories().settle(name);
-      place.driver().flushDirectory(DIRECTORY);
+  static void move(FileOrigin origin, String path) throws DriverException {
+    var name = uniquePath(origin, path);
+    origin.driver().move(path, name);
+    if (origin.hasDirectories()) {
+      origin.directories().syncParents(name);
+      origin.driver().flushDirectory(DIRECTORY);
     }
   }
 
-  private static String freshName(FileOrigin place, String path) {
-    return name(path, HexFormat.of().toHexDigits(place.env().random().nextLong()));
+  private static String uniquePath(FileOrigin origin, String path) {
+    return quarantinePath(path, HexFormat.of().toHexDigits(origin.env().random().nextLong()));
   }
 
-  private static String name(String path, String id) {
-    var last = path.substring(path.lastIndexOf('/') + 1);
-    while (last.getBytes(UTF_8).length > NAME_BYTES_MAX) {
-      last = last.substring(last.offsetByCodePoints(0, 1));
+  private static String quarantinePath(String path, String id) {
+    var fileName = path.substring(path.lastIndexOf('/') + 1);
+    while (fileName.getBytes(UTF_8).length > MAX_NAME_BYTES) {
+      fileName = fileName.substring(fileName.offsetByCodePoints(0, 1));
     }
-    return DIRECTORY + "/" + id + "-" + last;
+    return DIRECTORY + "/" + id + "-" + fileName;
   }
 
   /// Copies the file and returns its quarantine path.
-  public Future<String> keep() {
-    var name = name(path, stamp);
-    return isFree(name).compose(free -> keep(free ? name : freshName(place, path)));
+  public Future<String> save() {
+    var name = quarantinePath(path, fingerprint);
+    return isAbsentOrIdentical(name)
+        .compose(usable -> copyTo(usable ? name : uniquePath(origin, path)));
   }
 
   /// Fingerprints that consist only of size and time can collide, so the content is compared.
-  private Future<Boolean> isFree(String name) {
-    return place
-        .open(() -> place.driver().openRead(name), place::release)
-        .compose(kept -> isWhat(kept).onComplete(_ -> place.release(kept)))
+  private Future<Boolean> isAbsentOrIdentical(String name) {
+    return origin
+        .runChecked(() -> origin.driver().openRead(name), origin::closeAsync)
+        .compose(existing -> hasSameContent(existing).onComplete(_ -> origin.closeAsync(existing)))
         .recover(cause ->
-            DriverErrorMapper.fault(cause) instanceof DriverError.NotFound
+            DriverErrorMapper.driverError(cause) instanceof DriverError.NotFound
                 ? Future.succeededFuture(true)
                 : Future.failedFuture(cause));
   }
 
-  private Future<Boolean> isWhat(StorageDriver.Reading kept) {
-    return place
-        .open(() -> place.driver().openRead(path), place::release)
-        .compose(from -> {
-          var one = ByteBuffer.allocate(READ_BYTES);
-          var other = ByteBuffer.allocate(READ_BYTES);
-          return copy(
-                  length -> {
-                    kept.read(one.clear().limit((int) length.bytes()), length.from());
-                    from.read(other.clear().limit((int) length.bytes()), length.from());
-                    return one.flip().equals(other.flip());
+  private Future<Boolean> hasSameContent(StorageDriver.ReadHandle existing) {
+    return origin
+        .runChecked(() -> origin.driver().openRead(path), origin::closeAsync)
+        .compose(source -> {
+          var existingBytes = ByteBuffer.allocate(READ_BYTES);
+          var sourceBytes = ByteBuffer.allocate(READ_BYTES);
+          return forEachRange(
+                  range -> {
+                    existing.read(
+                        existingBytes.clear().limit((int) range.length()), range.offset());
+                    source.read(sourceBytes.clear().limit((int) range.length()), range.offset());
+                    return existingBytes.flip().equals(sourceBytes.flip());
                   },
                   READ_BYTES)
               .map(true)
               .otherwise(false)
-              .onComplete(_ -> place.release(from));
+              .onComplete(_ -> origin.closeAsync(source));
         });
   }
 
-  private Future<String> keep(String name) {
-    return place
-        .run(() -> place.driver().copying() instanceof StorageDriver.Copying.Within)
-        .compose(copies -> copies ? byThePlace(name) : byHand(name))
+  private Future<String> copyTo(String name) {
+    return origin
+        .run(() ->
+            origin.driver().rangeCopySupport() instanceof StorageDriver.RangeCopySupport.ServerSide)
+        .compose(serverSide -> serverSide ? copyServerSide(name) : copyThroughNode(name))
         .map(name);
   }
 
-  private Future<Void> byThePlace(String name) {
-    return place
-        .open(() -> place.driver().createAssembling(name, path, stamp.sizeBytes()), place::release)
+  private Future<Void> copyServerSide(String name) {
+    return origin
+        .runChecked(
+            () -> origin.driver().createAssembling(name, path, fingerprint.sizeBytes()),
+            origin::closeAsync)
         .compose(file ->
-            copy(
-                    length -> {
-                      file.copy(length.from(), length.bytes());
+            forEachRange(
+                    range -> {
+                      file.copy(range.offset(), range.length());
                       return true;
                     },
                     COPY_BYTES)
                 .compose(_ -> publish(name, file))
-                .onComplete(_ -> place.release(file)));
+                .onComplete(_ -> origin.closeAsync(file)));
   }
 
-  private Future<Void> byHand(String name) {
-    return place
-        .open(() -> place.driver().openRead(path), place::release)
-        .compose(from ->
-            place
-                .open(() -> place.driver().createReplacing(name, stamp.sizeBytes()), place::release)
+  private Future<Void> copyThroughNode(String name) {
+    return origin
+        .runChecked(() -> origin.driver().openRead(path), origin::closeAsync)
+        .compose(source ->
+            origin
+                .runChecked(
+                    () -> origin.driver().createReplacing(name, fingerprint.sizeBytes()),
+                    origin::closeAsync)
                 .compose(file -> {
                   var buffer = ByteBuffer.allocate(READ_BYTES);
-                  return copy(
-                          length -> {
-                            buffer.clear().limit((int) length.bytes());
-                            boolean whole = from.read(buffer, length.from()) == length.bytes();
+                  return forEachRange(
+                          range -> {
+                            buffer.clear().limit((int) range.length());
+                            boolean complete =
+                                source.read(buffer, range.offset()) == range.length();
                             file.write(buffer.flip());
-                            return whole;
+                            return complete;
                           },
                           READ_BYTES)
                       .compose(_ -> publish(name, file))
-                      .onComplete(_ -> place.release(file));
+                      .onComplete(_ -> origin.closeAsync(file));
                 })
-                .onComplete(_ -> place.release(from)));
+                .onComplete(_ -> origin.closeAsync(source)));
   }
 
-  private record Length(long from, long bytes) {}
+  private record CopyRange(long offset, long length) {}
 
-  private interface Step {
+  private interface RangeAction {
     /// Returns false if the range is incomplete or differs.
-    boolean take(Length length) throws DriverException;
+    boolean apply(CopyRange range) throws DriverException;
   }
 
-  private Future<Void> copy(Step step, long stepBytes) {
-    Promise<Void> written = Promise.promise();
-    copyOn(step, stepBytes, 0, written);
-    return written.future();
+  private Future<Void> forEachRange(RangeAction action, long stepBytes) {
+    Promise<Void> done = Promise.promise();
+    processFrom(action, stepBytes, 0, done);
+    return done.future();
   }
 
-  private void copyOn(Step step, long stepBytes, long at, Promise<Void> written) {
-    if (at == stamp.sizeBytes()) {
-      written.complete();
+  private void processFrom(RangeAction action, long stepBytes, long offset, Promise<Void> done) {
+    if (offset == fingerprint.sizeBytes()) {
+      done.complete();
       return;
     }
-    if (gone.getAsBoolean()) {
-      written.fail(KintsugiException.of(FailureCode.CANCELLED, "Quarantine of " + path + " was cancelled"));
+    if (cancelled.getAsBoolean()) {
+      done.fail(
+          KintsugiException.of(FailureCode.CANCELLED, "Quarantine of " + path + " was cancelled"));
       return;
     }
-    var length = new Length(at, Math.min(stepBytes, stamp.sizeBytes() - at));
-    place
-        .run(() -> step.take(length))
-        .onSuccess(whole -> {
-          if (whole) {
-            copyOn(step, stepBytes, at + length.bytes(), written);
+    var range = new CopyRange(offset, Math.min(stepBytes, fingerprint.sizeBytes() - offset));
+    origin
+        .run(() -> action.apply(range))
+        .onSuccess(complete -> {
+          if (complete) {
+            processFrom(action, stepBytes, offset + range.length(), done);
           } else {
-            written.fail(FileStat.changed(place, path));
+            done.fail(FileStat.fileChanged(origin, path));
           }
         })
-        .onFailure(written::fail);
+        .onFailure(done::fail);
   }
 
   /// Publishes the copy only if the source still has the expected fingerprint.
-  private Future<Void> publish(String name, StorageDriver.Publishing file) {
-    return place
-        .open(
+  private Future<Void> publish(String name, StorageDriver.ReplaceHandle file) {
+    return origin
+        .runChecked(
             () -> {
               file.flush();
-              if (!ChunkIndexLoader.stampOf(place, path).equals(stamp)) {
-                throw FileStat.changed(place, path);
+              if (!ChunkIndexLoader.fingerprintOf(origin, path).equals(fingerprint)) {
+                throw FileStat.fileChanged(origin, path);
               }
-              if (place.hasDirectories()) {
-                place.directories().settle(name);
+              if (origin.hasDirectories()) {
+                origin.directories().syncParents(name);
               }
               file.publish();
-              place.driver().flushDirectory(DIRECTORY);
+              origin.driver().flushDirectory(DIRECTORY);
               return true;
             },
             (@Nullable Boolean _) -> {})

@@ -1,6 +1,6 @@
 package io.kintsugi.origin.file;
 
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.core.FailureCode;
@@ -21,89 +21,93 @@ import org.jspecify.annotations.Nullable;
 public final class FileRangeReader {
   private static final int READ_BYTES = 256 * 1024;
 
-  private final FileOrigin place;
+  private final FileOrigin origin;
   private final ReadFile request;
-  private final StorageDriver.Reading file;
+  private final StorageDriver.ReadHandle file;
   private final ByteStreamSink sink;
   private final long endOffset;
-  private final long beginNanos;
+  private final long startNanos;
   private long offset;
-  private boolean first = true;
+  private boolean firstRead = true;
   private boolean reading;
   private boolean ended;
 
   private FileRangeReader(
-      FileOrigin place,
+      FileOrigin origin,
       ReadFile request,
-      StorageDriver.Reading file,
+      StorageDriver.ReadHandle file,
       ByteStreamSink sink,
-      long beginNanos) {
-    this.place = place;
+      long startNanos) {
+    this.origin = origin;
     this.request = request;
     this.file = file;
     this.sink = sink;
-    this.beginNanos = beginNanos;
+    this.startNanos = startNanos;
     offset = request.offset();
     endOffset = offset + request.lengthBytes();
   }
 
   /// Opens the file and starts the stream.
-  public static Future<FoundFile> start(FileOrigin place, ReadFile request) {
-    long size = request.stamp().sizeBytes();
+  public static Future<FoundFile> start(FileOrigin origin, ReadFile request) {
+    long size = request.fingerprint().sizeBytes();
     if (request.offset() < 0
         || request.lengthBytes() < 0
         || request.offset() > size - request.lengthBytes()) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST, "Range is outside the file: " + request);
     }
-    long begin = place.env().nanos();
-    return open(place, request.path(), request.stamp())
+    long startNanos = origin.env().nanos();
+    return open(origin, request.path(), request.fingerprint())
         .compose(opened -> {
           var file = opened.file;
           if (file == null) {
-            return Future.failedFuture(FileStat.changed(place, request.path()));
+            return Future.failedFuture(FileStat.fileChanged(origin, request.path()));
           }
-          var sink = place.env().streams().connect(request.into());
-          new FileRangeReader(place, request, file, sink, begin).run();
-          return Future.succeededFuture(new FoundFile(request.stamp()));
+          var sink = origin.env().streams().connect(request.ticket());
+          new FileRangeReader(origin, request, file, sink, startNanos).run();
+          return Future.succeededFuture(new FoundFile(request.fingerprint()));
         });
   }
 
   /// Opens a file through the read circuit breaker.
-  static Future<Opened> open(FileOrigin place, String path, FileStamp stamp) {
-    return place.guarded(
+  static Future<CheckedFile> open(FileOrigin origin, String path, Fingerprint fingerprint) {
+    return origin.withCircuitBreaker(
         IoOperationType.READ,
         () ->
-            place
-                .open(() -> new Opened(place, path, stamp), late -> late.drop(place))
-                .recover(cause -> place.failed(IoOperationType.READ, cause)));
+            origin
+                .runChecked(
+                    () -> new CheckedFile(origin, path, fingerprint),
+                    lateResult -> lateResult.release(origin))
+                .recover(cause -> origin.confirmFailure(IoOperationType.READ, cause)));
   }
 
   /// Holds the open file, or null if its fingerprint did not match.
-  static final class Opened {
-    final StorageDriver.@Nullable Reading file;
+  static final class CheckedFile {
+    final StorageDriver.@Nullable ReadHandle file;
 
     /// Checks the fingerprint before and after opening, to detect a concurrent replacement. Blocks.
-    Opened(FileOrigin place, String path, FileStamp stamp) throws DriverException {
-      if (!FileStat.of(place, path).equals(stamp)) {
+    CheckedFile(FileOrigin origin, String path, Fingerprint fingerprint) throws DriverException {
+      if (!FileStat.fingerprint(origin, path).equals(fingerprint)) {
         file = null;
         return;
       }
-      var opened = place.driver().openRead(path);
-      boolean same = false;
+      var opened = origin.driver().openRead(path);
+      boolean unchanged = false;
       try {
-        same = FileStat.of(place, path).equals(stamp) && opened.sizeBytes() == stamp.sizeBytes();
+        unchanged =
+            FileStat.fingerprint(origin, path).equals(fingerprint)
+                && opened.sizeBytes() == fingerprint.sizeBytes();
       } finally {
-        if (!same) {
+        if (!unchanged) {
           opened.close();
         }
       }
-      file = same ? opened : null;
+      file = unchanged ? opened : null;
     }
 
-    void drop(FileOrigin place) {
+    void release(FileOrigin origin) {
       if (file != null) {
-        place.release(file);
+        origin.closeAsync(file);
       }
     }
   }
@@ -111,7 +115,7 @@ public final class FileRangeReader {
   private void run() {
     sink.done().onComplete(_ -> end());
     if (endOffset - offset > READ_BYTES) {
-      file.expect(offset, endOffset);
+      file.adviseSequentialRead(offset, endOffset);
     }
     pump();
   }
@@ -128,41 +132,41 @@ public final class FileRangeReader {
       sink.drainHandler(_ -> pump());
       return;
     }
-    long from = offset;
-    int length = (int) Math.min(READ_BYTES, endOffset - from);
+    long position = offset;
+    int length = (int) Math.min(READ_BYTES, endOffset - position);
     reading = true;
-    place
-        .run(() -> read(from, length))
+    origin
+        .run(() -> read(position, length))
         .onComplete(read -> {
           reading = false;
           if (ended) {
-            place.release(file);
+            origin.closeAsync(file);
           } else if (read.succeeded()) {
             send(read.result(), length);
           } else {
-            sink.abort(place.fail(IoOperationType.READ, read.cause()));
+            sink.abort(origin.recordFailure(IoOperationType.READ, read.cause()));
           }
         });
   }
 
-  private Buffer read(long from, int length) throws DriverException {
+  private Buffer read(long position, int length) throws DriverException {
     var bytes = new byte[length];
-    int read = file.read(ByteBuffer.wrap(bytes), from);
-    return ZeroCopyBuffers.of(bytes, 0, read);
+    int read = file.read(ByteBuffer.wrap(bytes), position);
+    return ZeroCopyBuffers.wrap(bytes, 0, read);
   }
 
-  private void send(Buffer bytes, int wanted) {
+  private void send(Buffer bytes, int expectedBytes) {
     if (ended) {
       return;
     }
-    if (bytes.length() < wanted) {
-      sink.abort(FileStat.changed(place, request.path()));
+    if (bytes.length() < expectedBytes) {
+      sink.abort(FileStat.fileChanged(origin, request.path()));
       return;
     }
-    if (first) {
+    if (firstRead) {
       // Only the first read measures the origin; later ones also wait for the receiver.
-      first = false;
-      place.took(IoOperationType.READ, place.env().nanos() - beginNanos);
+      firstRead = false;
+      origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos);
     }
     offset += bytes.length();
     if (offset == endOffset) {
@@ -176,17 +180,17 @@ public final class FileRangeReader {
   /// An in-place write can mix old and new data. Many clients only count bytes, so the last buffer
   /// is withheld until the fingerprint is confirmed.
   private void finish(Buffer last) {
-    place
-        .run(() -> FileStat.of(place, request.path()))
-        .onSuccess(now -> {
-          if (now.equals(request.stamp())) {
+    origin
+        .run(() -> FileStat.fingerprint(origin, request.path()))
+        .onSuccess(current -> {
+          if (current.equals(request.fingerprint())) {
             sink.write(last);
             sink.end();
           } else {
-            sink.abort(FileStat.changed(place, request.path()));
+            sink.abort(FileStat.fileChanged(origin, request.path()));
           }
         })
-        .onFailure(cause -> sink.abort(place.fail(IoOperationType.READ, cause)));
+        .onFailure(cause -> sink.abort(origin.recordFailure(IoOperationType.READ, cause)));
   }
 
   /// A read in progress closes the file when it completes.
@@ -194,7 +198,7 @@ public final class FileRangeReader {
     if (!ended) {
       ended = true;
       if (!reading) {
-        place.release(file);
+        origin.closeAsync(file);
       }
     }
   }

@@ -1,7 +1,7 @@
 package io.kintsugi.origin.file;
 
 import io.kintsugi.contract.origin.OriginFileReadContract;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
@@ -19,52 +19,58 @@ public final class FileStat {
 
   private FileStat() {}
 
-  static FileStamp of(StorageDriver.Entry entry) {
-    return new FileStamp(entry.sizeBytes(), entry.modified(), entry.tag());
+  static Fingerprint fingerprint(StorageDriver.Entry entry) {
+    return new Fingerprint(entry.sizeBytes(), entry.modified(), entry.tag());
   }
 
   /// Fails with [DriverError.NotFound] unless the path is a regular file reached without links.
-  public static FileStamp of(FileOrigin place, String path) throws DriverException {
+  public static Fingerprint fingerprint(FileOrigin origin, String path) throws DriverException {
     if (UserFilePaths.isHidden(path)) {
       throw new DriverException(new DriverError.NotFound(path));
     }
-    if (place.hasDirectories()) {
-      requireDirectories(place.driver(), path);
+    if (origin.hasDirectories()) {
+      requireParentDirectories(origin.driver(), path);
     }
-    var entry = place.driver().stat(path);
+    var entry = origin.driver().stat(path);
     if (entry.kind() != StorageDriver.Kind.FILE) {
       throw new DriverException(new DriverError.NotFound(path));
     }
-    return of(entry);
+    return fingerprint(entry);
   }
 
-  private static void requireDirectories(StorageDriver driver, String path) throws DriverException {
+  private static void requireParentDirectories(StorageDriver driver, String path)
+      throws DriverException {
     for (int slash = path.indexOf('/'); slash >= 0; slash = path.indexOf('/', slash + 1)) {
-      if (driver.stat(path.substring(0, slash)).kind() != StorageDriver.Kind.FOLDER) {
+      if (driver.stat(path.substring(0, slash)).kind() != StorageDriver.Kind.DIRECTORY) {
         throw new DriverException(new DriverError.NotFound(path));
       }
     }
   }
 
   /// Fails with [DriverError.NotFound] unless the path is a directory reached without links.
-  static void requireDirectory(FileOrigin place, String directory) throws DriverException {
-    if (place.hasDirectories() && !directory.isEmpty()) {
-      requireDirectories(place.driver(), directory + "/");
+  static void requireDirectory(FileOrigin origin, String directory) throws DriverException {
+    if (origin.hasDirectories() && !directory.isEmpty()) {
+      requireParentDirectories(origin.driver(), directory + "/");
     }
   }
 
   /// Fails with UNAVAILABLE if the directory is missing, since its files may be on an unmounted
   /// disk.
-  public static void requireStanding(FileOrigin place, String directory) throws DriverException {
+  public static void requireAvailableDirectory(FileOrigin origin, String directory)
+      throws DriverException {
     try {
-      requireDirectory(place, directory);
+      requireDirectory(origin, directory);
     } catch (DriverException e) {
-      if (!(e.fault() instanceof DriverError.NotFound)) {
+      if (!(e.error() instanceof DriverError.NotFound)) {
         throw e;
       }
       throw KintsugiException.of(
           FailureCode.UNAVAILABLE,
-          "Origin " + place.id() + " has no directory " + directory + ". Check that its disk is mounted.",
+          "Origin "
+              + origin.id()
+              + " has no directory "
+              + directory
+              + ". Check that its disk is mounted.",
           "what",
           OriginFileReadContract.NO_DIRECTORY);
     }
@@ -72,52 +78,58 @@ public final class FileStat {
 
   /// Creates the parents of `path` below `requiredDirectory`. The caller must sync them before
   /// publishing. Fails with [DriverError.Exists] if a parent is a file or link.
-  public static void makeDirectories(FileOrigin place, String within, String path)
-      throws DriverException {
-    requireDirectory(place, within);
-    int from = within.isEmpty() ? 0 : within.length() + 1;
-    for (int slash = path.indexOf('/', from); slash >= 0; slash = path.indexOf('/', slash + 1)) {
-      if (!place.hasDirectories()) {
+  public static void createParentDirectories(
+      FileOrigin origin, String requiredDirectory, String path) throws DriverException {
+    requireDirectory(origin, requiredDirectory);
+    int start = requiredDirectory.isEmpty() ? 0 : requiredDirectory.length() + 1;
+    for (int slash = path.indexOf('/', start); slash >= 0; slash = path.indexOf('/', slash + 1)) {
+      if (!origin.hasDirectories()) {
         return;
       }
-      makeDirectory(place, path.substring(0, slash));
+      createDirectory(origin, path.substring(0, slash));
     }
   }
 
-  private static void makeDirectory(FileOrigin place, String directory) throws DriverException {
+  private static void createDirectory(FileOrigin origin, String directory) throws DriverException {
     try {
-      if (place.driver().stat(directory).kind() != StorageDriver.Kind.FOLDER) {
-        throw new DriverException(new DriverError.Exists(directory));
+      if (origin.driver().stat(directory).kind() != StorageDriver.Kind.DIRECTORY) {
+        throw new DriverException(new DriverError.AlreadyExists(directory));
       }
     } catch (DriverException e) {
-      if (!(e.fault() instanceof DriverError.NotFound)) {
+      if (!(e.error() instanceof DriverError.NotFound)) {
         throw e;
       }
-      place.directories().make(directory);
+      origin.directories().create(directory);
     }
   }
 
   /// Sets the modification time before publishing. A failure is only logged.
-  public static void date(
-      FileOrigin place, String path, StorageDriver.Publishing file, Instant modified) {
+  public static void trySetModifiedTime(
+      FileOrigin origin, String path, StorageDriver.ReplaceHandle file, Instant modified) {
     try {
-      file.date(modified);
+      file.setModifiedTime(modified);
     } catch (DriverException e) {
-      LOG.info("Failed to set modification time origin={} path={} error={}", place.id(), path, e.fault().text());
+      LOG.info(
+          "Failed to set modification time origin={} path={} error={}",
+          origin.id(),
+          path,
+          e.error().describe());
     }
   }
 
   /// Replacing a file that another process has open would lose its later writes.
-  public static void requireIdle(FileOrigin place, String path) throws DriverException {
-    if (place.driver().isOpenForWriting(path)) {
-      throw place.unavailable("cannot replace " + path + ": another process has it open for writing");
+  public static void requireNotOpenForWriting(FileOrigin origin, String path)
+      throws DriverException {
+    if (origin.driver().isOpenForWriting(path)) {
+      throw origin.unavailable(
+          "cannot replace " + path + ": another process has it open for writing");
     }
   }
 
-  public static KintsugiException changed(FileOrigin place, String path) {
+  public static KintsugiException fileChanged(FileOrigin origin, String path) {
     return KintsugiException.of(
         FailureCode.CONFLICT,
-        "File " + path + " on origin " + place.id() + " was changed concurrently",
+        "File " + path + " on origin " + origin.id() + " was changed concurrently",
         "what",
         "file-changed");
   }

@@ -1,17 +1,17 @@
 package io.kintsugi.origin.file;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
-import io.kintsugi.contract.origin.OriginFileWriteContract.BegunFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.DiscardFile;
-import io.kintsugi.contract.origin.OriginFileWriteContract.KeepFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.QuarantineFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.SealedFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.StagingHandle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.StreamTransport;
@@ -32,106 +32,112 @@ import org.jspecify.annotations.Nullable;
 /// Handles [OriginFileWriteContract] for one origin. New content is staged in a hidden file next to
 /// its destination and published atomically.
 public final class FileWriteHandler {
-  private static final Duration LOOK = Duration.ofMinutes(1);
+  private static final Duration EXPIRY_CHECK_INTERVAL = Duration.ofMinutes(1);
 
-  private static final Duration KEPT = Duration.ofMinutes(10);
+  private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(10);
 
-  private final FileOrigin place;
-  private final OriginIoStats tally;
-  private final Map<String, StagedFile> drafts = new HashMap<>();
+  private final FileOrigin origin;
+  private final OriginIoStats ioStats;
+  private final Map<String, StagedFile> stagedFiles = new HashMap<>();
 
-  public FileWriteHandler(FileOrigin place, OriginIoStats tally) {
-    this.place = place;
-    this.tally = tally;
+  public FileWriteHandler(FileOrigin origin, OriginIoStats ioStats) {
+    this.origin = origin;
+    this.ioStats = ioStats;
   }
 
-  public void answer(String id) {
-    var bus = place.env().bus();
+  public void registerHandlers(String id) {
+    var bus = origin.env().bus();
     bus.handle(OriginFileWriteContract.BEGIN_FILE.at(id), this::begin);
     bus.handle(OriginFileWriteContract.SEAL_FILE.at(id), this::seal);
     bus.handle(OriginFileWriteContract.PUBLISH_FILE.at(id), this::publish);
     bus.handle(OriginFileWriteContract.DISCARD_FILE.at(id), this::discard);
-    bus.handle(OriginFileWriteContract.KEEP_FILE.at(id), this::keep);
+    bus.handle(OriginFileWriteContract.QUARANTINE_FILE.at(id), this::quarantine);
     bus.handle(OriginFileWriteContract.REMOVE_FILE.at(id), this::remove);
-    place.env().every(LOOK, this::look);
+    origin.env().every(EXPIRY_CHECK_INTERVAL, this::abortIdleFiles);
   }
 
-  private Future<BegunFile> begin(BeginFile request) {
-    UserFilePaths.require(request.path());
+  private Future<StagingHandle> begin(BeginFile request) {
+    UserFilePaths.requireValid(request.path());
     if (request.sizeBytes() < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "File size must not be negative: " + request.sizeBytes());
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "File size must not be negative: " + request.sizeBytes());
     }
-    place.noteWritten();
-    return place
-        .change(() -> StagedFile.open(place, request), place::release)
-        .recover(cause -> Future.failedFuture(refused(cause)))
+    origin.markWritten();
+    return origin
+        .runCheckedWrite(() -> StagedFile.open(origin, request), origin::closeAsync)
+        .recover(cause -> Future.failedFuture(recordBeginFailure(cause)))
         .map(file -> {
-          var env = place.env();
+          var env = origin.env();
           var id = HexFormat.of().toHexDigits(env.random().nextLong());
-          var from = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
-          var draft = new StagedFile(place, request, file, from);
-          drafts.put(id, draft);
-          draft.over().onComplete(_ -> drafts.remove(id));
-          draft.fill();
-          return new BegunFile(id, from.ticket());
+          var source = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
+          var staged = new StagedFile(origin, request, file, source);
+          stagedFiles.put(id, staged);
+          staged.closed().onComplete(_ -> stagedFiles.remove(id));
+          staged.startReceiving();
+          return new StagingHandle(id, source.ticket());
         });
   }
 
   /// A missing parent directory is reported as UNAVAILABLE, not as a missing file.
-  private KintsugiException refused(Throwable cause) {
-    var failure = place.fail(IoOperationType.WRITE, cause);
-    return failure.is(FailureCode.NOT_FOUND) ? place.unavailable(failure.text()) : failure;
+  private KintsugiException recordBeginFailure(Throwable cause) {
+    var failure = origin.recordFailure(IoOperationType.WRITE, cause);
+    return failure.is(FailureCode.NOT_FOUND) ? origin.unavailable(failure.text()) : failure;
   }
 
-  private StagedFile draft(String id) {
-    var draft = drafts.get(id);
-    if (draft == null) {
+  private StagedFile requireStaged(String id) {
+    var staged = stagedFiles.get(id);
+    if (staged == null) {
       throw KintsugiException.of(
-          FailureCode.NOT_FOUND, "Origin " + place.id() + " has no staged file " + id, "what", "draft");
+          FailureCode.NOT_FOUND,
+          "Origin " + origin.id() + " has no staged file " + id,
+          "what",
+          "draft");
     }
-    return draft;
+    return staged;
   }
 
   private Future<SealedFile> seal(SealFile request) {
-    return draft(request.draft()).seal().map(SealedFile::new);
+    return requireStaged(request.stagingId()).seal().map(SealedFile::new);
   }
 
   private Future<FoundFile> publish(PublishFile request) {
-    var draft = draft(request.draft());
-    place.requireWritable();
-    var only = request.onlyOver();
+    var staged = requireStaged(request.stagingId());
+    origin.requireWritable();
+    var expected = request.expected();
     var published =
-        place
-            .alone(
-                draft.path(),
+        origin
+            .withPathLock(
+                staged.path(),
                 () ->
-                    place.change(
+                    origin.runCheckedWrite(
                         () -> {
-                          if (only != null) {
-                            requireStanding(draft.path(), only.stamp());
+                          if (expected != null) {
+                            requireFingerprint(staged.path(), expected.fingerprint());
                           }
-                          return draft.publish();
+                          return staged.publish();
                         },
                         _ -> {}))
             .map(FoundFile::new)
-            .onComplete(_ -> draft.close())
-            .recover(cause -> Future.failedFuture(place.fail(IoOperationType.WRITE, cause)));
-    return tally.written(draft.sizeBytes(), published);
+            .onComplete(_ -> staged.close())
+            .recover(
+                cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
+    return ioStats.trackWrite(staged.sizeBytes(), published);
   }
 
-  private void requireStanding(String path, @Nullable FileStamp stamp) throws DriverException {
-    var now = standing(path);
-    boolean same = now == null ? stamp == null : now.equals(stamp);
+  private void requireFingerprint(String path, @Nullable Fingerprint fingerprint)
+      throws DriverException {
+    var current = currentFingerprint(path);
+    boolean same = current == null ? fingerprint == null : current.equals(fingerprint);
     if (!same) {
-      throw FileStat.changed(place, path);
+      throw FileStat.fileChanged(origin, path);
     }
   }
 
-  private @Nullable FileStamp standing(String path) throws DriverException {
+  private @Nullable Fingerprint currentFingerprint(String path) throws DriverException {
     try {
-      return FileStat.of(place, path);
+      return FileStat.fingerprint(origin, path);
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return null;
       }
       throw e;
@@ -139,71 +145,75 @@ public final class FileWriteHandler {
   }
 
   private Future<EmptyResponse> discard(DiscardFile request) {
-    var draft = drafts.get(request.draft());
-    if (draft != null) {
-      draft.drop(KintsugiException.of(FailureCode.CANCELLED, "Staged file was discarded"));
+    var staged = stagedFiles.get(request.stagingId());
+    if (staged != null) {
+      staged.abort(KintsugiException.of(FailureCode.CANCELLED, "Staged file was discarded"));
     }
     return Future.succeededFuture(new EmptyResponse());
   }
 
-  private Future<EmptyResponse> keep(KeepFile request) {
-    UserFilePaths.require(request.path());
-    place.requireWritable();
-    return kept(request.path(), request.stamp())
+  private Future<EmptyResponse> quarantine(QuarantineFile request) {
+    UserFilePaths.requireValid(request.path());
+    origin.requireWritable();
+    return copyToQuarantine(request.path(), request.fingerprint())
         .recover(cause ->
-            DriverErrorMapper.fault(cause) instanceof DriverError.NotFound
+            DriverErrorMapper.driverError(cause) instanceof DriverError.NotFound
                 ? Future.succeededFuture(new EmptyResponse())
-                : Future.failedFuture(place.fail(IoOperationType.WRITE, cause)));
+                : Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
   }
 
-  private Future<EmptyResponse> kept(String path, FileStamp stamp) {
-    return new FileQuarantine(place, path, UserFilePaths.stamp(stamp), () -> false)
-        .keep()
+  private Future<EmptyResponse> copyToQuarantine(String path, Fingerprint fingerprint) {
+    return new FileQuarantine(
+            origin, path, UserFilePaths.toFileFingerprint(fingerprint), () -> false)
+        .save()
         .map(new EmptyResponse());
   }
 
   private Future<EmptyResponse> remove(RemoveFile request) {
-    UserFilePaths.require(request.path());
-    return remove(request, request.keep())
+    UserFilePaths.requireValid(request.path());
+    return remove(request, request.quarantine())
         .recover(cause ->
             // A file on a different file system than the root cannot be renamed, so copy it.
-            request.keep() && DriverErrorMapper.fault(cause) instanceof DriverError.Io
-                ? kept(request.path(), request.stamp()).compose(_ -> remove(request, false))
+            request.quarantine() && DriverErrorMapper.driverError(cause) instanceof DriverError.Io
+                ? copyToQuarantine(request.path(), request.fingerprint())
+                    .compose(_ -> remove(request, false))
                 : Future.failedFuture(cause))
-        .recover(cause -> Future.failedFuture(place.fail(IoOperationType.WRITE, cause)));
+        .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
   }
 
-  private Future<EmptyResponse> remove(RemoveFile request, boolean move) {
-    return place.alone(
+  private Future<EmptyResponse> remove(RemoveFile request, boolean moveToQuarantine) {
+    return origin.withPathLock(
         request.path(),
         () ->
-            place.change(
+            origin.runCheckedWrite(
                 () -> {
-                  var now = standing(request.path());
-                  if (now == null) {
+                  var current = currentFingerprint(request.path());
+                  if (current == null) {
                     return new EmptyResponse();
                   }
-                  if (!now.equals(request.stamp())) {
-                    throw FileStat.changed(place, request.path());
+                  if (!current.equals(request.fingerprint())) {
+                    throw FileStat.fileChanged(origin, request.path());
                   }
-                  if (move) {
-                    FileQuarantine.move(place, request.path());
+                  if (moveToQuarantine) {
+                    FileQuarantine.move(origin, request.path());
                   } else {
-                    place.driver().remove(request.path());
+                    origin.driver().remove(request.path());
                   }
-                  if (place.hasDirectories()) {
-                    place.driver().flushDirectory(UserFilePaths.directory(request.path()));
+                  if (origin.hasDirectories()) {
+                    origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
                   }
                   return new EmptyResponse();
                 },
                 _ -> {}));
   }
 
-  private void look() {
-    long now = place.env().nanos();
-    for (var draft : new ArrayList<>(drafts.values())) {
-      if (now - draft.touchedNanos() > KEPT.toNanos()) {
-        draft.drop(KintsugiException.of(FailureCode.TIMEOUT, "Staged file " + draft.path() + " was idle for too long"));
+  private void abortIdleFiles() {
+    long nowNanos = origin.env().nanos();
+    for (var staged : new ArrayList<>(stagedFiles.values())) {
+      if (nowNanos - staged.lastActivityNanos() > IDLE_TIMEOUT.toNanos()) {
+        staged.abort(
+            KintsugiException.of(
+                FailureCode.TIMEOUT, "Staged file " + staged.path() + " was idle for too long"));
       }
     }
   }

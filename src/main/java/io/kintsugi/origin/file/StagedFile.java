@@ -1,6 +1,6 @@
 package io.kintsugi.origin.file;
 
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -27,127 +27,134 @@ final class StagedFile {
   /// Writeback starts after this many bytes, which keeps the final flush short.
   private static final long FLUSH_BYTES = 16 << 20;
 
-  private final FileOrigin place;
+  private final FileOrigin origin;
   private final BeginFile request;
-  private final Opened opened;
-  private final StorageDriver.Publishing file;
-  private final ByteStreamSource from;
-  private final Promise<Void> filled = Promise.promise();
-  private final Promise<Void> over = Promise.promise();
+  private final TempFile tempFile;
+  private final StorageDriver.ReplaceHandle file;
+  private final ByteStreamSource source;
+  private final Promise<Void> received = Promise.promise();
+  private final Promise<Void> closed = Promise.promise();
   private long writtenBytes;
   private long flushedBytes;
-  private long touchedNanos;
+  private long lastActivityNanos;
   private boolean sealed;
 
-  StagedFile(FileOrigin place, BeginFile request, Opened opened, ByteStreamSource from) {
-    this.place = place;
+  StagedFile(FileOrigin origin, BeginFile request, TempFile tempFile, ByteStreamSource source) {
+    this.origin = origin;
     this.request = request;
-    this.opened = opened;
-    file = opened.file();
-    this.from = from;
-    touchedNanos = place.env().nanos();
+    this.tempFile = tempFile;
+    file = tempFile.file();
+    this.source = source;
+    lastActivityNanos = origin.env().nanos();
   }
 
   /// The temporary file and the directories created for it, deepest first. Closing it removes those
   /// directories, which would otherwise block files of the same name.
-  record Opened(StorageDriver driver, StorageDriver.Publishing file, List<String> made)
-      implements StorageDriver.Opened {
+  record TempFile(
+      StorageDriver driver, StorageDriver.ReplaceHandle file, List<String> createdDirectories)
+      implements StorageDriver.Handle {
     @Override
     public void close() throws DriverException {
       file.close();
-      unmake(driver, made);
+      removeDirectories(driver, createdDirectories);
     }
   }
 
-  private static void unmake(StorageDriver driver, List<String> made) {
+  private static void removeDirectories(StorageDriver driver, List<String> createdDirectories) {
     try {
-      for (var directory : made) {
+      for (var directory : createdDirectories) {
         driver.removeDirectory(directory);
       }
     } catch (DriverException e) {
-      LOG.debug("Failed to remove staging directory error={}", e.fault().text());
+      LOG.debug("Failed to remove staging directory error={}", e.error().describe());
     }
   }
 
   /// Fails with CONFLICT if the path or a parent exists with the wrong type. Blocks.
-  static Opened open(FileOrigin place, BeginFile request) throws DriverException {
-    var made = new ArrayList<String>();
+  static TempFile open(FileOrigin origin, BeginFile request) throws DriverException {
+    var createdDirectories = new ArrayList<String>();
     try {
-      return new Opened(place.driver(), create(place, request, made), made);
+      return new TempFile(
+          origin.driver(), create(origin, request, createdDirectories), createdDirectories);
     } catch (DriverException | KintsugiException e) {
-      unmake(place.driver(), made);
+      removeDirectories(origin.driver(), createdDirectories);
       throw e;
     }
   }
 
-  private static StorageDriver.Publishing create(
-      FileOrigin place, BeginFile request, List<String> made) throws DriverException {
+  private static StorageDriver.ReplaceHandle create(
+      FileOrigin origin, BeginFile request, List<String> createdDirectories)
+      throws DriverException {
     var path = request.path();
-    var within = request.within();
-    FileStat.requireStanding(place, within);
-    int from = within.isEmpty() ? 0 : within.length() + 1;
-    for (int slash = path.indexOf('/', from); slash >= 0; slash = path.indexOf('/', slash + 1)) {
+    var requiredDirectory = request.requiredDirectory();
+    FileStat.requireAvailableDirectory(origin, requiredDirectory);
+    int start = requiredDirectory.isEmpty() ? 0 : requiredDirectory.length() + 1;
+    for (int slash = path.indexOf('/', start); slash >= 0; slash = path.indexOf('/', slash + 1)) {
       var directory = path.substring(0, slash);
-      if (makeDirectory(place, directory)) {
-        made.addFirst(directory);
+      if (createDirectory(origin, directory)) {
+        createdDirectories.addFirst(directory);
       }
     }
-    if (place.hasDirectories()) {
-      requireNoDirectory(place, path);
+    if (origin.hasDirectories()) {
+      requireNoDirectory(origin, path);
     }
     try {
-      return place.driver().createReplacing(path, request.sizeBytes());
+      return origin.driver().createReplacing(path, request.sizeBytes());
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.Exists) {
-        throw taken(place, path + " is a directory", "file-is-folder");
+      if (e.error() instanceof DriverError.AlreadyExists) {
+        throw pathConflict(origin, path + " is a directory", "file-is-folder");
       }
       throw e;
     }
   }
 
-  private static KintsugiException taken(FileOrigin place, String why, String what) {
+  private static KintsugiException pathConflict(FileOrigin origin, String reason, String detail) {
     return KintsugiException.of(
-        FailureCode.CONFLICT, "Cannot write to origin " + place.id() + ": " + why, "what", what);
+        FailureCode.CONFLICT,
+        "Cannot write to origin " + origin.id() + ": " + reason,
+        "what",
+        detail);
   }
 
   /// Returns false if the directory already exists.
-  private static boolean makeDirectory(FileOrigin place, String directory) throws DriverException {
-    if (place.hasDirectories() && isDirectory(place, directory)) {
+  private static boolean createDirectory(FileOrigin origin, String directory)
+      throws DriverException {
+    if (origin.hasDirectories() && isDirectory(origin, directory)) {
       return false;
     }
     try {
-      place.directories().make(directory);
+      origin.directories().create(directory);
       return true;
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.Exists) {
-        throw taken(place, directory + " is not a directory", "folder-is-file");
+      if (e.error() instanceof DriverError.AlreadyExists) {
+        throw pathConflict(origin, directory + " is not a directory", "folder-is-file");
       }
       throw e;
     }
   }
 
   /// Returns false if the path is missing. Fails with CONFLICT for a file or symbolic link.
-  private static boolean isDirectory(FileOrigin place, String directory) throws DriverException {
+  private static boolean isDirectory(FileOrigin origin, String directory) throws DriverException {
     try {
-      if (place.driver().stat(directory).kind() == StorageDriver.Kind.FOLDER) {
+      if (origin.driver().stat(directory).kind() == StorageDriver.Kind.DIRECTORY) {
         return true;
       }
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return false;
       }
       throw e;
     }
-    throw taken(place, directory + " is not a directory", "folder-is-file");
+    throw pathConflict(origin, directory + " is not a directory", "folder-is-file");
   }
 
-  private static void requireNoDirectory(FileOrigin place, String path) throws DriverException {
+  private static void requireNoDirectory(FileOrigin origin, String path) throws DriverException {
     try {
-      if (place.driver().stat(path).kind() != StorageDriver.Kind.FILE) {
-        throw taken(place, path + " is a directory or a symbolic link", "file-is-folder");
+      if (origin.driver().stat(path).kind() != StorageDriver.Kind.FILE) {
+        throw pathConflict(origin, path + " is a directory or a symbolic link", "file-is-folder");
       }
     } catch (DriverException e) {
-      if (!(e.fault() instanceof DriverError.NotFound)) {
+      if (!(e.error() instanceof DriverError.NotFound)) {
         throw e;
       }
     }
@@ -161,36 +168,38 @@ final class StagedFile {
     return request.sizeBytes();
   }
 
-  long touchedNanos() {
-    return touchedNanos;
+  long lastActivityNanos() {
+    return lastActivityNanos;
   }
 
   /// Completes when the file is closed or aborted.
-  Future<Void> over() {
-    return over.future();
+  Future<Void> closed() {
+    return closed.future();
   }
 
-  void fill() {
-    from.pause();
-    from.exceptionHandler(cause -> drop(KintsugiException.from(cause)));
-    from.endHandler(_ -> filled.tryComplete());
-    from.handler(this::arrived);
-    from.fetch(1);
+  void startReceiving() {
+    source.pause();
+    source.exceptionHandler(cause -> abort(KintsugiException.from(cause)));
+    source.endHandler(_ -> received.tryComplete());
+    source.handler(this::onData);
+    source.fetch(1);
   }
 
-  private void arrived(Buffer bytes) {
-    touchedNanos = place.env().nanos();
+  private void onData(Buffer bytes) {
+    lastActivityNanos = origin.env().nanos();
     writtenBytes += bytes.length();
     if (writtenBytes > request.sizeBytes()) {
-      drop(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, "Received more bytes than declared for " + request.path()));
+      abort(
+          KintsugiException.of(
+              FailureCode.INVALID_REQUEST,
+              "Received more bytes than declared for " + request.path()));
       return;
     }
     boolean flush = writtenBytes - flushedBytes >= FLUSH_BYTES;
     if (flush) {
       flushedBytes = writtenBytes;
     }
-    place
+    origin
         .run(() -> {
           file.write(ZeroCopyBuffers.view(bytes));
           if (flush) {
@@ -199,74 +208,80 @@ final class StagedFile {
           return true;
         })
         .onSuccess(_ -> {
-          touchedNanos = place.env().nanos();
-          if (!over.future().isComplete()) {
-            from.fetch(1);
+          lastActivityNanos = origin.env().nanos();
+          if (!closed.future().isComplete()) {
+            source.fetch(1);
           }
         })
-        .onFailure(cause -> drop(place.fail(IoOperationType.WRITE, cause)));
+        .onFailure(cause -> abort(origin.recordFailure(IoOperationType.WRITE, cause)));
   }
 
   /// Waits for the end of the stream, flushes the file and returns its size in bytes.
   Future<Long> seal() {
-    return filled
+    return received
         .future()
         .compose(_ -> {
           if (writtenBytes != request.sizeBytes()) {
             return Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.INVALID_REQUEST, "Received fewer bytes than declared for " + request.path()));
+                    FailureCode.INVALID_REQUEST,
+                    "Received fewer bytes than declared for " + request.path()));
           }
-          return place
+          return origin
               .run(() -> {
                 file.flush();
                 return true;
               })
-              .recover(cause -> Future.failedFuture(place.fail(IoOperationType.WRITE, cause)));
+              .recover(
+                  cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
         })
         .map(_ -> {
           sealed = true;
-          touchedNanos = place.env().nanos();
+          lastActivityNanos = origin.env().nanos();
           return writtenBytes;
         })
-        .onFailure(cause -> drop(KintsugiException.from(cause)));
+        .onFailure(cause -> abort(KintsugiException.from(cause)));
   }
 
   /// Makes the sealed file visible and its name durable. Blocks.
-  FileStamp publish() throws DriverException {
+  Fingerprint publish() throws DriverException {
     if (!sealed) {
-      throw KintsugiException.of(FailureCode.CONFLICT, "Cannot publish " + request.path() + ": the file is not sealed", "what", "draft");
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot publish " + request.path() + ": the file is not sealed",
+          "what",
+          "draft");
     }
-    if (place.hasDirectories()) {
-      place.directories().settle(request.path());
+    if (origin.hasDirectories()) {
+      origin.directories().syncParents(request.path());
     }
-    var time = request.modified();
-    if (time != null) {
-      FileStat.date(place, request.path(), file, time);
+    var modified = request.modified();
+    if (modified != null) {
+      FileStat.trySetModifiedTime(origin, request.path(), file, modified);
     }
     file.publish();
     try {
-      place.driver().flushDirectory(UserFilePaths.directory(request.path()));
-      return FileStat.of(place, request.path());
+      origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
+      return FileStat.fingerprint(origin, request.path());
     } catch (DriverException e) {
       // The file is already visible, so the failure code must not imply that nothing was written.
-      throw place.unavailable(
-          "failed after publishing " + request.path() + ": " + e.fault().text());
+      throw origin.unavailable(
+          "failed after publishing " + request.path() + ": " + e.error().describe());
     }
   }
 
   void close() {
-    if (over.tryComplete()) {
-      place.release(file);
+    if (closed.tryComplete()) {
+      origin.closeAsync(file);
     }
   }
 
   /// Cancels the stream and removes the temporary file and its new directories.
-  void drop(KintsugiException reason) {
-    if (over.tryComplete()) {
-      place.release(opened);
-      from.cancel(reason);
-      filled.tryFail(reason);
+  void abort(KintsugiException reason) {
+    if (closed.tryComplete()) {
+      origin.closeAsync(tempFile);
+      source.cancel(reason);
+      received.tryFail(reason);
     }
   }
 }

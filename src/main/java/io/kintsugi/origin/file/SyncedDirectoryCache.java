@@ -12,32 +12,32 @@ import java.util.concurrent.ConcurrentHashMap;
 /// before flushing its parent. Each process therefore flushes the parent once before publishing a
 /// file below it.
 public final class SyncedDirectoryCache {
-  private static final int KNOWN_MAX = 10_000;
+  private static final int MAX_ENTRIES = 10_000;
 
   private final StorageDriver driver;
-  private final Set<String> known = ConcurrentHashMap.newKeySet();
+  private final Set<String> synced = ConcurrentHashMap.newKeySet();
 
   public SyncedDirectoryCache(StorageDriver driver) {
     this.driver = driver;
   }
 
   /// Creates a directory and invalidates any entry for an earlier one of that name. Blocks.
-  void make(String directory) throws DriverException {
-    known.remove(directory);
+  void create(String directory) throws DriverException {
+    synced.remove(directory);
     driver.createDirectory(directory);
   }
 
   /// Makes every directory on the path durable. Blocks.
-  public void settle(String path) throws DriverException {
+  public void syncParents(String path) throws DriverException {
     for (int slash = path.indexOf('/'); slash >= 0; slash = path.indexOf('/', slash + 1)) {
       var directory = path.substring(0, slash);
-      if (!known.contains(directory)) {
-        flush(UserFilePaths.directory(directory));
-        if (known.size() >= KNOWN_MAX) {
+      if (!synced.contains(directory)) {
+        flush(UserFilePaths.parent(directory));
+        if (synced.size() >= MAX_ENTRIES) {
           // Eviction only costs another flush.
-          known.clear();
+          synced.clear();
         }
-        known.add(directory);
+        synced.add(directory);
       }
     }
   }
@@ -47,7 +47,7 @@ public final class SyncedDirectoryCache {
       driver.flushDirectory(directory);
     } catch (DriverException e) {
       // This process cannot have created anything in a directory that it may not open.
-      if (!(e.fault() instanceof DriverError.Denied)) {
+      if (!(e.error() instanceof DriverError.AccessDenied)) {
         throw e;
       }
     }

@@ -1,6 +1,6 @@
 package io.kintsugi.origin.file;
 
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
@@ -12,62 +12,64 @@ import io.kintsugi.driver.TempFileNames;
 @Pure
 public final class UserFilePaths {
   /// Root entries with this prefix hold internal data and are hidden from clients.
-  public static final String OWN = ".kintsugi";
+  public static final String RESERVED_PREFIX = ".kintsugi";
 
   private UserFilePaths() {}
 
-  public static boolean isOwn(String path) {
+  public static boolean isReserved(String path) {
     // Some backends are case-insensitive.
-    return path.regionMatches(true, 0, OWN, 0, OWN.length());
+    return path.regionMatches(true, 0, RESERVED_PREFIX, 0, RESERVED_PREFIX.length());
   }
 
   /// Returns whether the path is reserved or names a temporary file.
   static boolean isHidden(String path) {
-    return isOwn(path) || TempFileNames.is(path.substring(path.lastIndexOf('/') + 1));
+    return isReserved(path) || TempFileNames.isTemporary(path.substring(path.lastIndexOf('/') + 1));
   }
 
   /// Returns a listing cursor that skips the reserved root entry and all its contents.
-  static String behind(String own) {
-    int slash = own.indexOf('/');
-    return slash < 0 ? own : own.substring(0, slash) + (char) ('/' + 1);
+  static String cursorAfter(String reservedPath) {
+    int slash = reservedPath.indexOf('/');
+    return slash < 0 ? reservedPath : reservedPath.substring(0, slash) + (char) ('/' + 1);
   }
 
   /// Fails with INVALID_REQUEST if the path is malformed or reserved.
-  public static String require(String path) {
+  public static String requireValid(String path) {
     for (var segment : path.split("/", -1)) {
       if (segment.isEmpty()
           || segment.equals(".")
           || segment.equals("..")
           || segment.indexOf('\0') >= 0
-          || TempFileNames.is(segment)) {
+          || TempFileNames.isTemporary(segment)) {
         throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid file path: " + path);
       }
     }
-    if (isOwn(path)) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Path is reserved for internal use: " + path);
+    if (isReserved(path)) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "Path is reserved for internal use: " + path);
     }
     return path;
   }
 
   public static void requireRate(long bytesPerSecond) {
     if (bytesPerSecond < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + bytesPerSecond);
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + bytesPerSecond);
     }
   }
 
-  public static String directory(String path) {
+  public static String parent(String path) {
     return path.substring(0, Math.max(0, path.lastIndexOf('/')));
   }
 
-  public static FileFingerprint stamp(StorageDriver.Entry told) {
-    return new FileFingerprint(told.sizeBytes(), told.modified(), told.tag());
+  public static FileFingerprint toFileFingerprint(StorageDriver.Entry source) {
+    return new FileFingerprint(source.sizeBytes(), source.modified(), source.tag());
   }
 
-  public static FileStamp told(FileFingerprint stamp) {
-    return new FileStamp(stamp.sizeBytes(), stamp.modified(), stamp.tag());
+  public static Fingerprint toContract(FileFingerprint fingerprint) {
+    return new Fingerprint(fingerprint.sizeBytes(), fingerprint.modified(), fingerprint.tag());
   }
 
-  public static FileFingerprint stamp(FileStamp told) {
-    return new FileFingerprint(told.sizeBytes(), told.modified(), told.tag());
+  public static FileFingerprint toFileFingerprint(Fingerprint source) {
+    return new FileFingerprint(source.sizeBytes(), source.modified(), source.tag());
   }
 }

@@ -16,35 +16,37 @@ public final class CircuitBreakerGroup {
   private final Map<IoOperationType, OriginCircuitBreaker> breakers =
       new EnumMap<>(IoOperationType.class);
 
-  public CircuitBreakerGroup(Vertx vertx, RuntimeEnvironment env, String originId, Duration slow) {
+  public CircuitBreakerGroup(
+      Vertx vertx, RuntimeEnvironment env, String originId, Duration slowThreshold) {
     for (var operation : IoOperationType.values()) {
       if (operation != IoOperationType.PROBE) {
-        breakers.put(operation, new OriginCircuitBreaker(vertx, env, originId, operation, slow));
+        breakers.put(
+            operation, new OriginCircuitBreaker(vertx, env, originId, operation, slowThreshold));
       }
     }
   }
 
   /// Probes map to the listing breaker.
-  OriginCircuitBreaker of(IoOperationType operation) {
+  OriginCircuitBreaker get(IoOperationType operation) {
     return Objects.requireNonNull(
         breakers.get(operation == IoOperationType.PROBE ? IoOperationType.LIST : operation));
   }
 
-  void probed(long nanos, boolean regained) {
-    breakers.values().forEach(breaker -> breaker.probed(nanos, regained));
+  void onProbeSucceeded(long nanos, boolean recovered) {
+    breakers.values().forEach(breaker -> breaker.onProbeSucceeded(nanos, recovered));
   }
 
   /// Describes the first breaker that is not closed, or returns null.
-  @Nullable String reason() {
+  @Nullable String openReason() {
     for (var entry : breakers.entrySet()) {
       if (!entry.getValue().isClosed()) {
-        return "circuit breaker open for " + entry.getKey().word() + " operations";
+        return "circuit breaker open for " + entry.getKey().label() + " operations";
       }
     }
     return null;
   }
 
-  List<OriginHealthContract.Breaker> states() {
-    return breakers.values().stream().map(OriginCircuitBreaker::state).toList();
+  List<OriginHealthContract.BreakerStats> stats() {
+    return breakers.values().stream().map(OriginCircuitBreaker::stats).toList();
   }
 }

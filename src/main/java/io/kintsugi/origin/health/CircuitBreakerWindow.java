@@ -10,32 +10,37 @@ import java.util.Locale;
 /// @param openUntilMillis when an open breaker admits its first trial call
 @Pure
 record CircuitBreakerWindow(
-    State state, long outcomes, int calls, long untilMillis, int trying, int good) {
+    State state,
+    long outcomes,
+    int calls,
+    long openUntilMillis,
+    int activeTrials,
+    int successfulTrials) {
   static final CircuitBreakerWindow CLOSED = new CircuitBreakerWindow(State.CLOSED, 0, 0, 0, 0, 0);
 
-  static final int WINDOW = 20;
+  static final int WINDOW_SIZE = 20;
 
   /// The failure rate is ignored below this number of calls.
-  private static final int CALLS_MIN = 10;
+  private static final int MIN_CALLS = 10;
 
   /// While half-open, both the concurrency limit and the successes needed to close.
   static final int TRIALS = 3;
 
-  private static final int BITS = 2;
-  private static final int MASK = 3;
+  private static final int OUTCOME_BITS = 2;
+  private static final int OUTCOME_MASK = 3;
 
   enum State {
     CLOSED,
     OPEN,
     HALF_OPEN;
 
-    String word() {
+    String label() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
   }
 
   enum Outcome {
-    WELL(1),
+    SUCCESS(1),
     SLOW(2),
     FAILED(3);
 
@@ -47,73 +52,88 @@ record CircuitBreakerWindow(
   }
 
   /// Whether a call may proceed, and the resulting state.
-  record Admission(boolean admitted, CircuitBreakerWindow gate) {}
+  record Admission(boolean admitted, CircuitBreakerWindow window) {}
 
   Admission admit(long nowMillis) {
     return switch (state) {
       case CLOSED -> new Admission(true, this);
       case OPEN ->
-          nowMillis < untilMillis
+          nowMillis < openUntilMillis
               ? new Admission(false, this)
               : new Admission(
-                  true, new CircuitBreakerWindow(State.HALF_OPEN, 0, 0, untilMillis, 1, 0));
+                  true, new CircuitBreakerWindow(State.HALF_OPEN, 0, 0, openUntilMillis, 1, 0));
       case HALF_OPEN ->
-          trying >= TRIALS
+          activeTrials >= TRIALS
               ? new Admission(false, this)
               : new Admission(
                   true,
-                  new CircuitBreakerWindow(state, outcomes, calls, untilMillis, trying + 1, good));
+                  new CircuitBreakerWindow(
+                      state, outcomes, calls, openUntilMillis, activeTrials + 1, successfulTrials));
     };
   }
 
   /// Releases the trial slot of an admitted call without recording an outcome.
-  CircuitBreakerWindow left() {
+  CircuitBreakerWindow onCallEnded() {
     return state == State.HALF_OPEN
         ? new CircuitBreakerWindow(
-            state, outcomes, calls, untilMillis, Math.max(0, trying - 1), good)
+            state,
+            outcomes,
+            calls,
+            openUntilMillis,
+            Math.max(0, activeTrials - 1),
+            successfulTrials)
         : this;
   }
 
   /// Records the outcome of an operation.
   ///
   /// @param openMillis how long the breaker stays open if this outcome opens it
-  CircuitBreakerWindow saw(Outcome outcome, long nowMillis, long openMillis) {
-    long seen = ((outcomes << BITS) | outcome.code) & ((1L << (BITS * WINDOW)) - 1);
-    int counted = Math.min(WINDOW, calls + 1);
-    var next = new CircuitBreakerWindow(state, seen, counted, untilMillis, trying, good);
+  CircuitBreakerWindow recordOutcome(Outcome outcome, long nowMillis, long openMillis) {
+    long newOutcomes =
+        ((outcomes << OUTCOME_BITS) | outcome.code) & ((1L << (OUTCOME_BITS * WINDOW_SIZE)) - 1);
+    int newCalls = Math.min(WINDOW_SIZE, calls + 1);
+    var next =
+        new CircuitBreakerWindow(
+            state, newOutcomes, newCalls, openUntilMillis, activeTrials, successfulTrials);
     return switch (state) {
       case OPEN -> next;
-      case CLOSED -> next.isBad() ? next.opened(nowMillis, openMillis) : next;
+      case CLOSED -> next.exceedsThreshold() ? next.open(nowMillis, openMillis) : next;
       case HALF_OPEN ->
           switch (outcome) {
-            case FAILED, SLOW -> next.opened(nowMillis, openMillis);
-            case WELL ->
-                good + 1 >= TRIALS
+            case FAILED, SLOW -> next.open(nowMillis, openMillis);
+            case SUCCESS ->
+                successfulTrials + 1 >= TRIALS
                     ? CLOSED
-                    : new CircuitBreakerWindow(state, seen, counted, untilMillis, trying, good + 1);
+                    : new CircuitBreakerWindow(
+                        state,
+                        newOutcomes,
+                        newCalls,
+                        openUntilMillis,
+                        activeTrials,
+                        successfulTrials + 1);
           };
     };
   }
 
-  CircuitBreakerWindow opened(long nowMillis, long openMillis) {
+  CircuitBreakerWindow open(long nowMillis, long openMillis) {
     return new CircuitBreakerWindow(State.OPEN, outcomes, calls, nowMillis + openMillis, 0, 0);
   }
 
   /// Allows trial calls after a successful probe.
-  CircuitBreakerWindow tried() {
+  CircuitBreakerWindow halfOpen() {
     return state == State.OPEN
-        ? new CircuitBreakerWindow(State.HALF_OPEN, 0, 0, untilMillis, 0, 0)
+        ? new CircuitBreakerWindow(State.HALF_OPEN, 0, 0, openUntilMillis, 0, 0)
         : this;
   }
 
-  private boolean isBad() {
-    return calls >= CALLS_MIN && 2 * (count(Outcome.SLOW) + count(Outcome.FAILED)) >= calls;
+  private boolean exceedsThreshold() {
+    return calls >= MIN_CALLS && 2 * (count(Outcome.SLOW) + count(Outcome.FAILED)) >= calls;
   }
 
   int count(Outcome outcome) {
     int count = 0;
     for (int i = 0; i < calls; i++) {
-      if (((outcomes >>> (BITS * i)) & MASK) == outcome.code) {
+      if (((outcomes >>> (OUTCOME_BITS * i)) & OUTCOME_MASK) == outcome.code) {
         count++;
       }
     }

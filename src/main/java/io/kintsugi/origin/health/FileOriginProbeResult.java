@@ -11,19 +11,19 @@ public sealed interface FileOriginProbeResult {
   /// The root exists.
   ///
   /// @param legacyIdentity whether this is the registered root, but was registered under an older
-  ///     form of identity
-  record Seen(String identity, StorageDriver.Space space, boolean renamed)
+  ///   form of identity
+  record RootFound(String identity, StorageDriver.Space space, boolean legacyIdentity)
       implements FileOriginProbeResult {}
 
-  record NoRoot() implements FileOriginProbeResult {}
+  record RootMissing() implements FileOriginProbeResult {}
 
   record Failed(String reason) implements FileOriginProbeResult {}
 
   /// The process ran out of file descriptors. The backend may be healthy.
-  record Starved(String reason) implements FileOriginProbeResult {}
+  record OutOfDescriptors(String reason) implements FileOriginProbeResult {}
 
   /// Whether the probed root is the registered one.
-  enum Verdict {
+  enum RootState {
     OURS,
     /// A different directory is at the path, such as another disk or an empty mount point.
     FOREIGN,
@@ -34,39 +34,45 @@ public sealed interface FileOriginProbeResult {
   /// Probes the root. Blocks.
   ///
   /// @param registeredRoot the stored identity, or null if there is none yet
-  static FileOriginProbeResult take(StorageDriver driver, @Nullable String root) {
+  static FileOriginProbeResult probe(StorageDriver driver, @Nullable String registeredRoot) {
     try {
       var identity = driver.identity().key();
-      boolean renamed = root != null && !root.equals(identity) && driver.wasToldAs(root);
-      return new Seen(identity, driver.space(), renamed);
+      boolean legacyIdentity =
+          registeredRoot != null
+              && !registeredRoot.equals(identity)
+              && driver.matchesLegacyIdentity(registeredRoot);
+      return new RootFound(identity, driver.space(), legacyIdentity);
     } catch (DriverException e) {
-      return switch (e.fault()) {
-        case DriverError.NotFound _ -> new NoRoot();
-        case DriverError.TooManyFiles fault -> new Starved(fault.text());
-        default -> new Failed(e.fault().text());
+      return switch (e.error()) {
+        case DriverError.NotFound _ -> new RootMissing();
+        case DriverError.TooManyOpenFiles error -> new OutOfDescriptors(error.describe());
+        default -> new Failed(e.error().describe());
       };
     }
   }
 
   /// Compares the result with the registered root. Any root matches if none is registered.
   @Pure
-  static Verdict judge(FileOriginProbeResult look, @Nullable String root) {
-    return look instanceof Seen(var identity, _, _)
-        ? root == null || root.equals(identity) ? Verdict.OURS : Verdict.FOREIGN
-        : Verdict.UNREADABLE;
+  static RootState classify(FileOriginProbeResult result, @Nullable String registeredRoot) {
+    return result instanceof RootFound(var identity, _, _)
+        ? registeredRoot == null || registeredRoot.equals(identity)
+            ? RootState.OURS
+            : RootState.FOREIGN
+        : RootState.UNREADABLE;
   }
 
   /// Describes the problem, or returns null if the registered root was found.
   @Pure
-  static @Nullable String reason(FileOriginProbeResult look, @Nullable String root) {
-    return switch (look) {
-      case Seen _ ->
-          judge(look, root) == Verdict.OURS
+  static @Nullable String reason(FileOriginProbeResult result, @Nullable String registeredRoot) {
+    return switch (result) {
+      case RootFound _ ->
+          classify(result, registeredRoot) == RootState.OURS
               ? null
-              : "the root is a different directory than the registered one; mount the correct disk, or replace the origin if the change is intended";
-      case NoRoot() -> "the root directory does not exist; check that it is mounted";
-      case Failed(var why) -> why;
-      case Starved(var why) -> why;
+              : "the root is a different directory than the registered one; mount the correct disk,"
+                  + " or replace the origin if the change is intended";
+      case RootMissing() -> "the root directory does not exist; check that it is mounted";
+      case Failed(var reason) -> reason;
+      case OutOfDescriptors(var reason) -> reason;
     };
   }
 }

@@ -8,16 +8,16 @@ import io.kintsugi.origin.placement.PlacementPolicy;
 /// @param freeInodes -1 if the backend does not report inodes
 /// @param full whether a probe or write found too little space for another shard
 public record FreeSpace(long totalBytes, long freeBytes, long freeInodes, boolean full) {
-  static final FreeSpace UNSEEN = new FreeSpace(0, 0, -1, false);
+  static final FreeSpace UNKNOWN = new FreeSpace(0, 0, -1, false);
 
   static FreeSpace of(StorageDriver.Space space, long reserveBytes) {
     long freeBytes = space.freeBytes();
     long freeInodes = space.freeInodes();
-    boolean full = !PlacementPolicy.hasRoom(freeBytes, freeInodes, reserveBytes);
+    boolean full = !PlacementPolicy.hasCapacity(freeBytes, freeInodes, reserveBytes);
     return new FreeSpace(space.totalBytes(), freeBytes, freeInodes, full);
   }
 
-  FreeSpace less(long writtenBytes) {
+  FreeSpace minus(long writtenBytes) {
     return new FreeSpace(totalBytes, Math.max(0, freeBytes - writtenBytes), freeInodes, full);
   }
 

@@ -1,8 +1,8 @@
 package io.kintsugi.origin.health;
 
 import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
-import io.kintsugi.contract.origin.OriginHealthContract.Probes;
-import io.kintsugi.contract.origin.OriginHealthContract.Transition;
+import io.kintsugi.contract.origin.OriginHealthContract.HealthTransition;
+import io.kintsugi.contract.origin.OriginHealthContract.ProbeStats;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -16,42 +16,46 @@ import org.jspecify.annotations.Nullable;
 /// Schedules the probes of one origin and maintains its [HealthState], operator override, and
 /// recent errors and transitions.
 final class HealthMonitor {
-  private static final int ERRORS_KEPT = 10;
-  private static final int TRANSITIONS_KEPT = 20;
+  private static final int MAX_ERRORS = 10;
+  private static final int MAX_TRANSITIONS = 20;
   private static final double NANOS_PER_MILLI = 1e6;
 
   private final RuntimeEnvironment env;
-  private final HealthThresholds rules;
+  private final HealthThresholds thresholds;
   private final Supplier<Duration> interval;
   private final Runnable probe;
   private final ArrayDeque<HealthError> errors = new ArrayDeque<>();
-  private final ArrayDeque<Transition> transitions = new ArrayDeque<>();
+  private final ArrayDeque<HealthTransition> transitions = new ArrayDeque<>();
   private HealthState health = HealthState.UNKNOWN;
-  private HealthState.Word told = HealthState.Word.UNKNOWN;
-  private @Nullable Forced forced;
+  private HealthState.HealthStatus reportedStatus = HealthState.HealthStatus.UNKNOWN;
+  private @Nullable ActiveOverride override;
   private RuntimeEnvironment.@Nullable Timer timer;
   private @Nullable Instant nextProbe;
   private @Nullable Instant lastProbe;
   private double lastProbeMillis;
   private long probes;
   private long probesFailed;
-  private long workFailures;
+  private long operationFailures;
   private boolean closed;
 
-  private record Forced(HealthState.Word word, Instant until, RuntimeEnvironment.Timer end) {}
+  private record ActiveOverride(
+      HealthState.HealthStatus status, Instant until, RuntimeEnvironment.Timer expiryTimer) {}
 
   /// @param interval the time between probes of a healthy origin
   /// @param probe starts a probe, whose result is passed to [#recordProbe]
   HealthMonitor(
-      RuntimeEnvironment env, HealthThresholds rules, Supplier<Duration> interval, Runnable probe) {
+      RuntimeEnvironment env,
+      HealthThresholds thresholds,
+      Supplier<Duration> interval,
+      Runnable probe) {
     this.env = env;
-    this.rules = rules;
+    this.thresholds = thresholds;
     this.interval = interval;
     this.probe = probe;
   }
 
-  HealthThresholds rules() {
-    return rules;
+  HealthThresholds thresholds() {
+    return thresholds;
   }
 
   HealthState health() {
@@ -67,37 +71,40 @@ final class HealthMonitor {
   ///
   /// @param failure null if the probe succeeded
   /// @param circuitOpen shortens the interval, because only probes can detect recovery without
-  ///     traffic
-  boolean probed(@Nullable String why, long nanos, boolean spared) {
-    var before = health.word();
+  ///   traffic
+  boolean recordProbe(@Nullable String failure, long nanos, boolean circuitOpen) {
+    var previous = health.status();
     probes++;
     lastProbe = env.clock().instant();
     lastProbeMillis = nanos / NANOS_PER_MILLI;
-    if (why == null) {
-      health = health.probeSucceeded(rules, nowMillis());
+    if (failure == null) {
+      health = health.onProbeSucceeded(thresholds, nowMillis());
     } else {
       probesFailed++;
-      note(IoOperationType.PROBE, FailureCode.UNAVAILABLE.name(), why);
-      health = health.probeFailed(rules, nowMillis(), why);
+      recordError(IoOperationType.PROBE, FailureCode.UNAVAILABLE.name(), failure);
+      health = health.onProbeFailed(thresholds, nowMillis(), failure);
     }
-    boolean well = health.word() == HealthState.Word.HEALTHY;
-    schedule(well && !spared);
-    return well && before != HealthState.Word.HEALTHY;
+    boolean healthy = health.status() == HealthState.HealthStatus.HEALTHY;
+    scheduleNextProbe(healthy && !circuitOpen);
+    return healthy && previous != HealthState.HealthStatus.HEALTHY;
   }
 
   /// Schedules an early probe after an inconclusive one.
-  void soon() {
-    schedule(false);
+  void probeSoon() {
+    scheduleNextProbe(false);
   }
 
-  void now() {
-    next(Duration.ofMillis(1));
+  void probeNow() {
+    scheduleProbe(Duration.ofMillis(1));
   }
 
-  private void schedule(boolean well) {
-    var usual = interval.get();
-    var pause = well || rules.recheck().compareTo(usual) > 0 ? usual : rules.recheck();
-    next(HealthThresholds.jittered(pause, env.random().nextDouble()));
+  private void scheduleNextProbe(boolean healthy) {
+    var normalInterval = interval.get();
+    var delay =
+        healthy || thresholds.recheckInterval().compareTo(normalInterval) > 0
+            ? normalInterval
+            : thresholds.recheckInterval();
+    scheduleProbe(HealthThresholds.withJitter(delay, env.random().nextDouble()));
   }
 
   /// Stops probing, even if a running probe completes later.
@@ -108,17 +115,17 @@ final class HealthMonitor {
     }
   }
 
-  private void next(Duration pause) {
+  private void scheduleProbe(Duration delay) {
     if (timer != null) {
       timer.cancel();
     }
     if (closed) {
       return;
     }
-    nextProbe = env.clock().instant().plus(pause);
+    nextProbe = env.clock().instant().plus(delay);
     timer =
         env.after(
-            pause,
+            delay,
             () -> {
               nextProbe = null;
               probe.run();
@@ -126,96 +133,101 @@ final class HealthMonitor {
   }
 
   /// Counts a failed operation against the origin and triggers a probe.
-  void workFailed(IoOperationType operation, KintsugiException failure) {
-    workFailures++;
-    note(operation, failure.code().name(), failure.text());
-    health = health.workFailed(rules, nowMillis(), failure.text());
-    now();
+  void recordFailure(IoOperationType operation, KintsugiException failure) {
+    operationFailures++;
+    recordError(operation, failure.code().name(), failure.text());
+    health = health.onOperationFailed(thresholds, nowMillis(), failure.text());
+    probeNow();
   }
 
   /// Records a failure that may affect only one file. It triggers a probe but does not count
   /// against the origin.
-  void workDoubtful(IoOperationType operation, KintsugiException failure) {
-    note(operation, failure.code().name(), failure.text());
-    now();
+  void recordIsolatedFailure(IoOperationType operation, KintsugiException failure) {
+    recordError(operation, failure.code().name(), failure.text());
+    probeNow();
   }
 
-  void workSucceeded() {
-    health = health.workSucceeded();
+  void recordSuccess() {
+    health = health.onOperationSucceeded();
   }
 
-  private void note(IoOperationType operation, String code, String text) {
-    errors.add(new HealthError(env.clock().instant(), operation.word(), code, text));
-    if (errors.size() > ERRORS_KEPT) {
+  private void recordError(IoOperationType operation, String code, String text) {
+    errors.add(new HealthError(env.clock().instant(), operation.label(), code, text));
+    if (errors.size() > MAX_ERRORS) {
       errors.remove();
     }
   }
 
   /// Recomputes the reported status and records any transition.
-  void settle(@Nullable String hampered) {
-    var before = told;
-    told = forced == null ? health.told(hampered != null) : forced.word();
-    if (told != before) {
+  void updateReportedStatus(@Nullable String degradedReason) {
+    var previous = reportedStatus;
+    reportedStatus =
+        override == null ? health.reportedStatus(degradedReason != null) : override.status();
+    if (reportedStatus != previous) {
       transitions.add(
-          new Transition(
-              env.clock().instant(), before.word(), told.word(), String.valueOf(why(hampered))));
-      if (transitions.size() > TRANSITIONS_KEPT) {
+          new HealthTransition(
+              env.clock().instant(),
+              previous.label(),
+              reportedStatus.label(),
+              String.valueOf(transitionReason(degradedReason))));
+      if (transitions.size() > MAX_TRANSITIONS) {
         transitions.remove();
       }
     }
   }
 
-  private String why(@Nullable String hampered) {
-    if (forced != null) {
+  private String transitionReason(@Nullable String degradedReason) {
+    if (override != null) {
       return "set by an operator";
     }
     var reason = health.reason();
     if (reason != null) {
       return reason;
     }
-    return hampered == null ? "probe succeeded" : hampered;
+    return degradedReason == null ? "probe succeeded" : degradedReason;
   }
 
   /// Explains the reported status, or returns null if the origin is healthy without an override.
-  @Nullable String reason(@Nullable String hampered) {
-    if (forced != null) {
-      return "set by an operator until " + forced.until();
+  @Nullable String reason(@Nullable String degradedReason) {
+    if (override != null) {
+      return "set by an operator until " + override.until();
     }
-    return health.reason() != null ? health.reason() : hampered;
+    return health.reason() != null ? health.reason() : degradedReason;
   }
 
-  HealthState.Word told() {
-    return told;
+  HealthState.HealthStatus reportedStatus() {
+    return reportedStatus;
   }
 
   /// @param status null to clear the override
   /// @param onChanged called immediately and again when the override expires
-  void force(HealthState.@Nullable Word word, @Nullable Instant until, Runnable changed) {
-    if (forced != null) {
-      forced.end().cancel();
-      forced = null;
+  void setOverride(
+      HealthState.@Nullable HealthStatus status, @Nullable Instant until, Runnable onChanged) {
+    if (override != null) {
+      override.expiryTimer().cancel();
+      override = null;
     }
-    if (word != null && until != null) {
-      var end =
+    if (status != null && until != null) {
+      var expiryTimer =
           env.after(
               Duration.between(env.clock().instant(), until),
               () -> {
-                forced = null;
-                changed.run();
+                override = null;
+                onChanged.run();
               });
-      forced = new Forced(word, until, end);
+      override = new ActiveOverride(status, until, expiryTimer);
     }
-    changed.run();
+    onChanged.run();
   }
 
   @Nullable Instant forcedUntil() {
-    return forced == null ? null : forced.until();
+    return override == null ? null : override.until();
   }
 
   @Nullable Instant ejectedUntil() {
     long now = nowMillis();
-    return health.isHeld(rules, now)
-        ? env.clock().instant().plusMillis(health.calmMillis(rules) - now)
+    return health.isInCooldown(thresholds, now)
+        ? env.clock().instant().plusMillis(health.cooldownEndMillis(thresholds) - now)
         : null;
   }
 
@@ -223,19 +235,19 @@ final class HealthMonitor {
     return nextProbe;
   }
 
-  Probes probes() {
-    return new Probes(probes, probesFailed, lastProbe, lastProbeMillis);
+  ProbeStats probeStats() {
+    return new ProbeStats(probes, probesFailed, lastProbe, lastProbeMillis);
   }
 
-  long workFailures() {
-    return workFailures;
+  long operationFailures() {
+    return operationFailures;
   }
 
   List<HealthError> errors() {
     return List.copyOf(errors);
   }
 
-  List<Transition> transitions() {
+  List<HealthTransition> transitions() {
     return List.copyOf(transitions);
   }
 }

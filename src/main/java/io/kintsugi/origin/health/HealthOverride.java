@@ -1,8 +1,8 @@
 package io.kintsugi.origin.health;
 
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.ForcedWord;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.GetForcedHealth;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.GetHealthOverride;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.core.FailureCode;
@@ -21,15 +21,15 @@ public final class HealthOverride {
   private static final Logger LOG = LoggerFactory.getLogger(HealthOverride.class);
 
   /// Limits the effect of an override that the operator forgets to clear.
-  private static final Duration MAX = Duration.ofDays(30);
+  private static final Duration MAX_DURATION = Duration.ofDays(30);
 
-  private static final Duration ASK_AGAIN = Duration.ofSeconds(5);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
 
   private final RuntimeEnvironment env;
   private final MonitoredOrigin origin;
 
   /// Prevents a delayed restore from overwriting a newer override.
-  private boolean known;
+  private boolean initialized;
 
   public HealthOverride(RuntimeEnvironment env, MonitoredOrigin origin) {
     this.env = env;
@@ -38,59 +38,67 @@ public final class HealthOverride {
 
   /// Loads the stored override. If the catalog is unavailable, succeeds anyway and retries in the
   /// background.
-  public Future<HealthOverride> recall() {
+  public Future<HealthOverride> restore() {
     var id = origin.state().id();
     return env.bus()
-        .request(CatalogRegistryContract.GET_FORCED_HEALTH, new GetForcedHealth(id))
-        .map(found -> {
-          if (!known) {
-            known = true;
-            apply(found);
+        .request(CatalogRegistryContract.GET_HEALTH_OVERRIDE, new GetHealthOverride(id))
+        .map(stored -> {
+          if (!initialized) {
+            initialized = true;
+            apply(stored);
           }
           return this;
         })
         .recover(cause -> {
           LOG.debug(
-              "Failed to load health override origin={} error={}", id, KintsugiException.from(cause).text());
-          env.after(ASK_AGAIN, this::recall);
+              "Failed to load health override origin={} error={}",
+              id,
+              KintsugiException.from(cause).text());
+          env.after(RETRY_DELAY, this::restore);
           return Future.succeededFuture(this);
         });
   }
 
   /// Ignores an override that expired while the origin was not running.
-  private void apply(ForcedWord found) {
-    var until = found.until();
-    if (found.state() != null && until != null && until.isAfter(env.clock().instant())) {
-      LOG.info("Health override restored origin={} state={} until={}", found.originId(), found.state(), until);
-      origin.vitals().force(word(found.state()), until);
+  private void apply(HealthOverrideRow stored) {
+    var until = stored.until();
+    if (stored.state() != null && until != null && until.isAfter(env.clock().instant())) {
+      LOG.info(
+          "Health override restored origin={} state={} until={}",
+          stored.originId(),
+          stored.state(),
+          until);
+      origin.healthTracker().setOverride(parseStatus(stored.state()), until);
     }
   }
 
-  public Future<OriginHealth> say(ForceHealth wanted) {
-    var state = wanted.state();
-    var word = state == null ? null : word(state);
-    var until = state == null ? null : wanted.until();
+  public Future<OriginHealth> set(ForceHealth request) {
+    var state = request.state();
+    var status = state == null ? null : parseStatus(state);
+    var until = state == null ? null : request.until();
     var now = env.clock().instant();
-    if (state != null && (until == null || !until.isAfter(now) || until.isAfter(now.plus(MAX)))) {
+    if (state != null
+        && (until == null || !until.isAfter(now) || until.isAfter(now.plus(MAX_DURATION)))) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST, "until must be within the next 30 days", "field", "until");
     }
     return env.bus()
         .request(
-            CatalogRegistryContract.SAVE_FORCED_HEALTH,
-            new ForcedWord(wanted.originId(), state, until))
+            CatalogRegistryContract.SAVE_HEALTH_OVERRIDE,
+            new HealthOverrideRow(request.originId(), state, until))
         .map(_ -> {
-          known = true;
-          LOG.info("Health override set origin={} state={} until={}", wanted.originId(), state, until);
-          origin.vitals().force(word, until);
-          return origin.health();
+          initialized = true;
+          LOG.info(
+              "Health override set origin={} state={} until={}", request.originId(), state, until);
+          origin.healthTracker().setOverride(status, until);
+          return origin.healthReport();
         });
   }
 
-  private static HealthState.@Nullable Word word(String state) {
+  private static HealthState.@Nullable HealthStatus parseStatus(String state) {
     return switch (state) {
-      case "healthy" -> HealthState.Word.HEALTHY;
-      case "unhealthy" -> HealthState.Word.UNHEALTHY;
+      case "healthy" -> HealthState.HealthStatus.HEALTHY;
+      case "unhealthy" -> HealthState.HealthStatus.UNHEALTHY;
       default ->
           throw KintsugiException.of(
               FailureCode.INVALID_REQUEST,

@@ -1,52 +1,53 @@
 package io.kintsugi.origin.health;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginHealthContract.OperationStats;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
-import io.kintsugi.contract.origin.OriginHealthContract.Work;
 import io.kintsugi.origin.runtime.OriginIoExecutor;
 
 /// Assembles the detailed health report of an origin.
 final class HealthReportBuilder {
   private HealthReportBuilder() {}
 
-  static OriginHealth of(
+  static OriginHealth build(
       OriginState state,
       HealthMonitor monitor,
       LatencyWindow latency,
-      OriginIoExecutor threads,
+      OriginIoExecutor executor,
       CircuitBreakerGroup breakers) {
     var health = monitor.health();
     return new OriginHealth(
         state.id(),
         state.health(),
-        health.word().word(),
+        health.status().label(),
         monitor.forcedUntil(),
         state.flags(),
         state.reason(),
         health.failures(),
         health.successes(),
-        monitor.rules().fall(),
-        monitor.rules().rise(),
+        monitor.thresholds().fall(),
+        monitor.thresholds().rise(),
         health.ejections(),
         monitor.ejectedUntil(),
         monitor.nextProbe(),
-        monitor.probes(),
-        work(latency, threads, monitor),
+        monitor.probeStats(),
+        operationStats(latency, executor, monitor),
         monitor.errors(),
         monitor.transitions(),
-        breakers.states());
+        breakers.stats());
   }
 
-  private static Work work(LatencyWindow latency, OriginIoExecutor threads, HealthMonitor monitor) {
-    return new Work(
+  private static OperationStats operationStats(
+      LatencyWindow latency, OriginIoExecutor executor, HealthMonitor monitor) {
+    return new OperationStats(
         latency.count(),
-        monitor.workFailures(),
-        latency.slow(),
+        monitor.operationFailures(),
+        latency.slowCount(),
         latency.samples(),
-        latency.millis(0.5),
-        latency.millis(0.95),
-        latency.millis(0.99),
-        threads.threads(),
-        threads.stuck());
+        latency.percentileMillis(0.5),
+        latency.percentileMillis(0.95),
+        latency.percentileMillis(0.99),
+        executor.threads(),
+        executor.stuckThreads());
   }
 }

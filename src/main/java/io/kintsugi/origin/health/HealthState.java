@@ -16,24 +16,24 @@ import org.jspecify.annotations.Nullable;
 /// @param reason the last failure, or null if healthy
 @Pure
 public record HealthState(
-    Word word,
+    HealthStatus status,
     int probeFailures,
-    int workFailures,
+    int operationFailures,
     int successes,
     int ejections,
     long sinceMillis,
-    long failedMillis,
+    long lastFailureMillis,
     @Nullable String reason) {
-  static final HealthState UNKNOWN = new HealthState(Word.UNKNOWN, 0, 0, 0, 0, 0, 0, null);
+  static final HealthState UNKNOWN = new HealthState(HealthStatus.UNKNOWN, 0, 0, 0, 0, 0, 0, null);
 
   /// The health of an origin, from best to worst. Unknown never counts as healthy.
-  public enum Word {
+  public enum HealthStatus {
     HEALTHY,
     DEGRADED,
     UNKNOWN,
     UNHEALTHY;
 
-    public String word() {
+    public String label() {
       return name().toLowerCase(Locale.ROOT);
     }
 
@@ -43,69 +43,92 @@ public record HealthState(
   }
 
   int failures() {
-    return probeFailures + workFailures;
+    return probeFailures + operationFailures;
   }
 
-  HealthState probeFailed(HealthThresholds rules, long nowMillis, String why) {
-    return failed(rules, nowMillis, why, probeFailures + 1, workFailures);
+  HealthState onProbeFailed(HealthThresholds thresholds, long nowMillis, String reason) {
+    return onFailure(thresholds, nowMillis, reason, probeFailures + 1, operationFailures);
   }
 
-  HealthState workFailed(HealthThresholds rules, long nowMillis, String why) {
-    return failed(rules, nowMillis, why, probeFailures, workFailures + 1);
+  HealthState onOperationFailed(HealthThresholds thresholds, long nowMillis, String reason) {
+    return onFailure(thresholds, nowMillis, reason, probeFailures, operationFailures + 1);
   }
 
-  private HealthState failed(
-      HealthThresholds rules, long nowMillis, String why, int probes, int work) {
-    boolean wasWell = word == Word.HEALTHY;
-    int times = wasWell ? remembered(rules, nowMillis) + 1 : ejections;
-    var next = word;
-    if (probes + work >= rules.fall()) {
-      next = Word.UNHEALTHY;
-    } else if (wasWell) {
-      next = Word.DEGRADED;
+  private HealthState onFailure(
+      HealthThresholds thresholds,
+      long nowMillis,
+      String reason,
+      int failedProbes,
+      int failedOperations) {
+    boolean wasHealthy = status == HealthStatus.HEALTHY;
+    int newEjections = wasHealthy ? decayedEjections(thresholds, nowMillis) + 1 : ejections;
+    var next = status;
+    if (failedProbes + failedOperations >= thresholds.fall()) {
+      next = HealthStatus.UNHEALTHY;
+    } else if (wasHealthy) {
+      next = HealthStatus.DEGRADED;
     }
     return new HealthState(
-        next, probes, work, 0, times, next == word ? sinceMillis : nowMillis, nowMillis, why);
+        next,
+        failedProbes,
+        failedOperations,
+        0,
+        newEjections,
+        next == status ? sinceMillis : nowMillis,
+        nowMillis,
+        reason);
   }
 
   /// Subtracts one ejection for each decay period spent healthy.
-  private int remembered(HealthThresholds rules, long nowMillis) {
-    long forgotten = (nowMillis - sinceMillis) / rules.forget().toMillis();
-    return (int) Math.max(0, ejections - forgotten);
+  private int decayedEjections(HealthThresholds thresholds, long nowMillis) {
+    long decayed = (nowMillis - sinceMillis) / thresholds.ejectionDecay().toMillis();
+    return (int) Math.max(0, ejections - decayed);
   }
 
   /// Until the origin recovers, a successful probe clears operation failures only if the origin is
   /// unhealthy, because it then receives no operations that could clear them.
-  HealthState probeSucceeded(HealthThresholds rules, long nowMillis) {
-    int row = successes + 1;
-    boolean isWell = word == Word.HEALTHY;
+  HealthState onProbeSucceeded(HealthThresholds thresholds, long nowMillis) {
+    int newSuccesses = successes + 1;
+    boolean isHealthy = status == HealthStatus.HEALTHY;
     boolean recovers =
-        word == Word.UNKNOWN || (row >= rules.rise() && nowMillis >= calmMillis(rules));
-    if (isWell || recovers) {
-      long since = isWell ? sinceMillis : nowMillis;
-      return new HealthState(Word.HEALTHY, 0, 0, row, ejections, since, failedMillis, null);
+        status == HealthStatus.UNKNOWN
+            || (newSuccesses >= thresholds.rise() && nowMillis >= cooldownEndMillis(thresholds));
+    if (isHealthy || recovers) {
+      long since = isHealthy ? sinceMillis : nowMillis;
+      return new HealthState(
+          HealthStatus.HEALTHY, 0, 0, newSuccesses, ejections, since, lastFailureMillis, null);
     }
-    int work = word == Word.DEGRADED ? workFailures : 0;
-    return new HealthState(word, 0, work, row, ejections, sinceMillis, failedMillis, reason);
+    int failedOperations = status == HealthStatus.DEGRADED ? operationFailures : 0;
+    return new HealthState(
+        status,
+        0,
+        failedOperations,
+        newSuccesses,
+        ejections,
+        sinceMillis,
+        lastFailureMillis,
+        reason);
   }
 
-  HealthState workSucceeded() {
-    return workFailures == 0
+  HealthState onOperationSucceeded() {
+    return operationFailures == 0
         ? this
         : new HealthState(
-            word, probeFailures, 0, successes, ejections, sinceMillis, failedMillis, reason);
+            status, probeFailures, 0, successes, ejections, sinceMillis, lastFailureMillis, reason);
   }
 
-  long calmMillis(HealthThresholds rules) {
-    return failedMillis + rules.calm(ejections).toMillis();
+  long cooldownEndMillis(HealthThresholds thresholds) {
+    return lastFailureMillis + thresholds.cooldownAfter(ejections).toMillis();
   }
 
-  boolean isHeld(HealthThresholds rules, long nowMillis) {
-    return word != Word.HEALTHY && word != Word.UNKNOWN && nowMillis < calmMillis(rules);
+  boolean isInCooldown(HealthThresholds thresholds, long nowMillis) {
+    return status != HealthStatus.HEALTHY
+        && status != HealthStatus.UNKNOWN
+        && nowMillis < cooldownEndMillis(thresholds);
   }
 
   /// Reports a healthy origin as degraded if it is impaired (full, read-only or slow).
-  Word told(boolean hampered) {
-    return word == Word.HEALTHY && hampered ? Word.DEGRADED : word;
+  HealthStatus reportedStatus(boolean impaired) {
+    return status == HealthStatus.HEALTHY && impaired ? HealthStatus.DEGRADED : status;
   }
 }

@@ -9,7 +9,7 @@ public enum IoOperationType {
   LIST,
   PROBE;
 
-  String word() {
+  String label() {
     return name().toLowerCase(Locale.ROOT);
   }
 }

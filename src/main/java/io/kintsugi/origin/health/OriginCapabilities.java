@@ -2,7 +2,7 @@ package io.kintsugi.origin.health;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.driver.StorageDriver;
-import io.kintsugi.origin.registry.OriginInitializer.Standing;
+import io.kintsugi.origin.registry.OriginInitializer.Ownership;
 import io.kintsugi.origin.runtime.OriginIoExecutor;
 import java.util.ArrayList;
 import java.util.List;
@@ -11,71 +11,71 @@ import org.jspecify.annotations.Nullable;
 /// Tracks the conditions that restrict an origin: full, read-only, misconfigured, hung or in safe
 /// mode.
 public final class OriginCapabilities {
-  private final OriginIoExecutor threads;
-  private final OriginIoExecutor probes;
+  private final OriginIoExecutor ioExecutor;
+  private final OriginIoExecutor probeExecutor;
   private final CircuitBreakerGroup breakers;
-  private FreeSpace room = FreeSpace.UNSEEN;
+  private FreeSpace freeSpace = FreeSpace.UNKNOWN;
   private boolean readOnly;
   private boolean misconfigured;
-  private @Nullable String braked;
+  private @Nullable String safeModeReason;
 
   /// A problem outside the backend that has prevented access since the last probe, or null.
-  private @Nullable String starved;
+  private @Nullable String inconclusiveReason;
 
-  private long workedNanos;
+  private long lastSuccessNanos;
 
   OriginCapabilities(
-      OriginIoExecutor threads, OriginIoExecutor probes, CircuitBreakerGroup breakers) {
-    this.threads = threads;
-    this.probes = probes;
+      OriginIoExecutor ioExecutor, OriginIoExecutor probeExecutor, CircuitBreakerGroup breakers) {
+    this.ioExecutor = ioExecutor;
+    this.probeExecutor = probeExecutor;
     this.breakers = breakers;
   }
 
   /// Applies the probe result of a shard origin.
-  public void look(Standing before, Standing found, long reserveBytes) {
-    braked = found.braked(before, braked);
-    starved = null;
-    misconfigured = found.isMisconfigured();
-    var look = found.look();
-    if (found.reason() == null && look != null && look.space() != null) {
-      room = FreeSpace.of(look.space(), reserveBytes);
-      readOnly = !look.writable();
+  public void update(Ownership previous, Ownership current, long reserveBytes) {
+    safeModeReason = current.safeModeReason(previous, safeModeReason);
+    inconclusiveReason = null;
+    misconfigured = current.isMisconfigured();
+    var probe = current.probe();
+    if (current.reason() == null && probe != null && probe.space() != null) {
+      freeSpace = FreeSpace.of(probe.space(), reserveBytes);
+      readOnly = !probe.writable();
     }
   }
 
   /// Applies the probe result of a file origin, which is never marked full.
   ///
   /// @param space null if unknown
-  public void look(boolean foreign, StorageDriver.@Nullable Space space) {
-    starved = null;
+  public void update(boolean foreign, StorageDriver.@Nullable Space space) {
+    inconclusiveReason = null;
     misconfigured = foreign;
     if (space != null) {
-      room = new FreeSpace(space.totalBytes(), space.freeBytes(), space.freeInodes(), false);
+      freeSpace = new FreeSpace(space.totalBytes(), space.freeBytes(), space.freeInodes(), false);
     }
   }
 
   /// Caps the reported health at degraded without counting a failure.
-  void starve(String why) {
-    starved = why;
+  void markInconclusive(String reason) {
+    inconclusiveReason = reason;
   }
 
-  public FreeSpace room() {
-    return room;
+  public FreeSpace freeSpace() {
+    return freeSpace;
   }
 
-  void wrote(long bytes) {
-    room = room.less(bytes);
+  void recordBytesWritten(long bytes) {
+    freeSpace = freeSpace.minus(bytes);
   }
 
-  void worked(long nowNanos) {
-    workedNanos = nowNanos;
+  void recordSuccess(long nowNanos) {
+    lastSuccessNanos = nowNanos;
   }
 
-  public void ranFull() {
-    room = room.exhausted();
+  public void markFull() {
+    freeSpace = freeSpace.exhausted();
   }
 
-  public void refusedWrites() {
+  public void markReadOnly() {
     readOnly = true;
   }
 
@@ -83,22 +83,23 @@ public final class OriginCapabilities {
     return readOnly;
   }
 
-  public @Nullable String braked() {
-    return braked;
+  public @Nullable String safeModeReason() {
+    return safeModeReason;
   }
 
-  public void brake(@Nullable String why) {
-    braked = why;
+  public void setSafeMode(@Nullable String reason) {
+    safeModeReason = reason;
   }
 
   /// Returns whether all I/O threads are past their deadline, or a probe is and no operation has
   /// succeeded since.
   public boolean isHung() {
-    return threads.isStuck() || (probes.stuck() > 0 && workedNanos < probes.stuckSinceNanos());
+    return ioExecutor.isStuck()
+        || (probeExecutor.stuckThreads() > 0 && lastSuccessNanos < probeExecutor.stuckSinceNanos());
   }
 
-  public boolean takesShards() {
-    return !room.full() && !readOnly && !misconfigured && braked == null && !isHung();
+  public boolean acceptsShards() {
+    return !freeSpace.full() && !readOnly && !misconfigured && safeModeReason == null && !isHung();
   }
 
   List<String> flags() {
@@ -106,7 +107,7 @@ public final class OriginCapabilities {
     if (isHung()) {
       flags.add(OriginState.HUNG);
     }
-    if (room.full()) {
+    if (freeSpace.full()) {
       flags.add(OriginState.FULL);
     }
     if (readOnly) {
@@ -119,22 +120,22 @@ public final class OriginCapabilities {
   }
 
   /// Describes the most severe restriction, or returns null if there is none.
-  @Nullable String hampered() {
-    if (threads.stuck() > 0) {
-      return threads.stuck() + " operations are hung";
+  @Nullable String degradedReason() {
+    if (ioExecutor.stuckThreads() > 0) {
+      return ioExecutor.stuckThreads() + " operations are hung";
     }
     if (isHung()) {
       return "the backend is not responding";
     }
-    if (braked != null) {
-      return "in safe mode: " + braked;
+    if (safeModeReason != null) {
+      return "in safe mode: " + safeModeReason;
     }
     if (readOnly) {
       return "the backend is read-only";
     }
-    if (room.full()) {
+    if (freeSpace.full()) {
       return "the backend is full";
     }
-    return starved == null ? breakers.reason() : starved;
+    return inconclusiveReason == null ? breakers.openReason() : inconclusiveReason;
   }
 }

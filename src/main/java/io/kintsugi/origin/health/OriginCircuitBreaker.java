@@ -18,27 +18,27 @@ import org.jspecify.annotations.Nullable;
 /// immediately. A Vert.x circuit breaker counts consecutive failures; a [CircuitBreakerWindow]
 /// tracks rates and trial calls.
 final class OriginCircuitBreaker {
-  private static final int FAILURES_MAX = 5;
-  private static final Duration OPEN = Duration.ofSeconds(2);
+  private static final int MAX_FAILURES = 5;
+  private static final Duration OPEN_DURATION = Duration.ofSeconds(2);
 
   /// Slightly longer, so that the Vert.x breaker is half-open by then.
-  private static final long GATE_MILLIS = OPEN.toMillis() + 100;
+  private static final long WINDOW_OPEN_MILLIS = OPEN_DURATION.toMillis() + 100;
 
   private final Vertx vertx;
   private final RuntimeEnvironment env;
   private final String originId;
   private final IoOperationType operation;
-  private final Duration slow;
+  private final Duration slowThreshold;
   private CircuitBreaker circuit;
-  private CircuitBreakerWindow gate = CircuitBreakerWindow.CLOSED;
+  private CircuitBreakerWindow window = CircuitBreakerWindow.CLOSED;
 
   /// The last failure attributed to the origin. Failures caused by callers do not count.
-  private @Nullable KintsugiException told;
+  private @Nullable KintsugiException lastOriginFailure;
 
   /// True if there were no recent failures, only slow calls.
   private boolean onlySlow = true;
 
-  private long refused;
+  private long rejected;
   private long openings;
 
   OriginCircuitBreaker(
@@ -46,94 +46,95 @@ final class OriginCircuitBreaker {
       RuntimeEnvironment env,
       String originId,
       IoOperationType operation,
-      Duration slow) {
+      Duration slowThreshold) {
     this.vertx = vertx;
     this.env = env;
     this.originId = originId;
     this.operation = operation;
-    this.slow = slow;
-    circuit = circuit();
+    this.slowThreshold = slowThreshold;
+    circuit = newCircuit();
   }
 
-  private CircuitBreaker circuit() {
+  private CircuitBreaker newCircuit() {
     var options =
         new CircuitBreakerOptions()
-            .setMaxFailures(FAILURES_MAX)
+            .setMaxFailures(MAX_FAILURES)
             .setTimeout(-1)
-            .setResetTimeout(OPEN.toMillis())
+            .setResetTimeout(OPEN_DURATION.toMillis())
             .setNotificationAddress(null);
-    return CircuitBreaker.create(originId + "-" + operation.word(), vertx, options)
-        .failurePolicy(response -> response.failed() && response.cause() == told);
+    return CircuitBreaker.create(originId + "-" + operation.label(), vertx, options)
+        .failurePolicy(response -> response.failed() && response.cause() == lastOriginFailure);
   }
 
-  <T> Future<T> run(Supplier<Future<T>> work) {
+  <T> Future<T> execute(Supplier<Future<T>> task) {
     if (operation == IoOperationType.WRITE && onlySlow && !isClosed()) {
       // Placement prefers other origins, so this write has no alternative.
-      return work.get();
+      return task.get();
     }
-    var admission = gate.admit(nowMillis());
-    gate = admission.gate();
+    var admission = window.admit(nowMillis());
+    window = admission.window();
     if (!admission.admitted()) {
-      return refuse();
+      return reject();
     }
     return circuit
-        .execute(work)
-        .onComplete(done -> {
-          gate = gate.left();
-          agree();
-          if (done.succeeded() && operation == IoOperationType.LIST) {
+        .execute(task)
+        .onComplete(result -> {
+          window = window.onCallEnded();
+          syncWindowWithCircuit();
+          if (result.succeeded() && operation == IoOperationType.LIST) {
             // Other operation types report their own latency.
-            saw(CircuitBreakerWindow.Outcome.WELL);
+            recordOutcome(CircuitBreakerWindow.Outcome.SUCCESS);
           }
         })
         .recover(
-            cause -> cause instanceof OpenCircuitException ? refuse() : Future.failedFuture(cause));
+            cause -> cause instanceof OpenCircuitException ? reject() : Future.failedFuture(cause));
   }
 
-  private <T> Future<T> refuse() {
-    refused++;
+  private <T> Future<T> reject() {
+    rejected++;
     return Future.failedFuture(
         KintsugiException.of(
             FailureCode.UNAVAILABLE,
             "Circuit breaker open for origin %s (operation %s); retry shortly"
-                .formatted(originId, operation.word()),
+                .formatted(originId, operation.label()),
             "what",
             "origin"));
   }
 
   /// Records a successful operation and returns whether it was slow.
-  boolean took(long nanos) {
-    boolean dawdled = nanos > slow.toNanos();
-    saw(dawdled ? CircuitBreakerWindow.Outcome.SLOW : CircuitBreakerWindow.Outcome.WELL);
-    return dawdled;
+  boolean recordLatency(long nanos) {
+    boolean isSlow = nanos > slowThreshold.toNanos();
+    recordOutcome(
+        isSlow ? CircuitBreakerWindow.Outcome.SLOW : CircuitBreakerWindow.Outcome.SUCCESS);
+    return isSlow;
   }
 
-  void failed(KintsugiException failure) {
-    told = failure;
-    saw(CircuitBreakerWindow.Outcome.FAILED);
+  void recordFailure(KintsugiException failure) {
+    lastOriginFailure = failure;
+    recordOutcome(CircuitBreakerWindow.Outcome.FAILED);
   }
 
-  private void saw(CircuitBreakerWindow.Outcome outcome) {
-    boolean wasOpen = gate.state() == CircuitBreakerWindow.State.OPEN;
-    if (gate.state() == CircuitBreakerWindow.State.CLOSED) {
-      onlySlow = gate.count(CircuitBreakerWindow.Outcome.FAILED) == 0;
+  private void recordOutcome(CircuitBreakerWindow.Outcome outcome) {
+    boolean wasOpen = window.state() == CircuitBreakerWindow.State.OPEN;
+    if (window.state() == CircuitBreakerWindow.State.CLOSED) {
+      onlySlow = window.count(CircuitBreakerWindow.Outcome.FAILED) == 0;
     }
     onlySlow = onlySlow && outcome != CircuitBreakerWindow.Outcome.FAILED;
-    gate = gate.saw(outcome, nowMillis(), GATE_MILLIS);
-    if (!wasOpen && gate.state() == CircuitBreakerWindow.State.OPEN) {
+    window = window.recordOutcome(outcome, nowMillis(), WINDOW_OPEN_MILLIS);
+    if (!wasOpen && window.state() == CircuitBreakerWindow.State.OPEN) {
       openings++;
       if (circuit.state() != CircuitBreakerState.OPEN) {
         circuit.open();
       }
     }
-    agree();
+    syncWindowWithCircuit();
   }
 
   /// Opens the window if the Vert.x breaker has opened.
-  private void agree() {
-    if (gate.state() != CircuitBreakerWindow.State.OPEN
+  private void syncWindowWithCircuit() {
+    if (window.state() != CircuitBreakerWindow.State.OPEN
         && circuit.state() == CircuitBreakerState.OPEN) {
-      gate = gate.opened(nowMillis(), GATE_MILLIS);
+      window = window.open(nowMillis(), WINDOW_OPEN_MILLIS);
       openings++;
     }
   }
@@ -142,37 +143,37 @@ final class OriginCircuitBreaker {
   /// traffic.
   ///
   /// @param recovered whether the origin just became healthy, which ends the open period early
-  void probed(long nanos, boolean regained) {
-    if (gate.state() == CircuitBreakerWindow.State.OPEN
-        && (regained || nowMillis() >= gate.untilMillis())) {
-      gate = gate.tried();
+  void onProbeSucceeded(long nanos, boolean recovered) {
+    if (window.state() == CircuitBreakerWindow.State.OPEN
+        && (recovered || nowMillis() >= window.openUntilMillis())) {
+      window = window.halfOpen();
       // An open Vert.x breaker cannot be reset, so replace it.
       circuit.close();
-      circuit = circuit();
+      circuit = newCircuit();
     }
-    if (gate.state() == CircuitBreakerWindow.State.HALF_OPEN) {
-      took(nanos);
+    if (window.state() == CircuitBreakerWindow.State.HALF_OPEN) {
+      recordLatency(nanos);
     }
   }
 
   boolean isClosed() {
-    return gate.state() == CircuitBreakerWindow.State.CLOSED;
+    return window.state() == CircuitBreakerWindow.State.CLOSED;
   }
 
   private long nowMillis() {
     return env.nanos() / 1_000_000;
   }
 
-  OriginHealthContract.Breaker state() {
-    boolean open = gate.state() == CircuitBreakerWindow.State.OPEN;
-    return new OriginHealthContract.Breaker(
-        operation.word(),
-        gate.state().word(),
-        gate.calls(),
-        gate.count(CircuitBreakerWindow.Outcome.FAILED),
-        gate.count(CircuitBreakerWindow.Outcome.SLOW),
-        refused,
+  OriginHealthContract.BreakerStats stats() {
+    boolean open = window.state() == CircuitBreakerWindow.State.OPEN;
+    return new OriginHealthContract.BreakerStats(
+        operation.label(),
+        window.state().label(),
+        window.calls(),
+        window.count(CircuitBreakerWindow.Outcome.FAILED),
+        window.count(CircuitBreakerWindow.Outcome.SLOW),
+        rejected,
         openings,
-        open ? env.clock().instant().plusMillis(gate.untilMillis() - nowMillis()) : null);
+        open ? env.clock().instant().plusMillis(window.openUntilMillis() - nowMillis()) : null);
   }
 }

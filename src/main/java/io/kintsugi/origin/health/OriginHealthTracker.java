@@ -17,67 +17,71 @@ import org.jspecify.annotations.Nullable;
 /// latency window, and publishes the resulting state.
 public final class OriginHealthTracker {
   private final RuntimeEnvironment env;
-  private final OriginConfig.Member member;
-  private final OriginIoExecutor threads;
+  private final OriginConfig.LiveConfig liveConfig;
+  private final OriginIoExecutor ioExecutor;
   private final CircuitBreakerGroup breakers;
-  private final OriginCapabilities fitness;
+  private final OriginCapabilities capabilities;
   private final HealthMonitor monitor;
   private final LatencyWindow latency = new LatencyWindow();
-  private final OriginStatePublisher news;
+  private final OriginStatePublisher publisher;
   private Instant lastCheck = Instant.EPOCH;
 
   /// @param probe starts a probe, whose result is passed to [#recordProbe]
   /// @param listener called when the state may have changed
-  public OriginHealthTracker(OriginContext means, Runnable probe, Runnable listener) {
-    env = means.env();
-    member = means.member();
-    threads = means.threads();
-    breakers = means.breakers();
-    fitness = new OriginCapabilities(threads, means.probes(), breakers);
+  public OriginHealthTracker(OriginContext originContext, Runnable probe, Runnable listener) {
+    env = originContext.env();
+    liveConfig = originContext.liveConfig();
+    ioExecutor = originContext.ioExecutor();
+    breakers = originContext.breakers();
+    capabilities = new OriginCapabilities(ioExecutor, originContext.probeExecutor(), breakers);
     monitor =
         new HealthMonitor(
-            env, means.rules(), () -> member.interval(means.settings().checkInterval()), probe);
-    news = new OriginStatePublisher(env, listener);
-    threads.whenSilent(monitor::now);
+            env,
+            originContext.thresholds(),
+            () -> liveConfig.probeInterval(originContext.originConfig().checkInterval()),
+            probe);
+    publisher = new OriginStatePublisher(env, listener);
+    ioExecutor.setStallListener(monitor::probeNow);
   }
 
-  public OriginCapabilities fitness() {
-    return fitness;
+  public OriginCapabilities capabilities() {
+    return capabilities;
   }
 
-  public HealthState.Word word() {
-    return monitor.told();
+  public HealthState.HealthStatus status() {
+    return monitor.reportedStatus();
   }
 
   /// Explains why the origin is not healthy, or returns null.
   public @Nullable String reason() {
-    return monitor.reason(fitness.hampered());
+    return monitor.reason(capabilities.degradedReason());
   }
 
-  public void tell() {
-    monitor.settle(fitness.hampered());
-    news.tell();
+  public void publishState() {
+    monitor.updateReportedStatus(capabilities.degradedReason());
+    publisher.publish();
   }
 
-  public void looked() {
+  public void markChecked() {
     lastCheck = env.clock().instant();
   }
 
   /// Records a probe result. A probe counts as failed while any I/O thread is stuck.
   ///
   /// @param failure null if the probe succeeded
-  public void probed(@Nullable String fault, long nanos) {
-    var why = threads.stuck() > 0 ? fitness.hampered() : fault;
-    var before = monitor.health();
-    boolean fell = before.word() == HealthState.Word.UNHEALTHY && before.ejections() > 0;
-    boolean regained = monitor.probed(why, nanos, breakers.reason() != null);
-    if (fell && monitor.health().word() != HealthState.Word.UNHEALTHY) {
-      threads.recovered();
+  public void recordProbe(@Nullable String failure, long nanos) {
+    var reason = ioExecutor.stuckThreads() > 0 ? capabilities.degradedReason() : failure;
+    var previous = monitor.health();
+    boolean wasEjected =
+        previous.status() == HealthState.HealthStatus.UNHEALTHY && previous.ejections() > 0;
+    boolean recovered = monitor.recordProbe(reason, nanos, breakers.openReason() != null);
+    if (wasEjected && monitor.health().status() != HealthState.HealthStatus.UNHEALTHY) {
+      ioExecutor.beginSlowStart();
     }
-    if (why == null) {
-      breakers.probed(nanos, regained);
+    if (reason == null) {
+      breakers.onProbeSucceeded(nanos, recovered);
     }
-    tell();
+    publishState();
   }
 
   public void close() {
@@ -86,83 +90,83 @@ public final class OriginHealthTracker {
 
   /// Records that a problem outside the backend, such as exhausted file descriptors, prevented
   /// access.
-  public void starved(String why) {
-    fitness.starve(why);
-    monitor.soon();
-    tell();
+  public void recordInconclusive(String reason) {
+    capabilities.markInconclusive(reason);
+    monitor.probeSoon();
+    publishState();
   }
 
-  public <T> Future<T> guarded(IoOperationType operation, Supplier<Future<T>> work) {
-    return breakers.of(operation).run(work);
+  public <T> Future<T> withCircuitBreaker(IoOperationType operation, Supplier<Future<T>> task) {
+    return breakers.get(operation).execute(task);
   }
 
   /// Counts a failure against the origin's health and circuit breaker.
-  public void suspect(IoOperationType operation, KintsugiException failure) {
-    breakers.of(operation).failed(failure);
-    monitor.workFailed(operation, failure);
+  public void recordFailure(IoOperationType operation, KintsugiException failure) {
+    breakers.get(operation).recordFailure(failure);
+    monitor.recordFailure(operation, failure);
   }
 
   /// Records a failure that may affect only one file, and triggers a probe.
-  public void doubt(IoOperationType operation, KintsugiException failure) {
-    monitor.workDoubtful(operation, failure);
+  public void recordIsolatedFailure(IoOperationType operation, KintsugiException failure) {
+    monitor.recordIsolatedFailure(operation, failure);
   }
 
-  public void timedOut(IoOperationType operation, KintsugiException failure) {
-    latency.add(threads.deadlineNanos(), true);
-    suspect(operation, failure);
+  public void recordTimeout(IoOperationType operation, KintsugiException failure) {
+    latency.add(ioExecutor.timeoutNanos(), true);
+    recordFailure(operation, failure);
   }
 
-  public void took(IoOperationType operation, long nanos) {
-    fitness.worked(env.nanos());
-    var breaker = breakers.of(operation);
-    boolean closed = breaker.isClosed();
-    latency.add(nanos, breaker.took(nanos));
-    monitor.workSucceeded();
-    if (closed == breaker.isClosed()) {
-      news.tellSoon();
+  public void recordSuccess(IoOperationType operation, long nanos) {
+    capabilities.recordSuccess(env.nanos());
+    var breaker = breakers.get(operation);
+    boolean wasClosed = breaker.isClosed();
+    latency.add(nanos, breaker.recordLatency(nanos));
+    monitor.recordSuccess();
+    if (wasClosed == breaker.isClosed()) {
+      publisher.publishLater();
     } else {
-      tell();
+      publishState();
     }
   }
 
-  public void wrote(long bytes) {
-    fitness.wrote(bytes);
-    news.tellSoon();
+  public void recordBytesWritten(long bytes) {
+    capabilities.recordBytesWritten(bytes);
+    publisher.publishLater();
   }
 
   /// Overrides the measured health. A null status clears the override.
-  void force(HealthState.@Nullable Word word, @Nullable Instant until) {
-    monitor.force(word, until, this::tell);
+  void setOverride(HealthState.@Nullable HealthStatus status, @Nullable Instant until) {
+    monitor.setOverride(status, until, this::publishState);
   }
 
   public OriginState state(
-      String marker, @Nullable String incarnation, boolean writable, List<String> more) {
-    var room = fitness.room();
-    var flags = fitness.flags();
-    flags.addAll(more);
+      String marker, @Nullable String incarnation, boolean writable, List<String> extraFlags) {
+    var freeSpace = capabilities.freeSpace();
+    var flags = capabilities.flags();
+    flags.addAll(extraFlags);
     return new OriginState(
-        member.id(),
-        member.kind(),
-        member.path(),
-        member.domain(),
-        member.priority(),
-        monitor.told().word(),
+        liveConfig.id(),
+        liveConfig.kind(),
+        liveConfig.path(),
+        liveConfig.domain(),
+        liveConfig.priority(),
+        monitor.reportedStatus().label(),
         marker,
         incarnation,
         writable,
-        room.totalBytes(),
-        room.freeBytes(),
-        room.freeInodes(),
-        latency.millis(0.5),
-        latency.millis(0.99),
+        freeSpace.totalBytes(),
+        freeSpace.freeBytes(),
+        freeSpace.freeInodes(),
+        latency.percentileMillis(0.5),
+        latency.percentileMillis(0.99),
         monitor.health().failures(),
         lastCheck,
         reason(),
-        fitness.braked(),
+        capabilities.safeModeReason(),
         flags);
   }
 
   public OriginHealth report(OriginState state) {
-    return HealthReportBuilder.of(state, monitor, latency, threads, breakers);
+    return HealthReportBuilder.build(state, monitor, latency, ioExecutor, breakers);
   }
 }

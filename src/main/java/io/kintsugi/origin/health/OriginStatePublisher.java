@@ -10,22 +10,22 @@ final class OriginStatePublisher {
 
   private final RuntimeEnvironment env;
   private final Runnable listener;
-  private boolean due;
+  private boolean scheduled;
 
   OriginStatePublisher(RuntimeEnvironment env, Runnable listener) {
     this.env = env;
     this.listener = listener;
   }
 
-  void tellSoon() {
-    if (!due) {
-      due = true;
-      env.after(DELAY, this::tell);
+  void publishLater() {
+    if (!scheduled) {
+      scheduled = true;
+      env.after(DELAY, this::publish);
     }
   }
 
-  void tell() {
-    due = false;
+  void publish() {
+    scheduled = false;
     listener.run();
   }
 }

@@ -6,8 +6,8 @@ import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.PackName;
 import io.kintsugi.format.StoragePaths;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Content;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Seen;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.RootContent;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
@@ -20,66 +20,73 @@ import org.jspecify.annotations.Nullable;
 /// @param hasObjects whether the `objects` directory exists
 public record ShardOriginProbeResult(
     StorageDriver.@Nullable Identity identity,
-    Seen seen,
+    Observation observation,
     StorageDriver.@Nullable Space space,
     boolean writable,
     boolean hasObjects) {
-  private static final Set<String> FAMILIAR =
+  private static final Set<String> DATA_DIRECTORIES =
       Set.of(StoragePaths.OBJECTS, PackName.DIRECTORY, "journal");
 
   /// Created by the file system, so a root that contains only this is empty.
   private static final String LOST_AND_FOUND = "lost+found";
 
   public static ShardOriginProbeResult failed(String reason) {
-    return nothing(new Seen.Failed(reason, false));
+    return withoutRoot(new Observation.Failed(reason, false));
   }
 
-  private static ShardOriginProbeResult nothing(Seen seen) {
-    return new ShardOriginProbeResult(null, seen, null, false, false);
+  private static ShardOriginProbeResult withoutRoot(Observation observation) {
+    return new ShardOriginProbeResult(null, observation, null, false, false);
   }
 
   /// Returns the error if the probe ran out of file descriptors, and otherwise null.
-  public @Nullable String starved() {
-    return seen instanceof Seen.Starved(var reason) ? reason : null;
+  public @Nullable String inconclusiveReason() {
+    return observation instanceof Observation.OutOfDescriptors(var reason) ? reason : null;
   }
 
   /// Probes the origin. Blocks.
-  public static ShardOriginProbeResult take(StorageDriver driver, Function<byte[], Seen> judge) {
+  public static ShardOriginProbeResult probe(
+      StorageDriver driver, Function<byte[], Observation> markerDecoder) {
     try {
       var identity = driver.identity();
-      var seen = seen(driver, judge);
-      boolean marked = seen instanceof Seen.Marked;
-      boolean hasObjects = marked && exists(driver, StoragePaths.OBJECTS);
+      var observation = readMarker(driver, markerDecoder);
+      boolean hasMarker = observation instanceof Observation.MarkerFound;
+      boolean hasObjects = hasMarker && exists(driver, StoragePaths.OBJECTS);
       boolean writable = driver.isWritable(hasObjects ? StoragePaths.OBJECTS : "");
-      return new ShardOriginProbeResult(identity, seen, driver.space(), writable, hasObjects);
+      return new ShardOriginProbeResult(
+          identity, observation, driver.space(), writable, hasObjects);
     } catch (DriverException e) {
-      return switch (e.fault()) {
-        case DriverError.NotFound _ -> nothing(new Seen.NoRoot());
-        case DriverError.TooManyFiles fault -> nothing(new Seen.Starved(fault.text()));
-        case DriverError.Misconfigured fault -> nothing(new Seen.Failed(fault.text(), true));
-        default -> failed(e.fault().text());
+      return switch (e.error()) {
+        case DriverError.NotFound _ -> withoutRoot(new Observation.RootMissing());
+        case DriverError.TooManyOpenFiles error ->
+            withoutRoot(new Observation.OutOfDescriptors(error.describe()));
+        case DriverError.Misconfigured error ->
+            withoutRoot(new Observation.Failed(error.describe(), true));
+        default -> failed(e.error().describe());
       };
     }
   }
 
-  private static Seen seen(StorageDriver driver, Function<byte[], Seen> judge)
-      throws DriverException {
+  private static Observation readMarker(
+      StorageDriver driver, Function<byte[], Observation> markerDecoder) throws DriverException {
     try {
-      return judge.apply(driver.readSmall(OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1));
+      return markerDecoder.apply(
+          driver.readSmall(OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1));
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
-        return new Seen.NoMarker(content(driver.list("")));
+      if (e.error() instanceof DriverError.NotFound) {
+        return new Observation.MarkerMissing(classifyContent(driver.list("")));
       }
       throw e;
     }
   }
 
-  private static Content content(List<String> names) {
-    var rest = names.stream().filter(name -> !name.equals(LOST_AND_FOUND)).toList();
-    if (rest.isEmpty()) {
-      return Content.EMPTY;
+  private static RootContent classifyContent(List<String> names) {
+    var relevant = names.stream().filter(name -> !name.equals(LOST_AND_FOUND)).toList();
+    if (relevant.isEmpty()) {
+      return RootContent.EMPTY;
     }
-    return FAMILIAR.containsAll(rest) ? Content.FAMILIAR : Content.STRANGE;
+    return DATA_DIRECTORIES.containsAll(relevant)
+        ? RootContent.DATA_DIRECTORIES_ONLY
+        : RootContent.UNRECOGNIZED;
   }
 
   private static boolean exists(StorageDriver driver, String directory) throws DriverException {
@@ -87,7 +94,7 @@ public record ShardOriginProbeResult(
       driver.sizeOf(directory);
       return true;
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return false;
       }
       throw e;

@@ -19,12 +19,12 @@ public final class ActivePack {
   /// Records are buffered up to this size per write call.
   private static final int STAGING_BYTES = 1 << 20;
 
-  record Placed(PendingPackRecord record, PackLocation place) {}
+  record Allocation(PendingPackRecord record, PackLocation location) {}
 
   private final String name;
-  private final WriteSession.Hold hold;
+  private final WriteSession.Reservation sessionHold;
   private final StorageDriver driver;
-  private final StorageDriver.Appending file;
+  private final StorageDriver.AppendHandle file;
   private final ByteBuffer staging = ByteBuffer.allocateDirect(STAGING_BYTES);
   private long endOffset;
 
@@ -32,38 +32,42 @@ public final class ActivePack {
   private volatile boolean busy;
 
   private ActivePack(
-      String name, WriteSession.Hold hold, StorageDriver driver, StorageDriver.Appending file) {
+      String name,
+      WriteSession.Reservation sessionHold,
+      StorageDriver driver,
+      StorageDriver.AppendHandle file) {
     this.name = name;
-    this.hold = hold;
+    this.sessionHold = sessionHold;
     this.driver = driver;
     this.file = file;
   }
 
   /// Creates a pack and makes its name and the pack directory durable. Blocks.
-  static ActivePack create(StorageDriver driver, WriteSession.Hold hold) throws DriverException {
-    var id = hold.first();
+  static ActivePack create(StorageDriver driver, WriteSession.Reservation sessionHold)
+      throws DriverException {
+    var id = sessionHold.writeId();
     var name = new PackName(id.session(), id.counter()).path();
     var file = driver.createAppending(name);
     try {
       driver.flushDirectory(PackName.DIRECTORY);
       driver.flushDirectory("");
-      CrashPoint.PACK_CREATED.pass();
+      CrashPoint.PACK_CREATED.hit();
     } catch (DriverException e) {
       file.close();
       throw e;
     }
-    return new ActivePack(name, hold, driver, file);
+    return new ActivePack(name, sessionHold, driver, file);
   }
 
   String name() {
     return name;
   }
 
-  WriteSession.Hold hold() {
-    return hold;
+  WriteSession.Reservation sessionHold() {
+    return sessionHold;
   }
 
-  StorageDriver.Appending file() {
+  StorageDriver.AppendHandle file() {
     return file;
   }
 
@@ -71,68 +75,70 @@ public final class ActivePack {
     return busy;
   }
 
-  boolean hasRoomFor(long recordBytes) {
+  boolean hasCapacityFor(long recordBytes) {
     return endOffset + recordBytes <= MAX_BYTES;
   }
 
   /// Reserves the next aligned range. Ranges are never reused.
-  Placed place(PendingPackRecord record) {
+  Allocation allocate(PendingPackRecord record) {
     long offset = endOffset;
-    endOffset = PackRecord.aligned(offset + record.sizeBytes());
-    return new Placed(record, new PackLocation(name, offset, record.sizeBytes()));
+    endOffset = PackRecord.alignUp(offset + record.sizeBytes());
+    return new Allocation(record, new PackLocation(name, offset, record.sizeBytes()));
   }
 
   /// Writes and flushes contiguous records. On failure the file is closed and no further record may
   /// be acknowledged. Blocks.
-  void append(List<Placed> batch) throws DriverException {
-    boolean done = false;
+  void append(List<Allocation> batch) throws DriverException {
+    boolean succeeded = false;
     busy = true;
     try {
       long end = write(batch);
-      CrashPoint.PACK_WRITTEN.pass();
+      CrashPoint.PACK_WRITTEN.hit();
       file.flush();
-      CrashPoint.PACK_FLUSHED.pass();
+      CrashPoint.PACK_FLUSHED.hit();
       // An open file still accepts writes after it is unlinked or its disk is unmounted.
       if (driver.sizeOf(name) < end) {
         throw new DriverException(
             new DriverError.Io(name, "file is missing or truncated after a flush"));
       }
-      done = true;
+      succeeded = true;
     } finally {
       busy = false;
-      if (!done) {
+      if (!succeeded) {
         file.close();
       }
     }
   }
 
-  private long write(List<Placed> batch) throws DriverException {
-    long at = batch.getFirst().place().offset();
+  private long write(List<Allocation> batch) throws DriverException {
+    long position = batch.getFirst().location().offset();
     staging.clear();
-    for (var placed : batch) {
-      var bytes = placed.record().bytes().view();
+    for (var allocation : batch) {
+      var bytes = allocation.record().bytes().view();
       while (bytes.hasRemaining()) {
-        at = drainIfFull(at);
+        position = drainIfFull(position);
         int length = Math.min(bytes.remaining(), staging.remaining());
         staging.put(bytes.slice(bytes.position(), length));
         bytes.position(bytes.position() + length);
       }
-      for (long zero = placed.place().sizeBytes(); zero % PackRecord.ALIGN_BYTES != 0; zero++) {
-        at = drainIfFull(at);
+      for (long paddedBytes = allocation.location().sizeBytes();
+          paddedBytes % PackRecord.ALIGN_BYTES != 0;
+          paddedBytes++) {
+        position = drainIfFull(position);
         staging.put((byte) 0);
       }
     }
-    return drain(at);
+    return drain(position);
   }
 
-  private long drainIfFull(long at) throws DriverException {
-    return staging.hasRemaining() ? at : drain(at);
+  private long drainIfFull(long position) throws DriverException {
+    return staging.hasRemaining() ? position : drain(position);
   }
 
-  private long drain(long at) throws DriverException {
+  private long drain(long position) throws DriverException {
     int length = staging.flip().remaining();
-    file.write(staging, at);
+    file.write(staging, position);
     staging.clear();
-    return at + length;
+    return position + length;
   }
 }

@@ -13,36 +13,38 @@ import java.time.Duration;
 /// @param expectedWriters the recent peak of `inFlight`
 /// @param misses consecutive flushes that covered fewer requests than expected
 @Pure
-record GroupCommitPolicy(int asking, int waiting, int expected, int misses) {
-  static final GroupCommitPolicy NONE = new GroupCommitPolicy(0, 0, 0, 0);
+record GroupCommitPolicy(int inFlight, int waiting, int expectedWriters, int misses) {
+  static final GroupCommitPolicy INITIAL = new GroupCommitPolicy(0, 0, 0, 0);
 
-  private static final long TIMEOUT_MILLIS_MAX = 8;
+  private static final long MAX_DELAY_MILLIS = 8;
 
   /// After this many misses, one writer fewer is expected.
-  private static final int MISSES_MAX = 4;
+  private static final int MAX_MISSES = 4;
 
-  private static final long ENOUGH_BYTES = 1 << 20;
+  private static final long IMMEDIATE_FLUSH_BYTES = 1 << 20;
 
-  GroupCommitPolicy asked() {
-    return new GroupCommitPolicy(asking + 1, waiting + 1, Math.max(expected, asking + 1), misses);
+  GroupCommitPolicy onRequest() {
+    return new GroupCommitPolicy(
+        inFlight + 1, waiting + 1, Math.max(expectedWriters, inFlight + 1), misses);
   }
 
-  GroupCommitPolicy flushed() {
-    int missed = waiting < expected ? misses + 1 : 0;
-    return missed < MISSES_MAX
-        ? new GroupCommitPolicy(asking, 0, expected, missed)
-        : new GroupCommitPolicy(asking, 0, expected - 1, 0);
+  GroupCommitPolicy onFlush() {
+    int newMisses = waiting < expectedWriters ? misses + 1 : 0;
+    return newMisses < MAX_MISSES
+        ? new GroupCommitPolicy(inFlight, 0, expectedWriters, newMisses)
+        : new GroupCommitPolicy(inFlight, 0, expectedWriters - 1, 0);
   }
 
-  GroupCommitPolicy answered() {
-    return new GroupCommitPolicy(asking - 1, Math.min(waiting, asking - 1), expected, misses);
+  GroupCommitPolicy onResponse() {
+    return new GroupCommitPolicy(
+        inFlight - 1, Math.min(waiting, inFlight - 1), expectedWriters, misses);
   }
 
   /// Returns how long a new request may wait. A request with few records indicates light load,
   /// where waiting only adds latency.
-  Duration patience(int records, long sizeBytes) {
-    return waiting >= expected || sizeBytes >= ENOUGH_BYTES
+  Duration flushDelay(int records, long sizeBytes) {
+    return waiting >= expectedWriters || sizeBytes >= IMMEDIATE_FLUSH_BYTES
         ? Duration.ZERO
-        : Duration.ofMillis(Math.clamp(2L * (records - 3), 0, TIMEOUT_MILLIS_MAX));
+        : Duration.ofMillis(Math.clamp(2L * (records - 3), 0, MAX_DELAY_MILLIS));
   }
 }

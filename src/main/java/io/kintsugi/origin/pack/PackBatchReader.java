@@ -21,37 +21,38 @@ import org.jspecify.annotations.Nullable;
 
 /// Reads a batch of packed records in one I/O task, opening each pack once.
 public final class PackBatchReader {
-  private static final long REQUEST_BYTES_MAX = 4L << 20;
-  private static final InlineBytes NOTHING = InlineBytes.of(new byte[0]);
+  private static final long MAX_REQUEST_BYTES = 4L << 20;
+  private static final InlineBytes EMPTY = InlineBytes.of(new byte[0]);
 
   private final StorageDriver driver;
-  private final Map<String, StorageDriver.Reading> packs = new HashMap<>();
+  private final Map<String, StorageDriver.ReadHandle> packs = new HashMap<>();
 
   private PackBatchReader(StorageDriver driver) {
     this.driver = driver;
   }
 
-  public static Future<RecordsRead> of(ShardOrigin origin, ReadRecords request) {
+  public static Future<RecordsRead> readAll(ShardOrigin origin, ReadRecords request) {
     long bytes = 0;
-    for (var place : request.places()) {
-      ShardHandle.requirePlace(place);
-      bytes += Math.min(place.sizeBytes(), REQUEST_BYTES_MAX + 1);
+    for (var location : request.locations()) {
+      ShardHandle.requireValidLocation(location);
+      bytes += Math.min(location.sizeBytes(), MAX_REQUEST_BYTES + 1);
     }
-    if (bytes > REQUEST_BYTES_MAX) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Cannot read more than 4 MiB of records in one request");
+    if (bytes > MAX_REQUEST_BYTES) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "Cannot read more than 4 MiB of records in one request");
     }
     origin.requireReadable(request.incarnation());
     return origin
-        .open(() -> new PackBatchReader(origin.driver()).read(request.places()), _ -> {})
+        .runChecked(() -> new PackBatchReader(origin.driver()).read(request.locations()), _ -> {})
         .map(RecordsRead::new)
-        .recover(cause -> Future.failedFuture(origin.fail(IoOperationType.READ, cause)));
+        .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.READ, cause)));
   }
 
-  private List<InlineBytes> read(List<PackLocation> places) throws DriverException {
+  private List<InlineBytes> read(List<PackLocation> locations) throws DriverException {
     try {
-      var records = new InlineBytes[places.size()];
+      var records = new InlineBytes[locations.size()];
       for (int i = 0; i < records.length; i++) {
-        records[i] = read(places.get(i));
+        records[i] = read(locations.get(i));
       }
       return List.of(records);
     } finally {
@@ -61,27 +62,27 @@ public final class PackBatchReader {
     }
   }
 
-  private InlineBytes read(PackLocation place) throws DriverException {
-    var pack = pack(place.pack());
+  private InlineBytes read(PackLocation location) throws DriverException {
+    var pack = openPack(location.pack());
     if (pack == null) {
-      return NOTHING;
+      return EMPTY;
     }
-    var bytes = new byte[(int) place.sizeBytes()];
-    int read = pack.read(ByteBuffer.wrap(bytes), place.offset());
-    return read == bytes.length ? InlineBytes.of(bytes) : NOTHING;
+    var bytes = new byte[(int) location.sizeBytes()];
+    int read = pack.read(ByteBuffer.wrap(bytes), location.offset());
+    return read == bytes.length ? InlineBytes.of(bytes) : EMPTY;
   }
 
-  private StorageDriver.@Nullable Reading pack(String name) throws DriverException {
-    var open = packs.get(name);
-    if (open != null) {
-      return open;
+  private StorageDriver.@Nullable ReadHandle openPack(String name) throws DriverException {
+    var cached = packs.get(name);
+    if (cached != null) {
+      return cached;
     }
     try {
       var pack = driver.openRead(name);
       packs.put(name, pack);
       return pack;
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return null;
       }
       throw e;

@@ -13,99 +13,100 @@ public final class PackHandleCache {
 
   public static final class Handle {
     private final String pack;
-    private final StorageDriver.Reading file;
+    private final StorageDriver.ReadHandle file;
     private int readers;
-    private boolean dropped;
+    private boolean evicted;
 
-    private Handle(String pack, StorageDriver.Reading file) {
+    private Handle(String pack, StorageDriver.ReadHandle file) {
       this.pack = pack;
       this.file = file;
     }
 
-    public StorageDriver.Reading file() {
+    public StorageDriver.ReadHandle file() {
       return file;
     }
   }
 
-  private final Consumer<StorageDriver.Opened> release;
+  private final Consumer<StorageDriver.Handle> closer;
 
   /// Incremented when the backend changes. Files opened in an earlier generation are not cached.
-  private int place;
+  private int generation;
 
-  private final LinkedHashMap<String, Handle> open = new LinkedHashMap<>(2 * MAX_OPEN, 0.75f, true);
+  private final LinkedHashMap<String, Handle> handles =
+      new LinkedHashMap<>(2 * MAX_OPEN, 0.75f, true);
 
   /// @param closer closes an evicted file once it has no readers
-  PackHandleCache(Consumer<StorageDriver.Opened> release) {
-    this.release = release;
+  PackHandleCache(Consumer<StorageDriver.Handle> closer) {
+    this.closer = closer;
   }
 
   /// Returns the cached handle, which the caller must release, or null.
-  public @Nullable Handle lend(String pack) {
-    var handle = open.get(pack);
+  public @Nullable Handle acquire(String pack) {
+    var handle = handles.get(pack);
     if (handle != null) {
       handle.readers++;
     }
     return handle;
   }
 
-  public int place() {
-    return place;
+  public int generation() {
+    return generation;
   }
 
   /// Caches a newly opened pack and returns a handle that the caller must release.
-  public Handle keep(String pack, StorageDriver.Reading file, int openedIn) {
+  public Handle addAndAcquire(String pack, StorageDriver.ReadHandle file, int openedInGeneration) {
     var handle = new Handle(pack, file);
     handle.readers = 1;
-    if (openedIn != place) {
-      handle.dropped = true;
+    if (openedInGeneration != generation) {
+      handle.evicted = true;
       return handle;
     }
-    var other = open.put(pack, handle);
-    if (other != null) {
-      drop(other);
+    var previous = handles.put(pack, handle);
+    if (previous != null) {
+      evict(previous);
     }
-    if (open.size() > MAX_OPEN) {
-      drop(open.pollFirstEntry().getValue());
+    if (handles.size() > MAX_OPEN) {
+      evict(handles.pollFirstEntry().getValue());
     }
     return handle;
   }
 
-  public void giveBack(Handle handle) {
+  public void release(Handle handle) {
     handle.readers--;
     closeIfIdle(handle);
   }
 
   /// Evicts a handle, so that the next reader reopens the pack.
-  public void forget(Handle handle) {
-    if (open.remove(handle.pack, handle)) {
-      drop(handle);
+  public void invalidate(Handle handle) {
+    if (handles.remove(handle.pack, handle)) {
+      evict(handle);
     }
   }
 
   /// Evicts a pack that is being removed. Its space is freed only when it is closed.
   public void close(String pack) {
-    var handle = open.remove(pack);
+    var handle = handles.remove(pack);
     if (handle != null) {
-      drop(handle);
+      evict(handle);
     }
   }
 
   /// Evicts all handles and starts a new generation.
-  void moved() {
-    place++;
-    var all = new ArrayList<>(open.values());
-    open.clear();
-    all.forEach(this::drop);
+  void invalidateAll() {
+    generation++;
+    var all = new ArrayList<>(handles.values());
+    handles.clear();
+    all.forEach(this::evict);
   }
 
-  private void drop(Handle handle) {
-    handle.dropped = true;
+  private void evict(Handle handle) {
+    handle.evicted = true;
     closeIfIdle(handle);
   }
 
   private void closeIfIdle(Handle handle) {
-    if (handle.dropped && handle.readers == 0) {
-      release.accept(handle.file);
+    if (handle.evicted && handle.readers == 0) {
+      closer.accept(handle.file);
     }
   }
 }

@@ -9,7 +9,7 @@ import java.util.Map;
 
 /// Counts the pack writes of one origin and publishes the increments at most once per second.
 final class PackMetrics {
-  private static final Duration TELL_DELAY = Duration.ofSeconds(1);
+  private static final Duration PUBLISH_DELAY = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;
   private final String labels;
@@ -20,27 +20,27 @@ final class PackMetrics {
     labels = "{origin=\"" + originId + "\"}";
   }
 
-  void flushed(int records, long bytes) {
+  void recordFlush(int records, long bytes) {
     add("pack_flushes_total", 1);
     add("pack_records_total", records);
     add("pack_bytes_total", bytes);
   }
 
   /// Counts a pack that was abandoned after a failed write or flush.
-  void poisoned() {
+  void recordFailure() {
     add("pack_failures_total", 1);
   }
 
   private void add(String name, long increment) {
     if (counts.isEmpty()) {
-      env.after(TELL_DELAY, this::tell);
+      env.after(PUBLISH_DELAY, this::publish);
     }
     counts.merge(name + labels, increment, Long::sum);
   }
 
-  private void tell() {
-    var told = counts;
+  private void publish() {
+    var snapshot = counts;
     counts = new HashMap<>();
-    env.bus().publish(MetricsContract.USAGE, new Usage("origin", told));
+    env.bus().publish(MetricsContract.USAGE, new Usage("origin", snapshot));
   }
 }

@@ -4,11 +4,11 @@ import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.RecordWritten;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyRecords;
 import io.kintsugi.contract.origin.OriginContract.WriteRecords;
 import io.kintsugi.contract.origin.OriginGcContract.CopyRecords;
@@ -48,7 +48,7 @@ import org.jspecify.annotations.Nullable;
 /// the page cache, and exactly the verified bytes are written. A copy counts only after it has been
 /// read back.
 public final class PackRecordCopier {
-  private static final long BYTES_MAX = 4L << 20;
+  private static final long MAX_BYTES = 4L << 20;
 
   private final ShardOrigin origin;
   private final CopyRecords request;
@@ -58,27 +58,28 @@ public final class PackRecordCopier {
   /// The progress of one record.
   private static final class Copy {
     final ShardName name;
-    final PackLocation place;
+    final PackLocation location;
     final String footerSha256;
     byte[] bytes = new byte[0];
-    @Nullable KintsugiException unread;
+    @Nullable KintsugiException readFailure;
     @Nullable ShardFinding finding;
     @Nullable RecordWritten written;
 
     Copy(String pack, RecordCopy record) {
-      name = ShardVerifier.parse(record.name());
-      place = new PackLocation(pack, record.offset(), record.sizeBytes());
+      name = ShardVerifier.parseName(record.name());
+      location = new PackLocation(pack, record.offset(), record.sizeBytes());
       footerSha256 = record.footerSha256();
-      ShardHandle.requirePlace(place);
+      ShardHandle.requireValidLocation(location);
     }
 
-    ExpectedRecord expected() {
-      var at = requireNonNull(requireNonNull(written).packed());
-      return new ExpectedRecord(name.path(), at.offset(), at.sizeBytes(), footerSha256);
+    ExpectedRecord expectedCopy() {
+      var newLocation = requireNonNull(requireNonNull(written).packLocation());
+      return new ExpectedRecord(
+          name.path(), newLocation.offset(), newLocation.sizeBytes(), footerSha256);
     }
 
-    boolean isSound() {
-      return finding != null && finding.evidence() == ShardStatus.HEALTHY;
+    boolean isIntact() {
+      return finding != null && finding.status() == ShardStatus.HEALTHY;
     }
   }
 
@@ -91,23 +92,27 @@ public final class PackRecordCopier {
     this.writer = writer;
   }
 
-  public static Future<RecordsCopied> at(ShardOrigin origin, PackStore packs, CopyRecords request) {
+  public static Future<RecordsCopied> copy(
+      ShardOrigin origin, PackStore packs, CopyRecords request) {
     long bytes = 0;
     for (var record : request.records()) {
       bytes += record.sizeBytes();
     }
-    if (bytes > BYTES_MAX) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Cannot copy more than 4 MiB of records in one request");
+    if (bytes > MAX_BYTES) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "Cannot copy more than 4 MiB of records in one request");
     }
     if (packs.isOpen(request.pack())) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Cannot compact " + request.pack() + ": the pack is being written");
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST,
+          "Cannot compact " + request.pack() + ": the pack is being written");
     }
     origin.requireWritable(request.incarnation());
-    var copying =
+    var copier =
         new PackRecordCopier(
             origin, request, write -> packs.write(write).map(written -> written.records()));
-    request.records().forEach(record -> copying.copies.add(new Copy(request.pack(), record)));
-    return copying.run();
+    request.records().forEach(record -> copier.copies.add(new Copy(request.pack(), record)));
+    return copier.run();
   }
 
   private Future<RecordsCopied> run() {
@@ -115,107 +120,111 @@ public final class PackRecordCopier {
         .compose(_ -> origin.env().compute(this::verify))
         .compose(_ -> write())
         .compose(_ -> readBack())
-        .compose(_ -> origin.isStillOurs())
-        .map(ours -> new RecordsCopied(copies.stream().map(PackRecordCopier::told).toList(), ours));
+        .compose(_ -> origin.verifyOwnership())
+        .map(markerVerified ->
+            new RecordsCopied(
+                copies.stream().map(PackRecordCopier::toResult).toList(), markerVerified));
   }
 
   private Future<?> read() {
     return origin
-        .open(() -> origin.driver().openUncached(request.pack()), origin::release)
+        .runChecked(() -> origin.driver().openUncached(request.pack()), origin::closeAsync)
         .compose(pack -> {
           Future<?> done = Future.succeededFuture();
           for (var copy : copies) {
             done = done.compose(_ -> read(pack, copy));
           }
-          return done.onComplete(_ -> origin.release(pack));
+          return done.onComplete(_ -> origin.closeAsync(pack));
         })
         .recover(cause -> {
-          var failure = origin.fail(IoOperationType.READ, cause);
-          boolean gone = DriverErrorMapper.fault(cause) instanceof DriverError.NotFound;
-          if (!gone) {
+          var failure = origin.recordFailure(IoOperationType.READ, cause);
+          boolean missing = DriverErrorMapper.driverError(cause) instanceof DriverError.NotFound;
+          if (!missing) {
             return Future.failedFuture(failure);
           }
-          copies.forEach(copy -> copy.unread = failure);
+          copies.forEach(copy -> copy.readFailure = failure);
           return Future.succeededFuture();
         });
   }
 
   /// Reads records separately, so that a bad sector does not affect its neighbors.
-  private Future<?> read(StorageDriver.Reading pack, Copy copy) {
+  private Future<?> read(StorageDriver.ReadHandle pack, Copy copy) {
     return origin
-        .run(() -> bytes(pack, copy.place))
+        .run(() -> readRecord(pack, copy.location))
         .onSuccess(bytes -> copy.bytes = bytes)
         .recover(cause -> {
-          copy.unread = origin.fail(IoOperationType.READ, cause);
-          return DriverErrorMapper.fault(cause) == null
-              ? Future.failedFuture(copy.unread)
+          copy.readFailure = origin.recordFailure(IoOperationType.READ, cause);
+          return DriverErrorMapper.driverError(cause) == null
+              ? Future.failedFuture(copy.readFailure)
               : Future.succeededFuture();
         });
   }
 
-  private static byte[] bytes(StorageDriver.Reading pack, PackLocation place)
+  private static byte[] readRecord(StorageDriver.ReadHandle pack, PackLocation location)
       throws DriverException {
-    var bytes = new byte[Math.toIntExact(place.sizeBytes())];
-    int read = pack.read(ByteBuffer.wrap(bytes), place.offset());
+    var bytes = new byte[Math.toIntExact(location.sizeBytes())];
+    int read = pack.read(ByteBuffer.wrap(bytes), location.offset());
     return read == bytes.length ? bytes : Arrays.copyOf(bytes, Math.max(0, read));
   }
 
   private boolean verify() {
     for (var copy : copies) {
-      if (copy.unread == null) {
-        copy.finding = finding(copy);
+      if (copy.readFailure == null) {
+        copy.finding = verifyRecord(copy);
       }
     }
     return true;
   }
 
-  private ShardFinding finding(Copy copy) {
+  private ShardFinding verifyRecord(Copy copy) {
     var path = copy.name.path();
     long fileBytes = PackRecord.fileBytes(copy.bytes.length);
     var checker =
         new ShardChecker(
-            ShardFindingMapper.reading(Depth.FORENSIC),
-            ShardChecker.Expected.of(copy.name),
+            ShardFindingMapper.checkerDepth(VerifyDepth.FORENSIC),
+            ShardChecker.ExpectedShard.of(copy.name),
             origin.keys(),
             fileBytes);
-    var head = new byte[StripeLayout.FILE_HEADER_BYTES];
-    for (var want = checker.next(); want != null; want = checker.next()) {
-      if (want.offset() == 0) {
-        int there = Math.min(copy.bytes.length, ShardHeader.BYTES);
-        System.arraycopy(copy.bytes, 0, head, 0, there);
-        checker.accept(head, 0, there == ShardHeader.BYTES ? head.length : there);
+    var headerArea = new byte[StripeLayout.FILE_HEADER_BYTES];
+    for (var range = checker.nextRange(); range != null; range = checker.nextRange()) {
+      if (range.offset() == 0) {
+        int headerBytes = Math.min(copy.bytes.length, ShardHeader.BYTES);
+        System.arraycopy(copy.bytes, 0, headerArea, 0, headerBytes);
+        checker.accept(
+            headerArea, 0, headerBytes == ShardHeader.BYTES ? headerArea.length : headerBytes);
       } else {
-        int from = (int) Math.min(PackRecord.offset(want.offset()), copy.bytes.length);
-        checker.accept(copy.bytes, from, Math.min(want.length(), copy.bytes.length - from));
+        int offset = (int) Math.min(PackRecord.toRecordOffset(range.offset()), copy.bytes.length);
+        checker.accept(copy.bytes, offset, Math.min(range.length(), copy.bytes.length - offset));
       }
     }
-    var report = checker.report();
+    var report = checker.result();
     var layout = report.header();
-    var found =
-        ShardFindingMapper.of(path, copy.place, fileBytes, report, layout, copy.bytes.length);
-    return found.evidence() == ShardStatus.HEALTHY
+    var finding =
+        ShardFindingMapper.fromCheckResult(
+            path, copy.location, fileBytes, report, layout, copy.bytes.length);
+    return finding.status() == ShardStatus.HEALTHY
             && !copy.footerSha256.equals(report.footerSha256())
-        ? ShardFindingMapper.otherFooter(found, copy.place, Depth.FORENSIC)
-        : found;
+        ? ShardFindingMapper.footerMismatch(finding, copy.location, VerifyDepth.FORENSIC)
+        : finding;
   }
 
   private Future<?> write() {
-    var sound = copies.stream().filter(Copy::isSound).toList();
-    if (sound.isEmpty()) {
+    var intact = copies.stream().filter(Copy::isIntact).toList();
+    if (intact.isEmpty()) {
       return Future.succeededFuture();
     }
-    CrashPoint.COMPACT_READ.pass();
+    CrashPoint.COMPACT_READ.hit();
     var records =
-        sound.stream()
+        intact.stream()
             .map(copy -> new ShardRecord(copy.name.path(), InlineBytes.of(copy.bytes)))
             .toList();
     return writer
         .apply(new WriteRecords(request.incarnation(), records))
         .onSuccess(written -> {
-          for (int i = 0; i < sound.size(); i++) {
-            sound.get(i).written = written.get(i);
+          for (int i = 0; i < intact.size(); i++) {
+            intact.get(i).written = written.get(i);
           }
-          CrashPoint.COMPACT_COPIED.pass();
+          CrashPoint.COMPACT_COPIED.hit();
         });
   }
 
@@ -223,51 +232,54 @@ public final class PackRecordCopier {
   private Future<?> readBack() {
     var byPack = new LinkedHashMap<String, List<Copy>>();
     for (var copy : copies) {
-      var place = copy.written == null ? null : copy.written.packed();
-      if (place != null) {
-        byPack.computeIfAbsent(place.pack(), _ -> new ArrayList<>()).add(copy);
+      var location = copy.written == null ? null : copy.written.packLocation();
+      if (location != null) {
+        byPack.computeIfAbsent(location.pack(), _ -> new ArrayList<>()).add(copy);
       }
     }
-    var looks = new ArrayList<Future<?>>();
-    byPack.forEach((pack, there) -> looks.add(readBack(pack, there)));
-    return Future.all(looks);
+    var verifications = new ArrayList<Future<?>>();
+    byPack.forEach((pack, packCopies) -> verifications.add(readBack(pack, packCopies)));
+    return Future.all(verifications);
   }
 
-  private Future<?> readBack(String pack, List<Copy> there) {
-    var records = there.stream().map(Copy::expected).toList();
-    var look = new VerifyRecords(pack, request.incarnation(), Depth.FORENSIC, 0, records);
-    return PackVerifier.at(origin, look)
-        .onSuccess(seen -> {
-          var wrong = new HashMap<String, ShardFinding>();
-          seen.findings().forEach(finding -> wrong.put(finding.name(), finding));
-          for (var copy : there) {
-            var finding = wrong.get(copy.name.path());
+  private Future<?> readBack(String pack, List<Copy> packCopies) {
+    var records = packCopies.stream().map(Copy::expectedCopy).toList();
+    var verifyRequest =
+        new VerifyRecords(pack, request.incarnation(), VerifyDepth.FORENSIC, 0, records);
+    return PackVerifier.verify(origin, verifyRequest)
+        .onSuccess(response -> {
+          var findingsByName = new HashMap<String, ShardFinding>();
+          response.findings().forEach(finding -> findingsByName.put(finding.name(), finding));
+          for (var copy : packCopies) {
+            var finding = findingsByName.get(copy.name.path());
             if (finding != null) {
-              var why = "read-back failed: " + finding.evidence() + ", " + finding.detail();
-              copy.written = new RecordWritten(null, FailureCode.UNAVAILABLE.name(), why);
+              var reason = "read-back failed: " + finding.status() + ", " + finding.detail();
+              copy.written = new RecordWritten(null, FailureCode.UNAVAILABLE.name(), reason);
             }
           }
         });
   }
 
-  private static RecordCopied told(Copy copy) {
-    var unread = copy.unread;
-    if (unread != null) {
-      boolean gone = unread.is(FailureCode.NOT_FOUND);
+  private static RecordCopied toResult(Copy copy) {
+    var readFailure = copy.readFailure;
+    if (readFailure != null) {
+      boolean missing = readFailure.is(FailureCode.NOT_FOUND);
       return new RecordCopied(
-          null, gone ? ShardStatus.MISSING : ShardStatus.UNREACHABLE, false, unread.text());
+          null, missing ? ShardStatus.MISSING : ShardStatus.UNREACHABLE, false, readFailure.text());
     }
     var finding = copy.finding;
     var written = copy.written;
     if (finding == null || written == null) {
       return finding == null
           ? new RecordCopied(null, ShardStatus.UNKNOWN, false, "not verified")
-          : new RecordCopied(null, finding.evidence(), finding.manifestOnly(), finding.detail());
+          : new RecordCopied(null, finding.status(), finding.manifestOnly(), finding.detail());
     }
     return new RecordCopied(
-        written.packed(),
+        written.packLocation(),
         ShardStatus.HEALTHY,
         false,
-        written.failedCode() == null ? null : written.failedCode() + ": " + written.failedText());
+        written.failureCode() == null
+            ? null
+            : written.failureCode() + ": " + written.failureMessage());
   }
 }

@@ -1,6 +1,6 @@
 package io.kintsugi.origin.pack;
 
-import io.kintsugi.contract.origin.OriginContract.ListPacked;
+import io.kintsugi.contract.origin.OriginContract.ListPackedShards;
 import io.kintsugi.contract.origin.OriginContract.PackedShard;
 import io.kintsugi.contract.origin.OriginContract.PackedShards;
 import io.kintsugi.core.FailureCode;
@@ -32,56 +32,57 @@ public final class PackRecordLister {
     this.page = page;
   }
 
-  public static Future<PackedShards> at(ShardOrigin origin, ListPacked request) {
-    long from = request.fromOffset();
-    if (PackName.parse(request.pack()).isEmpty() || !PackRecord.isPlace(from, 1)) {
+  public static Future<PackedShards> list(ShardOrigin origin, ListPackedShards request) {
+    long startOffset = request.fromOffset();
+    if (PackName.parse(request.pack()).isEmpty() || !PackRecord.isValidRange(startOffset, 1)) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Invalid pack location: offset " + from + " of " + request.pack());
+          FailureCode.INVALID_REQUEST,
+          "Invalid pack location: offset " + startOffset + " of " + request.pack());
     }
-    origin.requireOurs(request.incarnation());
+    origin.requireOwned(request.incarnation());
     return origin
-        .open(() -> read(origin.driver(), request.pack(), from), _ -> {})
-        .recover(cause -> Future.failedFuture(origin.fail(IoOperationType.LIST, cause)))
-        .compose(walk -> origin.env().compute(walk::shards));
+        .runChecked(() -> readPage(origin.driver(), request.pack(), startOffset), _ -> {})
+        .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.LIST, cause)))
+        .compose(lister -> origin.env().compute(lister::parsePage));
   }
 
-  private static PackRecordLister read(StorageDriver driver, String pack, long from)
+  private static PackRecordLister readPage(StorageDriver driver, String pack, long startOffset)
       throws DriverException {
     var file = driver.openUncached(pack);
     try {
       long packBytes = file.sizeBytes();
-      var page = new byte[Math.clamp(packBytes - from, 0, PAGE_BYTES)];
-      int read = page.length == 0 ? 0 : file.read(ByteBuffer.wrap(page), from);
+      var page = new byte[Math.clamp(packBytes - startOffset, 0, PAGE_BYTES)];
+      int read = page.length == 0 ? 0 : file.read(ByteBuffer.wrap(page), startOffset);
       // A short read means that the pack was truncated after it was opened.
       return new PackRecordLister(
-          read < page.length ? from + Math.max(read, 0) : packBytes, from, page);
+          read < page.length ? startOffset + Math.max(read, 0) : packBytes, startOffset, page);
     } finally {
       file.close();
     }
   }
 
-  private PackedShards shards() {
+  private PackedShards parsePage() {
     var shards = new ArrayList<PackedShard>();
-    long at = fromOffset;
-    while (at + ShardHeader.BYTES <= Math.min(fromOffset + page.length, packBytes)) {
-      var shard = shard(at);
+    long offset = fromOffset;
+    while (offset + ShardHeader.BYTES <= Math.min(fromOffset + page.length, packBytes)) {
+      var shard = parseRecord(offset);
       if (shard == null) {
-        at += PackRecord.ALIGN_BYTES;
+        offset += PackRecord.ALIGN_BYTES;
       } else {
         shards.add(shard);
-        at = PackRecord.aligned(at + shard.sizeBytes());
+        offset = PackRecord.alignUp(offset + shard.sizeBytes());
       }
     }
-    return new PackedShards(shards, at + ShardHeader.BYTES <= packBytes ? at : null);
+    return new PackedShards(shards, offset + ShardHeader.BYTES <= packBytes ? offset : null);
   }
 
-  private @Nullable PackedShard shard(long at) {
-    return switch (ShardHeader.decode(page, (int) (at - fromOffset))) {
-      case ShardHeader.Decoded.Bad _ -> null;
+  private @Nullable PackedShard parseRecord(long offset) {
+    return switch (ShardHeader.decode(page, (int) (offset - fromOffset))) {
+      case ShardHeader.Decoded.Invalid _ -> null;
       case ShardHeader.Decoded.Ok(var header) -> {
-        long bytes = PackRecord.bytes(header);
-        yield PackRecord.isPlace(at, bytes) && at + bytes <= packBytes
-            ? new PackedShard(header.writeId().toString(), header.index(), at, bytes)
+        long bytes = PackRecord.recordBytes(header);
+        yield PackRecord.isValidRange(offset, bytes) && offset + bytes <= packBytes
+            ? new PackedShard(header.writeId().toString(), header.index(), offset, bytes)
             : null;
       }
     };

@@ -31,33 +31,33 @@ import org.jspecify.annotations.Nullable;
 /// Stores the small shards of one origin in packs. Validates records, bounds pending data,
 /// schedules group commits and lists the packs.
 public final class PackStore {
-  private static final long REQUEST_BYTES_MAX = 4L << 20;
+  private static final long MAX_REQUEST_BYTES = 4L << 20;
 
   /// Beyond this total, requests are rejected as busy.
-  private static final long HELD_BYTES_MAX = 32L << 20;
+  private static final long MAX_PENDING_BYTES = 32L << 20;
 
   /// If a flush takes longer at shutdown, the write session is left to expire.
-  private static final Duration CLOSE_LIMIT = Duration.ofSeconds(2);
+  private static final Duration CLOSE_TIMEOUT = Duration.ofSeconds(2);
 
   private final ShardOrigin origin;
   private final WriteSessionManager sessions;
   private final PackWriter writer;
   private final PackHandleCache handles;
-  private final StandaloneRecordWriter files;
+  private final StandaloneRecordWriter standaloneWriter;
   private final LingerTimer linger;
-  private GroupCommitPolicy company = GroupCommitPolicy.NONE;
-  private long heldBytes;
+  private GroupCommitPolicy groupCommit = GroupCommitPolicy.INITIAL;
+  private long pendingBytes;
 
   public PackStore(ShardOrigin origin) {
     this.origin = origin;
     sessions = new WriteSessionManager(origin.env(), "origin/" + origin.id());
     writer = new PackWriter(origin, sessions, new PackMetrics(origin.env(), origin.id()));
-    handles = new PackHandleCache(origin::release);
-    files = new StandaloneRecordWriter(origin);
+    handles = new PackHandleCache(origin::closeAsync);
+    standaloneWriter = new StandaloneRecordWriter(origin);
     linger = new LingerTimer(origin.env(), this::flush);
-    origin.whenMoved(() -> {
-      writer.moved();
-      handles.moved();
+    origin.setBackendChangeListener(() -> {
+      writer.onBackendChanged();
+      handles.invalidateAll();
     });
   }
 
@@ -73,113 +73,115 @@ public final class PackStore {
   /// Writes records to a pack, or to standalone files if the backend cannot append. Completes when
   /// each is durable or has failed.
   public Future<RecordsWritten> write(WriteRecords request) {
-    long bytes = bytes(request);
-    if (bytes > REQUEST_BYTES_MAX) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Cannot write more than 4 MiB of records in one request");
+    long bytes = totalBytes(request);
+    if (bytes > MAX_REQUEST_BYTES) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "Cannot write more than 4 MiB of records in one request");
     }
     origin.requireWritable(request.incarnation());
-    if (heldBytes + bytes > HELD_BYTES_MAX) {
+    if (pendingBytes + bytes > MAX_PENDING_BYTES) {
       throw KintsugiException.of(
           FailureCode.UNAVAILABLE,
           "Origin " + origin.id() + " has too many pending records; retry later",
           "what",
           "busy");
     }
-    heldBytes += bytes;
+    pendingBytes += bytes;
     var outcomes = new ArrayList<Future<RecordWritten>>(request.records().size());
     for (var record : request.records()) {
       outcomes.add(write(request.incarnation(), record));
     }
     // Flush only after all records are queued, so that they share the fsync.
-    company = company.asked();
-    var timeout = company.patience(outcomes.size(), bytes);
-    if (timeout.isZero()) {
-      linger.end();
+    groupCommit = groupCommit.onRequest();
+    var delay = groupCommit.flushDelay(outcomes.size(), bytes);
+    if (delay.isZero()) {
+      linger.flushNow();
     } else {
-      linger.atMost(timeout);
+      linger.flushWithin(delay);
     }
     return Future.all(outcomes)
         .map(_ -> new RecordsWritten(outcomes.stream().map(Future::result).toList()))
         .onComplete(_ -> {
-          heldBytes -= bytes;
-          company = company.answered();
+          pendingBytes -= bytes;
+          groupCommit = groupCommit.onResponse();
         });
   }
 
   private void flush() {
-    company = company.flushed();
-    writer.proceed();
+    groupCommit = groupCommit.onFlush();
+    writer.flush();
   }
 
   private Future<RecordWritten> write(String incarnation, ShardRecord record) {
-    var objection = objection(record);
-    if (objection != null) {
-      return Future.succeededFuture(PendingPackRecord.failed(objection));
+    var violation = validate(record);
+    if (violation != null) {
+      return Future.succeededFuture(PendingPackRecord.failed(violation));
     }
     return origin.driver().canAppend()
-        ? writer.write(incarnation, record.bytes())
-        : files.write(incarnation, record);
+        ? writer.enqueue(incarnation, record.bytes())
+        : standaloneWriter.write(incarnation, record);
   }
 
   /// Rejects a record whose header does not match its name and size, so that packs stay parseable.
-  private static @Nullable KintsugiException objection(ShardRecord record) {
+  private static @Nullable KintsugiException validate(ShardRecord record) {
     var name = StoragePaths.parse(record.name());
     if (name.isEmpty()) {
       return KintsugiException.of(
           FailureCode.INVALID_REQUEST, "Invalid shard name: " + record.name());
     }
     int size = record.bytes().sizeBytes();
-    var head = new byte[Math.min(size, ShardHeader.BYTES)];
-    record.bytes().view().get(head);
-    var objection = PackRecord.objection(name.get(), head, size);
-    return objection == null
+    var header = new byte[Math.min(size, ShardHeader.BYTES)];
+    record.bytes().view().get(header);
+    var violation = PackRecord.validate(name.get(), header, size);
+    return violation == null
         ? null
         : KintsugiException.of(
-            FailureCode.INVALID_REQUEST, "Invalid record for shard " + record.name() + ": " + objection);
+            FailureCode.INVALID_REQUEST,
+            "Invalid record for shard " + record.name() + ": " + violation);
   }
 
-  public static long bytes(WriteRecords request) {
+  public static long totalBytes(WriteRecords request) {
     return request.records().stream().mapToLong(record -> record.bytes().sizeBytes()).sum();
   }
 
   public Future<OriginContract.Packs> list(ListPacks request) {
-    origin.requireOurs(request.incarnation());
-    writer.sealIfOver();
+    origin.requireOwned(request.incarnation());
+    writer.sealIfSessionExpired();
     return origin
-        .open(() -> sizes(origin.driver()), _ -> {})
-        .recover(cause -> Future.failedFuture(origin.fail(IoOperationType.LIST, cause)))
-        .map(found ->
+        .runChecked(() -> listPacks(origin.driver()), _ -> {})
+        .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.LIST, cause)))
+        .map(packs ->
             new OriginContract.Packs(
-                found.stream()
+                packs.stream()
                     .map(
                         pack -> new Pack(pack.name(), pack.sizeBytes(), writer.isOpen(pack.name())))
                     .toList()));
   }
 
-  private static List<Pack> sizes(StorageDriver driver) throws DriverException {
-    var found = new ArrayList<Pack>();
-    for (var fileName : names(driver)) {
+  private static List<Pack> listPacks(StorageDriver driver) throws DriverException {
+    var packs = new ArrayList<Pack>();
+    for (var fileName : listFileNames(driver)) {
       var name = PackName.DIRECTORY + "/" + fileName;
       if (PackName.parse(name).isPresent()) {
         try {
-          found.add(new Pack(name, driver.sizeOf(name), false));
+          packs.add(new Pack(name, driver.sizeOf(name), false));
         } catch (DriverException e) {
           // Skip packs that were removed after the listing.
-          if (!(e.fault() instanceof DriverError.NotFound)) {
+          if (!(e.error() instanceof DriverError.NotFound)) {
             throw e;
           }
         }
       }
     }
-    found.sort(Comparator.comparing(Pack::name));
-    return found;
+    packs.sort(Comparator.comparing(Pack::name));
+    return packs;
   }
 
-  private static List<String> names(StorageDriver driver) throws DriverException {
+  private static List<String> listFileNames(StorageDriver driver) throws DriverException {
     try {
       return driver.list(PackName.DIRECTORY);
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return List.of();
       }
       throw e;
@@ -188,10 +190,10 @@ public final class PackStore {
 
   /// Rejects new records and closes the write sessions once the running flush ends.
   public Future<Void> close() {
-    handles.moved();
-    Promise<Void> late = Promise.promise();
-    var limit = origin.env().after(CLOSE_LIMIT, late::complete);
-    var closed = writer.close().compose(_ -> sessions.close()).onComplete(_ -> limit.cancel());
-    return Future.any(closed, late.future()).mapEmpty();
+    handles.invalidateAll();
+    Promise<Void> timedOut = Promise.promise();
+    var timer = origin.env().after(CLOSE_TIMEOUT, timedOut::complete);
+    var closed = writer.close().compose(_ -> sessions.close()).onComplete(_ -> timer.cancel());
+    return Future.any(closed, timedOut.future()).mapEmpty();
   }
 }

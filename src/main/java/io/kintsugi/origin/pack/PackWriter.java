@@ -9,7 +9,7 @@ import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.pack.ActivePack.Placed;
+import io.kintsugi.origin.pack.ActivePack.Allocation;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
@@ -31,129 +31,136 @@ final class PackWriter {
   private static final Logger LOG = LoggerFactory.getLogger(PackWriter.class);
 
   /// Bounds the latency of the first record in a batch.
-  private static final long FLUSH_BYTES = 8L << 20;
+  private static final long MAX_FLUSH_BYTES = 8L << 20;
 
   private final ShardOrigin origin;
   private final WriteSessionManager sessions;
-  private final PackMetrics figures;
-  private final ArrayDeque<PendingPackRecord> waiting = new ArrayDeque<>();
-  private @Nullable ActivePack pack;
+  private final PackMetrics metrics;
+  private final ArrayDeque<PendingPackRecord> queue = new ArrayDeque<>();
+  private @Nullable ActivePack activePack;
   private final Promise<Void> closed = Promise.promise();
-  private boolean flying;
+  private boolean flushing;
 
   /// Incremented when the backend changes. A pack belongs to one generation.
-  private int place;
+  private int generation;
 
   private boolean closing;
 
-  PackWriter(ShardOrigin origin, WriteSessionManager sessions, PackMetrics figures) {
+  PackWriter(ShardOrigin origin, WriteSessionManager sessions, PackMetrics metrics) {
     this.origin = origin;
     this.sessions = sessions;
-    this.figures = figures;
+    this.metrics = metrics;
   }
 
   /// Queues a record for [#flush]. The future always succeeds; failures are part of its result.
-  Future<RecordWritten> write(String incarnation, InlineBytes bytes) {
+  Future<RecordWritten> enqueue(String incarnation, InlineBytes bytes) {
     var record = new PendingPackRecord(incarnation, bytes);
-    waiting.add(record);
-    return record.written();
+    queue.add(record);
+    return record.result();
   }
 
   /// Returns whether this process may still append to the pack.
   boolean isOpen(String name) {
-    return pack != null && pack.name().equals(name);
+    return activePack != null && activePack.name().equals(name);
   }
 
   /// Seals a pack whose session has expired, which an idle writer would not otherwise notice.
-  void sealIfOver() {
-    if (pack != null && !flying && !pack.hold().session().isGood(origin.env().nanos())) {
+  void sealIfSessionExpired() {
+    if (activePack != null
+        && !flushing
+        && !activePack.sessionHold().session().isValid(origin.env().nanos())) {
       seal();
     }
   }
 
   /// Starts writing the queued records unless a flush is running.
-  void proceed() {
-    if (flying) {
+  void flush() {
+    if (flushing) {
       return;
     }
-    refuseUnwritable();
-    if (!waiting.isEmpty()) {
-      flying = true;
-      ready().compose(this::fly, this::notReady).onComplete(_ -> land());
+    rejectUnwritable();
+    if (!queue.isEmpty()) {
+      flushing = true;
+      ensureActivePack()
+          .compose(this::writeBatch, this::onCreateFailed)
+          .onComplete(_ -> onFlushEnded());
     }
   }
 
-  private void land() {
-    flying = false;
-    proceed();
-    if (closing && !flying) {
+  private void onFlushEnded() {
+    flushing = false;
+    flush();
+    if (closing && !flushing) {
       seal();
       closed.tryComplete();
     }
   }
 
   /// Rechecks writability, which may have changed since the records were queued.
-  private void refuseUnwritable() {
-    waiting.removeIf(record -> {
-      var refusal = refusal(record);
-      if (refusal != null) {
-        record.fail(refusal);
+  private void rejectUnwritable() {
+    queue.removeIf(record -> {
+      var rejection = checkWritable(record);
+      if (rejection != null) {
+        record.fail(rejection);
       }
-      return refusal != null;
+      return rejection != null;
     });
   }
 
-  private @Nullable KintsugiException refusal(PendingPackRecord record) {
+  private @Nullable KintsugiException checkWritable(PendingPackRecord record) {
     if (closing) {
       return origin.unavailable("is shutting down");
     }
     try {
       origin.requireWritable(record.incarnation());
       return null;
-    } catch (KintsugiException refusal) {
-      return refusal;
+    } catch (KintsugiException rejection) {
+      return rejection;
     }
   }
 
   /// Returns a pack with capacity for the first queued record.
-  private Future<ActivePack> ready() {
-    var open = pack;
-    if (open != null
-        && open.hold().session().isGood(origin.env().nanos())
-        && open.hasRoomFor(waiting.getFirst().sizeBytes())) {
-      return Future.succeededFuture(open);
+  private Future<ActivePack> ensureActivePack() {
+    var pack = activePack;
+    if (pack != null
+        && pack.sessionHold().session().isValid(origin.env().nanos())
+        && pack.hasCapacityFor(queue.getFirst().sizeBytes())) {
+      return Future.succeededFuture(pack);
     }
     seal();
     return sessions
-        .take()
+        .acquire()
         .recover(cause ->
             Future.failedFuture(
                 origin.unavailable(
                     "has no write session: " + KintsugiException.from(cause).text())))
-        .compose(this::open);
+        .compose(this::createPack);
   }
 
-  private Future<ActivePack> open(WriteSession session) {
-    var hold = session.hold();
-    int here = place;
+  private Future<ActivePack> createPack(WriteSession session) {
+    var hold = session.reserve();
+    int startGeneration = generation;
     return origin
-        .open(() -> ActivePack.create(origin.driver(), hold), late -> origin.release(late.file()))
+        .runChecked(
+            () -> ActivePack.create(origin.driver(), hold),
+            lateResult -> origin.closeAsync(lateResult.file()))
         .onFailure(_ -> hold.release())
-        .compose(made -> {
-          if (here != place) {
+        .compose(created -> {
+          if (startGeneration != generation) {
             hold.release();
-            origin.release(made.file());
-            return Future.failedFuture(origin.unavailable("changed its root or incarnation while a pack was created"));
+            origin.closeAsync(created.file());
+            return Future.failedFuture(
+                origin.unavailable("changed its root or incarnation while a pack was created"));
           }
-          pack = made;
-          LOG.debug("Pack opened origin={} pack={}", origin.id(), made.name());
-          return Future.succeededFuture(made);
+          activePack = created;
+          LOG.debug("Pack opened origin={} pack={}", origin.id(), created.name());
+          return Future.succeededFuture(created);
         });
   }
 
   /// A missing pack directory suggests an unmounted disk, so it triggers a probe.
-  private Future<Void> notReady(Throwable cause) {
-    var failure = origin.fail(IoOperationType.WRITE, cause);
+  private Future<Void> onCreateFailed(Throwable cause) {
+    var failure = origin.recordFailure(IoOperationType.WRITE, cause);
     if (failure.is(FailureCode.NOT_FOUND) || failure.is(FailureCode.CONFLICT)) {
       origin.check();
       failure = origin.unavailable("cannot create a pack; check that it is mounted");
@@ -162,139 +169,139 @@ final class PackWriter {
     return Future.succeededFuture();
   }
 
-  private Future<Void> fly(ActivePack open) {
-    var batch = take(open);
+  private Future<Void> writeBatch(ActivePack pack) {
+    var batch = allocateBatch(pack);
     if (batch.isEmpty()) {
       return Future.succeededFuture();
     }
-    long begin = origin.env().nanos();
+    long startNanos = origin.env().nanos();
     return origin
-        .open(
+        .runChecked(
             () -> {
-              open.append(batch);
+              pack.append(batch);
               return true;
             },
-            _ -> origin.release(open.file()))
-        .transform(done -> {
-          if (done.failed()) {
-            return poisoned(open, batch, done.cause());
+            _ -> origin.closeAsync(pack.file()))
+        .transform(result -> {
+          if (result.failed()) {
+            return abandonPack(pack, batch, result.cause());
           }
-          settle(open, batch, origin.env().nanos() - begin);
+          acknowledge(pack, batch, origin.env().nanos() - startNanos);
           return Future.succeededFuture();
         });
   }
 
   /// Dequeues as many records as fit in the pack and in one flush.
-  private List<Placed> take(ActivePack open) {
-    refuseUnwritable();
-    var batch = new ArrayList<Placed>();
+  private List<Allocation> allocateBatch(ActivePack pack) {
+    rejectUnwritable();
+    var batch = new ArrayList<Allocation>();
     long bytes = 0;
-    for (var next = waiting.peek(); next != null; next = waiting.peek()) {
+    for (var next = queue.peek(); next != null; next = queue.peek()) {
       bytes += next.sizeBytes();
-      boolean enough = !batch.isEmpty() && bytes > FLUSH_BYTES;
-      if (enough || !open.hasRoomFor(next.sizeBytes())) {
+      boolean batchFull = !batch.isEmpty() && bytes > MAX_FLUSH_BYTES;
+      if (batchFull || !pack.hasCapacityFor(next.sizeBytes())) {
         break;
       }
-      batch.add(open.place(next));
-      waiting.remove();
+      batch.add(pack.allocate(next));
+      queue.remove();
     }
     return batch;
   }
 
-  private void settle(ActivePack open, List<Placed> batch, long nanos) {
+  private void acknowledge(ActivePack pack, List<Allocation> batch, long nanos) {
     long bytes = 0;
-    for (var placed : batch) {
-      bytes += placed.place().sizeBytes();
+    for (var allocation : batch) {
+      bytes += allocation.location().sizeBytes();
       try {
         // Never acknowledge a write to a disk that has been replaced.
-        origin.requireOurs(placed.record().incarnation());
-        placed.record().succeed(placed.place());
-      } catch (KintsugiException lost) {
-        placed.record().fail(lost);
+        origin.requireOwned(allocation.record().incarnation());
+        allocation.record().succeed(allocation.location());
+      } catch (KintsugiException e) {
+        allocation.record().fail(e);
       }
     }
-    figures.flushed(batch.size(), bytes);
-    origin.took(IoOperationType.WRITE, nanos);
-    origin.wrote(bytes);
-    if (open != pack) {
-      finish(open);
+    metrics.recordFlush(batch.size(), bytes);
+    origin.recordSuccess(IoOperationType.WRITE, nanos);
+    origin.recordBytesWritten(bytes);
+    if (pack != activePack) {
+      releasePack(pack);
     }
   }
 
   /// The state of the written data is unknown, so no record of the batch is acknowledged.
-  private Future<Void> poisoned(ActivePack open, List<Placed> batch, Throwable cause) {
-    CrashPoint.PACK_POISONED.pass();
-    if (open == pack) {
-      pack = null;
+  private Future<Void> abandonPack(ActivePack pack, List<Allocation> batch, Throwable cause) {
+    CrashPoint.PACK_POISONED.hit();
+    if (pack == activePack) {
+      activePack = null;
     }
-    open.hold().release();
-    figures.poisoned();
-    var fault = DriverErrorMapper.fault(cause);
-    var failure = told(origin.fail(IoOperationType.WRITE, cause));
+    pack.sessionHold().release();
+    metrics.recordFailure();
+    var error = DriverErrorMapper.driverError(cause);
+    var failure = toWriteFailure(origin.recordFailure(IoOperationType.WRITE, cause));
     LOG.warn(
         "Pack abandoned origin={} pack={} unacknowledged={} reason=\"{}\"",
         origin.id(),
-        open.name(),
+        pack.name(),
         batch.size(),
         failure.text());
-    if (fault == null) {
-      if (!open.isBusy()) {
-        origin.release(open.file());
+    if (error == null) {
+      if (!pack.isBusy()) {
+        origin.closeAsync(pack.file());
       }
       // The origin is hung or overloaded, so a retry would only prolong the wait.
-      batch.forEach(placed -> placed.record().fail(failure));
+      batch.forEach(allocation -> allocation.record().fail(failure));
       failAll(failure);
       return Future.succeededFuture();
     }
-    boolean worthwhile = fault instanceof DriverError.Io || fault instanceof DriverError.NotFound;
-    for (var placed : batch.reversed()) {
-      if (worthwhile && placed.record().tryAgain()) {
-        waiting.addFirst(placed.record());
+    boolean retryable = error instanceof DriverError.Io || error instanceof DriverError.NotFound;
+    for (var allocation : batch.reversed()) {
+      if (retryable && allocation.record().claimRetry()) {
+        queue.addFirst(allocation.record());
       } else {
-        placed.record().fail(failure);
+        allocation.record().fail(failure);
       }
     }
     // A probe decides whether the origin is healthy enough for the retry.
-    return worthwhile
+    return retryable
         ? origin.check().transform(_ -> Future.succeededFuture())
         : Future.succeededFuture();
   }
 
   /// Maps NOT_FOUND to UNAVAILABLE, since it refers to the pack and not to a shard.
-  private KintsugiException told(KintsugiException failure) {
+  private KintsugiException toWriteFailure(KintsugiException failure) {
     return failure.is(FailureCode.NOT_FOUND)
         ? origin.unavailable("lost the pack that was being written")
         : failure;
   }
 
   private void failAll(KintsugiException failure) {
-    for (var record = waiting.poll(); record != null; record = waiting.poll()) {
+    for (var record = queue.poll(); record != null; record = queue.poll()) {
       record.fail(failure);
     }
   }
 
   /// Closes the active pack. It is never reopened for writing.
   private void seal() {
-    var open = pack;
-    pack = null;
-    if (open != null) {
-      finish(open);
+    var pack = activePack;
+    activePack = null;
+    if (pack != null) {
+      releasePack(pack);
     }
   }
 
-  private void finish(ActivePack open) {
-    CrashPoint.PACK_SEALED.pass();
-    open.hold().release();
-    origin.release(open.file());
-    LOG.debug("Pack sealed origin={} pack={}", origin.id(), open.name());
+  private void releasePack(ActivePack pack) {
+    CrashPoint.PACK_SEALED.hit();
+    pack.sessionHold().release();
+    origin.closeAsync(pack.file());
+    LOG.debug("Pack sealed origin={} pack={}", origin.id(), pack.name());
   }
 
   /// Forces a new pack after the root or incarnation has changed.
-  void moved() {
-    place++;
-    if (flying) {
+  void onBackendChanged() {
+    generation++;
+    if (flushing) {
       // The running flush closes the pack when it ends.
-      pack = null;
+      activePack = null;
     } else {
       seal();
     }
@@ -303,8 +310,8 @@ final class PackWriter {
   /// Rejects queued and new records. Completes when the running flush ends.
   Future<Void> close() {
     closing = true;
-    if (!flying) {
-      land();
+    if (!flushing) {
+      onFlushEnded();
     }
     return closed.future();
   }

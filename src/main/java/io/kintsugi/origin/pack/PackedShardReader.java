@@ -12,11 +12,11 @@ import java.nio.ByteBuffer;
 ///
 /// @param offset the record's position in the pack
 /// @param presentBytes the part of the record that exists; less than its size if the pack is
-///     truncated
-public record PackedShardReader(StorageDriver.Reading pack, long offset, long presentBytes)
-    implements StorageDriver.Reading {
+///   truncated
+public record PackedShardReader(StorageDriver.ReadHandle pack, long offset, long presentBytes)
+    implements StorageDriver.ReadHandle {
   /// Creates a reader limited to the pack's current size. Blocks.
-  public static PackedShardReader of(StorageDriver.Reading pack, long offset, long recordBytes)
+  public static PackedShardReader of(StorageDriver.ReadHandle pack, long offset, long recordBytes)
       throws DriverException {
     long present = Math.clamp(pack.sizeBytes() - offset, 0, recordBytes);
     return new PackedShardReader(pack, offset, present);
@@ -32,14 +32,14 @@ public record PackedShardReader(StorageDriver.Reading pack, long offset, long pr
     int start = target.position();
     int limit = target.limit();
     try {
-      long at = position;
-      while (at < sizeBytes() && target.position() < limit) {
-        int length = (int) Math.min(pieceEnd(at) - at, limit - target.position());
+      long cursor = position;
+      while (cursor < sizeBytes() && target.position() < limit) {
+        int length = (int) Math.min(regionEnd(cursor) - cursor, limit - target.position());
         target.limit(target.position() + length);
-        if (readPiece(target, at) < length) {
+        if (readRegion(target, cursor) < length) {
           break;
         }
-        at += length;
+        cursor += length;
       }
     } finally {
       target.limit(limit);
@@ -48,17 +48,17 @@ public record PackedShardReader(StorageDriver.Reading pack, long offset, long pr
   }
 
   /// Returns the end of the region that contains the position: header, padding or body.
-  private long pieceEnd(long at) {
-    if (at < ShardHeader.BYTES) {
+  private long regionEnd(long cursor) {
+    if (cursor < ShardHeader.BYTES) {
       return Math.min(ShardHeader.BYTES, sizeBytes());
     }
-    return at < StripeLayout.FILE_HEADER_BYTES ? StripeLayout.FILE_HEADER_BYTES : sizeBytes();
+    return cursor < StripeLayout.FILE_HEADER_BYTES ? StripeLayout.FILE_HEADER_BYTES : sizeBytes();
   }
 
-  private int readPiece(ByteBuffer target, long at) throws DriverException {
-    boolean inGap = at >= ShardHeader.BYTES && at < StripeLayout.FILE_HEADER_BYTES;
-    if (!inGap) {
-      return pack.read(target, offset + PackRecord.offset(at));
+  private int readRegion(ByteBuffer target, long cursor) throws DriverException {
+    boolean inPadding = cursor >= ShardHeader.BYTES && cursor < StripeLayout.FILE_HEADER_BYTES;
+    if (!inPadding) {
+      return pack.read(target, offset + PackRecord.toRecordOffset(cursor));
     }
     int length = target.remaining();
     target.put(new byte[length]);

@@ -11,8 +11,8 @@ import io.vertx.core.Promise;
 final class PendingPackRecord {
   private final String incarnation;
   private final InlineBytes bytes;
-  private final Promise<RecordWritten> written = Promise.promise();
-  private boolean again;
+  private final Promise<RecordWritten> result = Promise.promise();
+  private boolean retried;
 
   PendingPackRecord(String incarnation, InlineBytes bytes) {
     this.incarnation = incarnation;
@@ -32,23 +32,23 @@ final class PendingPackRecord {
     return bytes.sizeBytes();
   }
 
-  Future<RecordWritten> written() {
-    return written.future();
+  Future<RecordWritten> result() {
+    return result.future();
   }
 
   /// Returns true only on the first call, because a record is retried at most once.
-  boolean tryAgain() {
-    boolean first = !again;
-    again = true;
+  boolean claimRetry() {
+    boolean first = !retried;
+    retried = true;
     return first;
   }
 
-  void succeed(PackLocation place) {
-    written.complete(new RecordWritten(place, null, null));
+  void succeed(PackLocation location) {
+    result.complete(new RecordWritten(location, null, null));
   }
 
   void fail(KintsugiException failure) {
-    written.complete(failed(failure));
+    result.complete(failed(failure));
   }
 
   static RecordWritten failed(KintsugiException failure) {

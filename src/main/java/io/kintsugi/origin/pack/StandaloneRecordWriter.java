@@ -23,22 +23,22 @@ final class StandaloneRecordWriter {
 
   /// Completes when the file and its name are durable. Failures are part of the result.
   Future<RecordWritten> write(String incarnation, ShardRecord record) {
-    var name = ShardVerifier.parse(record.name());
-    long begin = origin.env().nanos();
-    int losses = origin.losses();
+    var name = ShardVerifier.parseName(record.name());
+    long startNanos = origin.env().nanos();
+    int syncEpoch = origin.syncEpoch();
     return origin
-        .open(() -> create(record), _ -> {})
-        .compose(_ -> origin.flushLeaf(name.leaf(), losses))
+        .runChecked(() -> writeFile(record), _ -> {})
+        .compose(_ -> origin.syncPartition(name.partition(), syncEpoch))
         .map(_ -> {
-          origin.requireOurs(incarnation);
-          origin.took(IoOperationType.WRITE, origin.env().nanos() - begin);
-          origin.wrote(record.bytes().sizeBytes() + PackRecord.GAP_BYTES);
+          origin.requireOwned(incarnation);
+          origin.recordSuccess(IoOperationType.WRITE, origin.env().nanos() - startNanos);
+          origin.recordBytesWritten(record.bytes().sizeBytes() + PackRecord.GAP_BYTES);
           return new RecordWritten(null, null, null);
         })
-        .recover(cause -> Future.succeededFuture(PendingPackRecord.failed(failure(cause))));
+        .recover(cause -> Future.succeededFuture(PendingPackRecord.failed(recordFailure(cause))));
   }
 
-  private boolean create(ShardRecord record) throws DriverException {
+  private boolean writeFile(ShardRecord record) throws DriverException {
     var bytes = record.bytes().view();
     try (var file = origin.driver().createNew(record.name())) {
       file.write(bytes.slice(0, ShardHeader.BYTES));
@@ -49,8 +49,8 @@ final class StandaloneRecordWriter {
     return true;
   }
 
-  private KintsugiException failure(Throwable cause) {
-    var failure = origin.fail(IoOperationType.WRITE, cause);
+  private KintsugiException recordFailure(Throwable cause) {
+    var failure = origin.recordFailure(IoOperationType.WRITE, cause);
     if (!failure.is(FailureCode.NOT_FOUND)) {
       return failure;
     }

@@ -2,7 +2,7 @@ package io.kintsugi.origin.placement;
 
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.Pure;
@@ -86,14 +86,14 @@ public final class PlacementPolicy {
     NOT_NEEDED
   }
 
-  record Verdict(String originId, Reason reason) {}
+  record Candidate(String originId, Reason reason) {}
 
   /// @param chosen in shard order
   /// @param fullDomains the number of failure domains skipped only for lack of space
-  record Decision(List<OriginRef> chosen, List<Verdict> verdicts, int full) {
+  record Decision(List<OriginRef> chosen, List<Candidate> candidates, int fullDomains) {
     Decision {
       chosen = List.copyOf(chosen);
-      verdicts = List.copyOf(verdicts);
+      candidates = List.copyOf(candidates);
     }
   }
 
@@ -102,88 +102,88 @@ public final class PlacementPolicy {
       List<OriginState> origins,
       Map<String, OriginDefinition> definitions,
       PoolConfig pool,
-      Place wanted,
+      PlacementRequest request,
       Strategy strategy) {
-    var verdicts = new ArrayList<Verdict>();
-    var taken = avoidedDomains(origins, wanted);
-    var fit = new ArrayList<OriginState>();
-    var ill = new HashSet<String>();
+    var candidates = new ArrayList<Candidate>();
+    var usedDomains = avoidedDomains(origins, request);
+    var eligible = new ArrayList<OriginState>();
+    var unhealthy = new HashSet<String>();
     var fullDomains = new HashSet<String>();
-    boolean failover = pool.autoFailover() || Boolean.TRUE.equals(wanted.repair());
+    boolean failover = pool.autoFailover() || Boolean.TRUE.equals(request.repair());
     for (var origin : origins) {
       var definition = definitions.get(origin.id());
       long reserveBytes = definition == null ? RESERVE_BYTES : definition.reserveBytes();
-      var refusal = refusal(origin, reserveBytes, wanted, taken);
-      if (refusal == Reason.UNHEALTHY && !failover) {
-        ill.add(origin.id());
+      var exclusion = exclusionReason(origin, reserveBytes, request, usedDomains);
+      if (exclusion == Reason.UNHEALTHY && !failover) {
+        unhealthy.add(origin.id());
       }
-      if (refusal == null || ill.contains(origin.id())) {
-        fit.add(origin);
+      if (exclusion == null || unhealthy.contains(origin.id())) {
+        eligible.add(origin);
       } else {
-        verdicts.add(new Verdict(origin.id(), refusal));
+        candidates.add(new Candidate(origin.id(), exclusion));
       }
-      if (refusal == Reason.NO_ROOM) {
+      if (exclusion == Reason.NO_ROOM) {
         fullDomains.add(origin.domain());
       }
     }
-    var ordered = new PlacementRanking(definitions, wanted, strategy, failover).order(fit);
-    boolean everywhere = strategy == Strategy.REPLICATED && !Boolean.TRUE.equals(wanted.repair());
-    int count = everywhere ? fit.size() : wanted.count();
-    var chosen = choose(ordered, taken, ill, count, verdicts);
+    var ordered = new PlacementRanking(definitions, request, strategy, failover).order(eligible);
+    boolean useAll = strategy == Strategy.REPLICATED && !Boolean.TRUE.equals(request.repair());
+    int count = useAll ? eligible.size() : request.count();
+    var chosen = choose(ordered, usedDomains, unhealthy, count, candidates);
     if (strategy == Strategy.LEAST_LOADED) {
       // Otherwise the rarely read parity shards would always go to the fullest origins.
-      PlacementRanking.rotate(chosen, PlacementRanking.weight("", wanted.spread()));
+      PlacementRanking.rotate(chosen, PlacementRanking.hash("", request.seed()));
     }
-    fullDomains.removeAll(taken);
-    return new Decision(chosen, verdicts, fullDomains.size());
+    fullDomains.removeAll(usedDomains);
+    return new Decision(chosen, candidates, fullDomains.size());
   }
 
   private static List<OriginRef> choose(
       List<OriginState> ordered,
-      Set<String> taken,
-      Set<String> ill,
+      Set<String> usedDomains,
+      Set<String> unhealthy,
       int count,
-      List<Verdict> verdicts) {
+      List<Candidate> candidates) {
     var chosen = new ArrayList<OriginRef>();
-    int places = 0;
+    int slots = 0;
     for (var origin : ordered) {
       var reason = Reason.CHOSEN;
-      if (places >= count) {
-        reason = ill.contains(origin.id()) ? Reason.UNHEALTHY : Reason.NOT_NEEDED;
-      } else if (!taken.add(origin.domain())) {
+      if (slots >= count) {
+        reason = unhealthy.contains(origin.id()) ? Reason.UNHEALTHY : Reason.NOT_NEEDED;
+      } else if (!usedDomains.add(origin.domain())) {
         reason = Reason.DOMAIN_TAKEN;
       } else {
-        places++;
-        if (ill.contains(origin.id())) {
+        slots++;
+        if (unhealthy.contains(origin.id())) {
           reason = Reason.PLACE_KEPT;
         } else {
           chosen.add(new OriginRef(origin.id(), String.valueOf(origin.incarnation())));
         }
       }
-      verdicts.add(new Verdict(origin.id(), reason));
+      candidates.add(new Candidate(origin.id(), reason));
     }
     return chosen;
   }
 
   /// Returns whether there are enough inodes and `bytes` of space, which must include the reserve.
-  public static boolean hasRoom(long freeBytes, long freeInodes, long bytes) {
-    boolean inodes = freeInodes < 0 || freeInodes >= RESERVE_INODES;
-    return inodes && freeBytes >= bytes;
+  public static boolean hasCapacity(long freeBytes, long freeInodes, long bytes) {
+    boolean hasInodes = freeInodes < 0 || freeInodes >= RESERVE_INODES;
+    return hasInodes && freeBytes >= bytes;
   }
 
-  private static Set<String> avoidedDomains(List<OriginState> origins, Place wanted) {
+  private static Set<String> avoidedDomains(List<OriginState> origins, PlacementRequest request) {
     var domains = new HashSet<String>();
     for (var origin : origins) {
-      if (wanted.avoid().contains(origin.id())) {
+      if (request.avoid().contains(origin.id())) {
         domains.add(origin.domain());
       }
     }
     return domains;
   }
 
-  private static @Nullable Reason refusal(
-      OriginState origin, long reserveBytes, Place wanted, Set<String> taken) {
-    if (wanted.avoid().contains(origin.id())) {
+  private static @Nullable Reason exclusionReason(
+      OriginState origin, long reserveBytes, PlacementRequest request, Set<String> usedDomains) {
+    if (request.avoid().contains(origin.id())) {
       return Reason.AVOIDED;
     }
     if (!origin.marker().equals("ours") || origin.incarnation() == null) {
@@ -192,14 +192,15 @@ public final class PlacementPolicy {
     if (origin.flags().contains(OriginState.DRAINING)) {
       return Reason.DRAINING;
     }
-    if (PlacementRanking.health(origin).compareTo(HealthState.Word.DEGRADED) > 0) {
+    if (PlacementRanking.health(origin).compareTo(HealthState.HealthStatus.DEGRADED) > 0) {
       return Reason.UNHEALTHY;
     }
-    if (taken.contains(origin.domain())) {
+    if (usedDomains.contains(origin.domain())) {
       return Reason.DOMAIN_TAKEN;
     }
     // A full origin is also not writable, so check the more specific reason first.
-    if (!hasRoom(origin.freeBytes(), origin.freeInodes(), reserveBytes + wanted.shardBytes())) {
+    if (!hasCapacity(
+        origin.freeBytes(), origin.freeInodes(), reserveBytes + request.shardBytes())) {
       return Reason.NO_ROOM;
     }
     return origin.writable() ? null : Reason.NOT_WRITABLE;

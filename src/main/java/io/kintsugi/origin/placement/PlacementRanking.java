@@ -1,7 +1,7 @@
 package io.kintsugi.origin.placement;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.Pure;
 import io.kintsugi.origin.health.HealthState;
@@ -23,31 +23,35 @@ import java.util.zip.CRC32C;
 /// @param byHealth false if failover is disabled, so that an unhealthy origin keeps its position
 @Pure
 record PlacementRanking(
-    Map<String, OriginDefinition> definitions, Place wanted, Strategy strategy, boolean byHealth) {
+    Map<String, OriginDefinition> definitions,
+    PlacementRequest request,
+    Strategy strategy,
+    boolean byHealth) {
   private static final double LOAD_STEPS = 20;
 
   /// One in this many placements ignores latency, to sample the other origins.
-  private static final int EXPLORED = 64;
+  private static final int EXPLORATION_PERIOD = 64;
 
   /// The number of hash bits that are converted to a fraction.
   private static final int MANTISSA_BITS = 53;
 
-  List<OriginState> order(List<OriginState> fit) {
-    var sorted = new ArrayList<>(fit);
+  List<OriginState> order(List<OriginState> eligible) {
+    var sorted = new ArrayList<>(eligible);
     sorted.sort(Comparator.comparing(OriginState::id));
-    rotate(sorted, wanted.spread());
+    rotate(sorted, request.seed());
     var order =
-        Comparator.comparing((OriginState o) -> byHealth ? health(o) : HealthState.Word.HEALTHY)
+        Comparator.comparing(
+                (OriginState o) -> byHealth ? health(o) : HealthState.HealthStatus.HEALTHY)
             .thenComparingInt(OriginState::priority);
     sorted.sort(
         switch (strategy) {
           case ROUND_ROBIN, REPLICATED -> order;
           case SIZE_BASED -> {
-            var tiers = tiers(fit);
-            yield Comparator.comparingInt((OriginState o) -> distance(tiers, o))
+            var tiers = tiers(eligible);
+            yield Comparator.comparingInt((OriginState o) -> tierDistance(tiers, o))
                 .thenComparing(order);
           }
-          case LEAST_LOADED -> order.thenComparingLong(this::load);
+          case LEAST_LOADED -> order.thenComparingLong(this::loadStep);
           case COST_AWARE -> order.thenComparingDouble(this::cost);
           case LATENCY_AWARE ->
               isExploring() ? order : order.thenComparingDouble(OriginState::latencyP50Millis);
@@ -57,11 +61,11 @@ record PlacementRanking(
   }
 
   /// Returns the strategy's criterion for an origin in human-readable form.
-  String rank(OriginState origin) {
+  String describeRank(OriginState origin) {
     return switch (strategy) {
       case ROUND_ROBIN, REPLICATED -> "priority " + origin.priority();
       case SIZE_BASED -> "size_threshold " + threshold(origin);
-      case LEAST_LOADED -> String.format(Locale.ROOT, "load %.1f %%", 100 * fill(origin));
+      case LEAST_LOADED -> String.format(Locale.ROOT, "load %.1f %%", 100 * utilization(origin));
       case COST_AWARE -> String.format(Locale.ROOT, "cost_per_gb %s", cost(origin));
       case LATENCY_AWARE -> String.format(Locale.ROOT, "p50 %.1f ms", origin.latencyP50Millis());
       case CONSISTENT_HASH -> String.format(Locale.ROOT, "score %.6f", score(origin));
@@ -69,31 +73,31 @@ record PlacementRanking(
   }
 
   private boolean isExploring() {
-    return Math.floorMod(weight("explore", wanted.spread()), (long) EXPLORED) == 0;
+    return Math.floorMod(hash("explore", request.seed()), (long) EXPLORATION_PERIOD) == 0;
   }
 
-  static HealthState.Word health(OriginState origin) {
-    for (var word : HealthState.Word.values()) {
-      if (word.word().equals(origin.health())) {
-        return word;
+  static HealthState.HealthStatus health(OriginState origin) {
+    for (var status : HealthState.HealthStatus.values()) {
+      if (status.label().equals(origin.health())) {
+        return status;
       }
     }
-    return HealthState.Word.UNKNOWN;
+    return HealthState.HealthStatus.UNKNOWN;
   }
 
-  private long reserve(OriginState origin) {
+  private long reserveBytes(OriginState origin) {
     var definition = definitions.get(origin.id());
     return definition == null ? PlacementPolicy.RESERVE_BYTES : definition.reserveBytes();
   }
 
   /// Returns the fraction of capacity that is used or reserved.
-  private double fill(OriginState origin) {
-    double used = (double) origin.totalBytes() - origin.freeBytes() + reserve(origin);
+  private double utilization(OriginState origin) {
+    double used = (double) origin.totalBytes() - origin.freeBytes() + reserveBytes(origin);
     return Math.min(1, used / Math.max(1, origin.totalBytes()));
   }
 
-  private long load(OriginState origin) {
-    return (long) (fill(origin) * LOAD_STEPS);
+  private long loadStep(OriginState origin) {
+    return (long) (utilization(origin) * LOAD_STEPS);
   }
 
   private double cost(OriginState origin) {
@@ -107,48 +111,48 @@ record PlacementRanking(
     return threshold == null ? 0 : threshold;
   }
 
-  private List<Long> tiers(List<OriginState> fit) {
+  private List<Long> tiers(List<OriginState> eligible) {
     var tiers = new TreeSet<Long>();
-    fit.forEach(origin -> tiers.add(threshold(origin)));
+    eligible.forEach(origin -> tiers.add(threshold(origin)));
     return List.copyOf(tiers);
   }
 
   /// Ranks an origin's tier by its distance from the shard's tier. The larger tier wins a tie.
-  private int distance(List<Long> tiers, OriginState origin) {
-    var told = wanted.sizeBytes();
-    long size = told == null ? wanted.shardBytes() : told;
-    int own = 0;
+  private int tierDistance(List<Long> tiers, OriginState origin) {
+    var sizeHint = request.sizeBytes();
+    long size = sizeHint == null ? request.shardBytes() : sizeHint;
+    int matchingTier = 0;
     for (int i = 0; i < tiers.size(); i++) {
       if (tiers.get(i) <= size) {
-        own = i;
+        matchingTier = i;
       }
     }
-    int off = tiers.indexOf(threshold(origin)) - own;
-    return off >= 0 ? 2 * off : -2 * off + 1;
+    int difference = tiers.indexOf(threshold(origin)) - matchingTier;
+    return difference >= 0 ? 2 * difference : -2 * difference + 1;
   }
 
   /// Returns the rendezvous score, with which an origin wins keys in proportion to its weight.
   private double score(OriginState origin) {
     var definition = definitions.get(origin.id());
     double weight = definition == null ? 1 : definition.weight();
-    double u =
-        ((weight(origin.id(), wanted.spread()) >>> (64 - MANTISSA_BITS)) + 0.5)
+    double uniform =
+        ((hash(origin.id(), request.seed()) >>> (64 - MANTISSA_BITS)) + 0.5)
             / (1L << MANTISSA_BITS);
-    return -weight / Math.log(u);
+    return -weight / Math.log(uniform);
   }
 
-  static long weight(String originId, long spread) {
-    var sum = new CRC32C();
-    sum.update(originId.getBytes(StandardCharsets.UTF_8));
-    long z = spread ^ (sum.getValue() * 0x9E3779B97F4A7C15L);
+  static long hash(String originId, long seed) {
+    var checksum = new CRC32C();
+    checksum.update(originId.getBytes(StandardCharsets.UTF_8));
+    long z = seed ^ (checksum.getValue() * 0x9E3779B97F4A7C15L);
     z = (z ^ (z >>> 30)) * 0xBF58476D1CE4E5B9L;
     z = (z ^ (z >>> 27)) * 0x94D049BB133111EBL;
     return z ^ (z >>> 31);
   }
 
-  static void rotate(List<?> list, long spread) {
+  static void rotate(List<?> list, long seed) {
     if (!list.isEmpty()) {
-      Collections.rotate(list, (int) -Math.floorMod(spread, (long) list.size()));
+      Collections.rotate(list, (int) -Math.floorMod(seed, (long) list.size()));
     }
   }
 }

@@ -16,59 +16,61 @@ import org.jspecify.annotations.Nullable;
 /// writes.
 @Pure
 public final class PoolConstraints {
-  static final int ORIGINS_MAX = 10_000;
-  private static final long INTERVAL_MIN_MILLIS = 100;
+  static final int MAX_ORIGINS = 10_000;
+  private static final long MIN_INTERVAL_MILLIS = 100;
 
   /// Bounds how long an idle, failed origin can appear healthy.
-  private static final long INTERVAL_MAX_MILLIS = 86_400_000;
+  private static final long MAX_INTERVAL_MILLIS = 86_400_000;
 
   private PoolConstraints() {}
 
-  static PoolConfig changed(PoolConfig old, ChangePool change) {
-    return normal(
+  static PoolConfig merge(PoolConfig current, ChangePool change) {
+    return validate(
         new PoolConfig(
-            Objects.requireNonNullElse(change.strategy(), old.strategy()),
-            Objects.requireNonNullElse(change.replicationFactor(), old.replicationFactor()),
+            Objects.requireNonNullElse(change.strategy(), current.strategy()),
+            Objects.requireNonNullElse(change.replicationFactor(), current.replicationFactor()),
             Objects.requireNonNullElse(
-                change.healthCheckIntervalMillis(), old.healthCheckIntervalMillis()),
-            Objects.requireNonNullElse(change.autoFailover(), old.autoFailover()),
-            Objects.requireNonNullElse(change.minHealthyBackends(), old.minHealthyBackends())));
+                change.healthCheckIntervalMillis(), current.healthCheckIntervalMillis()),
+            Objects.requireNonNullElse(change.autoFailover(), current.autoFailover()),
+            Objects.requireNonNullElse(change.minHealthyBackends(), current.minHealthyBackends())));
   }
 
   /// Returns the configuration, or fails with INVALID_REQUEST.
-  public static PoolConfig normal(PoolConfig given) {
-    var strategy = PlacementPolicy.Strategy.parse(given.strategy());
-    if (given.strategy().isEmpty() || strategy.isEmpty()) {
-      throw wrong(
+  public static PoolConfig validate(PoolConfig config) {
+    var strategy = PlacementPolicy.Strategy.parse(config.strategy());
+    if (config.strategy().isEmpty() || strategy.isEmpty()) {
+      throw invalidField(
           "strategy",
           "unknown strategy '%s'; valid strategies: %s"
               .formatted(
-                  given.strategy(),
+                  config.strategy(),
                   Arrays.stream(PlacementPolicy.Strategy.values())
                       .map(PlacementPolicy.Strategy::label)
                       .collect(Collectors.joining(", "))));
     }
-    requireCount("replication_factor", given.replicationFactor());
-    requireCount("min_healthy_backends", given.minHealthyBackends());
-    long millis = given.healthCheckIntervalMillis();
-    if (millis < INTERVAL_MIN_MILLIS || millis > INTERVAL_MAX_MILLIS) {
-      throw wrong("health_check_interval", "health_check_interval must be from 100ms to 24h");
+    requireCount("replication_factor", config.replicationFactor());
+    requireCount("min_healthy_backends", config.minHealthyBackends());
+    long millis = config.healthCheckIntervalMillis();
+    if (millis < MIN_INTERVAL_MILLIS || millis > MAX_INTERVAL_MILLIS) {
+      throw invalidField(
+          "health_check_interval", "health_check_interval must be from 100ms to 24h");
     }
-    return given;
+    return config;
   }
 
   private static void requireCount(String field, int count) {
-    if (count < 1 || count > ORIGINS_MAX) {
-      throw wrong(field, field + " must be 1 to " + ORIGINS_MAX + ", not " + count);
+    if (count < 1 || count > MAX_ORIGINS) {
+      throw invalidField(field, field + " must be 1 to " + MAX_ORIGINS + ", not " + count);
     }
   }
 
-  private static KintsugiException wrong(String field, String message) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid pool configuration: " + message, "field", field);
+  private static KintsugiException invalidField(String field, String message) {
+    return KintsugiException.of(
+        FailureCode.INVALID_REQUEST, "Invalid pool configuration: " + message, "field", field);
   }
 
   /// Returns why the pool rejects writes, or null if it accepts them.
-  static @Nullable String refusal(PoolConfig config, Collection<OriginState> origins) {
+  static @Nullable String rejectionReason(PoolConfig config, Collection<OriginState> origins) {
     long healthy = origins.stream().filter(PoolConstraints::isHealthy).count();
     // With a minimum of one, placement itself gives a more specific reason.
     return config.minHealthyBackends() == 1 || healthy >= config.minHealthyBackends()
@@ -78,7 +80,7 @@ public final class PoolConstraints {
   }
 
   /// Returns the number of durable copies that the Replicated strategy requires.
-  static int acknowledged(PoolConfig config) {
+  static int requiredAcks(PoolConfig config) {
     return Math.max(config.minHealthyBackends(), config.replicationFactor());
   }
 

@@ -5,13 +5,13 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
-import io.kintsugi.contract.origin.OriginContract.Place;
 import io.kintsugi.contract.origin.OriginContract.Placement;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.CandidateExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
-import io.kintsugi.contract.origin.OriginRegistryContract.Explanation;
+import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
-import io.kintsugi.contract.origin.OriginRegistryContract.Verdict;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
@@ -31,8 +31,8 @@ import org.slf4j.LoggerFactory;
 /// states.
 public final class PoolManager {
   private static final Logger LOG = LoggerFactory.getLogger(PoolManager.class);
-  private static final String ROW = "pool";
-  private static final Duration READ_AGAIN = Duration.ofSeconds(10);
+  private static final String POLICY_NAME = "pool";
+  private static final Duration RELOAD_INTERVAL = Duration.ofSeconds(10);
 
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
@@ -41,21 +41,26 @@ public final class PoolManager {
   private long version;
 
   public PoolManager(
-      RuntimeEnvironment env, PoolConfig ofFile, OriginRegistry registry, OriginViewBuilder views) {
+      RuntimeEnvironment env,
+      PoolConfig fromConfigFile,
+      OriginRegistry registry,
+      OriginViewBuilder views) {
     this.env = env;
     this.registry = registry;
     this.views = views;
-    config = ofFile;
+    config = fromConfigFile;
   }
 
   public void start() {
     var bus = env.bus();
     bus.handle(OriginRegistryContract.GET_POOL, _ -> view());
     bus.handle(OriginRegistryContract.CHANGE_POOL, this::change);
-    bus.handle(OriginRegistryContract.EXPLAIN, wanted -> Future.succeededFuture(explain(wanted)));
-    bus.subscribe(CatalogJournalContract.GUARD_MOVED, _ -> read());
-    env.every(READ_AGAIN, this::read);
-    read();
+    bus.handle(
+        OriginRegistryContract.EXPLAIN_PLACEMENT,
+        request -> Future.succeededFuture(explain(request)));
+    bus.subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> reload());
+    env.every(RELOAD_INTERVAL, this::reload);
+    reload();
   }
 
   PoolConfig config() {
@@ -63,104 +68,121 @@ public final class PoolManager {
   }
 
   /// Loads the configuration stored in the catalog, which overrides the configuration file.
-  private void read() {
+  private void reload() {
     env.bus()
         .request(CatalogPolicyContract.LIST_POLICY_ROWS, new ListPolicyRows())
-        .onSuccess(
-            rows -> rows.rows().stream().filter(row -> row.name().equals(ROW)).forEach(this::learn))
-        .onFailure(cause -> LOG.debug("Failed to load pool configuration error={}", KintsugiException.from(cause).text()));
+        .onSuccess(rows ->
+            rows.rows().stream()
+                .filter(row -> row.name().equals(POLICY_NAME))
+                .forEach(this::applyStored))
+        .onFailure(cause ->
+            LOG.debug(
+                "Failed to load pool configuration error={}",
+                KintsugiException.from(cause).text()));
   }
 
-  private void learn(PolicyRow row) {
+  private void applyStored(PolicyRow row) {
     if (row.version() == version) {
       return;
     }
-    var known = JsonCodec.decode(row.json(), PoolConfig.class);
-    if (version == 0 && !known.equals(config)) {
-      LOG.warn("Runtime pool configuration overrides the configuration file runtime={} file={}", known, config);
+    var stored = JsonCodec.decode(row.json(), PoolConfig.class);
+    if (version == 0 && !stored.equals(config)) {
+      LOG.warn(
+          "Runtime pool configuration overrides the configuration file runtime={} file={}",
+          stored,
+          config);
     }
     version = row.version();
-    boolean paceChanged = known.healthCheckIntervalMillis() != config.healthCheckIntervalMillis();
-    config = known;
-    if (paceChanged) {
-      registry.probeEvery(Duration.ofMillis(config.healthCheckIntervalMillis()));
+    boolean intervalChanged =
+        stored.healthCheckIntervalMillis() != config.healthCheckIntervalMillis();
+    config = stored;
+    if (intervalChanged) {
+      registry.setProbeInterval(Duration.ofMillis(config.healthCheckIntervalMillis()));
     }
   }
 
   private Future<PoolConfig> change(ChangePool request) {
-    var wanted = PoolConstraints.changed(config, request);
-    if (wanted.equals(config)) {
+    var updated = PoolConstraints.merge(config, request);
+    if (updated.equals(config)) {
       return Future.succeededFuture(config);
     }
     return env.bus()
         .request(
             CatalogPolicyContract.SAVE_POLICY_ROW,
-            new SavePolicyRow(ROW, JsonCodec.text(wanted), version))
+            new SavePolicyRow(POLICY_NAME, JsonCodec.encodeToString(updated), version))
         .map(row -> {
-          learn(row);
+          applyStored(row);
           LOG.info("pool={}", config);
           return config;
         });
   }
 
   private Future<PoolView> view() {
-    return Future.all(views.ofShards(), views.drains())
-        .map(all -> new PoolView(config, all.resultAt(0), views.rebalance(all.resultAt(1))));
+    return Future.all(views.buildShardViews(), views.loadDrains())
+        .map(all -> new PoolView(config, all.resultAt(0), views.toRebalanceView(all.resultAt(1))));
   }
 
-  private Strategy strategy(Place wanted) {
-    var name = wanted.strategy().isEmpty() ? config.strategy() : wanted.strategy();
+  private Strategy resolveStrategy(PlacementRequest request) {
+    var name = request.strategy().isEmpty() ? config.strategy() : request.strategy();
     var strategy = Strategy.parse(name);
-    if (strategy.isEmpty() || wanted.count() < 0 || wanted.shardBytes() < 0) {
+    if (strategy.isEmpty() || request.count() < 0 || request.shardBytes() < 0) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Invalid placement request: " + wanted, "what", "strategy");
+          FailureCode.INVALID_REQUEST, "Invalid placement request: " + request, "what", "strategy");
     }
     return strategy.get();
   }
 
-  public Placement place(Place wanted) {
-    var strategy = strategy(wanted);
-    var states = registry.states();
-    if (!Boolean.TRUE.equals(wanted.repair())) {
-      var refusal = PoolConstraints.refusal(config, states);
-      if (refusal != null) {
-        throw KintsugiException.of(FailureCode.UNAVAILABLE, refusal, "what", "origins");
+  public Placement place(PlacementRequest request) {
+    var strategy = resolveStrategy(request);
+    var states = registry.shardStates();
+    if (!Boolean.TRUE.equals(request.repair())) {
+      var rejection = PoolConstraints.rejectionReason(config, states);
+      if (rejection != null) {
+        throw KintsugiException.of(FailureCode.UNAVAILABLE, rejection, "what", "origins");
       }
     }
-    var decision = PlacementPolicy.decide(states, registry.definitions(), config, wanted, strategy);
-    if (decision.chosen().size() < wanted.count()) {
-      LOG.debug("Too few origins for placement requested={} candidates={}", wanted.count(), decision.verdicts());
+    var decision =
+        PlacementPolicy.decide(states, registry.shardDefinitions(), config, request, strategy);
+    if (decision.chosen().size() < request.count()) {
+      LOG.debug(
+          "Too few origins for placement requested={} candidates={}",
+          request.count(),
+          decision.candidates());
     }
     return new Placement(
         decision.chosen(),
         states.size(),
-        decision.full(),
-        strategy == Strategy.REPLICATED ? PoolConstraints.acknowledged(config) : null);
+        decision.fullDomains(),
+        strategy == Strategy.REPLICATED ? PoolConstraints.requiredAcks(config) : null);
   }
 
-  private Explanation explain(Place wanted) {
-    var strategy = strategy(wanted);
-    var states = registry.states();
-    var definitions = registry.definitions();
-    var decision = PlacementPolicy.decide(states, definitions, config, wanted, strategy);
-    var ranking = new PlacementRanking(definitions, wanted, strategy, config.autoFailover());
-    var verdicts = new ArrayList<Verdict>();
-    for (var verdict : decision.verdicts()) {
+  private PlacementExplanation explain(PlacementRequest request) {
+    var strategy = resolveStrategy(request);
+    var states = registry.shardStates();
+    var definitions = registry.shardDefinitions();
+    var decision = PlacementPolicy.decide(states, definitions, config, request, strategy);
+    var ranking = new PlacementRanking(definitions, request, strategy, config.autoFailover());
+    var candidates = new ArrayList<CandidateExplanation>();
+    for (var candidate : decision.candidates()) {
       var state =
-          states.stream().filter(s -> s.id().equals(verdict.originId())).findFirst().orElseThrow();
-      Integer place = null;
+          states.stream()
+              .filter(s -> s.id().equals(candidate.originId()))
+              .findFirst()
+              .orElseThrow();
+      Integer position = null;
       for (int i = 0; i < decision.chosen().size(); i++) {
-        if (decision.chosen().get(i).originId().equals(verdict.originId())) {
-          place = i;
+        if (decision.chosen().get(i).originId().equals(candidate.originId())) {
+          position = i;
         }
       }
-      verdicts.add(
-          new Verdict(
-              verdict.originId(),
-              place,
-              verdict.reason().name().toLowerCase(Locale.ROOT),
-              ranking.rank(state)));
+      candidates.add(
+          new CandidateExplanation(
+              candidate.originId(),
+              position,
+              candidate.reason().name().toLowerCase(Locale.ROOT),
+              ranking.describeRank(state)));
     }
-    return new Explanation(strategy.label(), verdicts, PoolConstraints.refusal(config, states));
+    return new PlacementExplanation(
+        strategy.label(), candidates, PoolConstraints.rejectionReason(config, states));
   }
 }

@@ -19,18 +19,18 @@ import org.slf4j.LoggerFactory;
 /// rotation needs no restart. Also retries origins that failed to open.
 public final class CredentialReloader {
   private static final Logger LOG = LoggerFactory.getLogger(CredentialReloader.class);
-  private static final String FILE = "_file";
+  private static final String FILE_SUFFIX = "_file";
 
   /// An origin that failed to open is retried after this time even if no file changed.
-  private static final Duration REST = Duration.ofMinutes(5);
+  private static final Duration RETRY_INTERVAL = Duration.ofMinutes(5);
 
   /// The fingerprints of an origin's files when it was last opened.
-  private record Opened(Map<String, String> files, long atNanos) {}
+  private record OpenAttempt(Map<String, String> fingerprints, long atNanos) {}
 
   private final RuntimeEnvironment env;
   private final Vertx vertx;
   private final OriginRegistry registry;
-  private final Map<String, Opened> opened = new HashMap<>();
+  private final Map<String, OpenAttempt> lastAttempts = new HashMap<>();
 
   public CredentialReloader(RuntimeEnvironment env, Vertx vertx, OriginRegistry registry) {
     this.env = env;
@@ -38,31 +38,31 @@ public final class CredentialReloader {
     this.registry = registry;
   }
 
-  public void look() {
+  public void checkAll() {
     for (var entry : registry.entries()) {
       var definition = entry.definition();
       if (definition.enabled()) {
         vertx
-            .executeBlocking(() -> files(definition), false)
-            .onSuccess(files -> consider(entry, files));
+            .executeBlocking(() -> fingerprintFiles(definition), false)
+            .onSuccess(fingerprints -> reopenIfNeeded(entry, fingerprints));
       }
     }
   }
 
   /// Returns modification time and size for each `*_file` setting, keyed by path. Blocks.
-  private static Map<String, String> files(OriginDefinition definition) {
-    var files = new TreeMap<String, String>();
+  private static Map<String, String> fingerprintFiles(OriginDefinition definition) {
+    var fingerprints = new TreeMap<String, String>();
     definition
         .settings()
         .forEach((name, value) -> {
-          if (name.endsWith(FILE)) {
-            files.put(value, stamp(Path.of(value)));
+          if (name.endsWith(FILE_SUFFIX)) {
+            fingerprints.put(value, fingerprint(Path.of(value)));
           }
         });
-    return files;
+    return fingerprints;
   }
 
-  private static String stamp(Path file) {
+  private static String fingerprint(Path file) {
     try {
       return Files.getLastModifiedTime(file) + " " + Files.size(file);
     } catch (IOException e) {
@@ -70,22 +70,28 @@ public final class CredentialReloader {
     }
   }
 
-  private void consider(OriginRegistryEntry entry, Map<String, String> files) {
+  private void reopenIfNeeded(OriginRegistryEntry entry, Map<String, String> fingerprints) {
     var id = entry.definition().id();
     long now = env.nanos();
-    var before = opened.computeIfAbsent(id, _ -> new Opened(files, now));
-    var state = entry.told();
-    boolean changed = !files.equals(before.files());
-    boolean refused = !entry.isServed() && state.flags().contains(OriginState.MISCONFIGURED);
-    boolean due = refused && now - before.atNanos() > REST.toNanos();
-    if (!due && !(changed && (refused || state.health().equals("unhealthy")))) {
+    var previous = lastAttempts.computeIfAbsent(id, _ -> new OpenAttempt(fingerprints, now));
+    var state = entry.effectiveState();
+    boolean changed = !fingerprints.equals(previous.fingerprints());
+    boolean openFailed = !entry.isDeployed() && state.flags().contains(OriginState.MISCONFIGURED);
+    boolean retryDue = openFailed && now - previous.atNanos() > RETRY_INTERVAL.toNanos();
+    if (!retryDue && !(changed && (openFailed || state.health().equals("unhealthy")))) {
       return;
     }
-    opened.put(id, new Opened(files, now));
-    LOG.info("Reopening origin origin={} reason={}", id, changed ? "credential files changed" : "previous attempt failed");
+    lastAttempts.put(id, new OpenAttempt(fingerprints, now));
+    LOG.info(
+        "Reopening origin origin={} reason={}",
+        id,
+        changed ? "credential files changed" : "previous attempt failed");
     registry
-        .alone(id, () -> registry.release(entry).compose(_ -> registry.serve(entry)))
+        .runExclusive(id, () -> registry.undeploy(entry).compose(_ -> registry.deploy(entry)))
         .onFailure(cause ->
-            LOG.debug("Failed to reopen origin origin={} error={}", id, KintsugiException.from(cause).text()));
+            LOG.debug(
+                "Failed to reopen origin origin={} error={}",
+                id,
+                KintsugiException.from(cause).text()));
   }
 }

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 public interface HostedOrigin extends Deployable {
   /// Applies a new definition. Completes on the caller's context with the resulting state, or null
   /// if the origin has not started.
-  Future<@Nullable OriginState> apply(OriginDefinition definition);
+  Future<@Nullable OriginState> updateDefinition(OriginDefinition definition);
 
-  void probeEvery(Duration interval);
+  void setProbeInterval(Duration interval);
 }

@@ -19,9 +19,9 @@ import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.health.ShardOriginProbeResult;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Known;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Mark;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Seen;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.CatalogFacts;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.MarkerState;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Step;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.OriginIoExecutor;
@@ -43,51 +43,54 @@ public final class OriginInitializer {
   ///
   /// @param probe the last probe, or null before the first
   /// @param configRejected whether the backend rejects the configured settings or credentials
-  public record Standing(
-      Mark mark,
+  public record Ownership(
+      MarkerState markerState,
       @Nullable Cluster cluster,
       @Nullable OriginRow row,
       @Nullable String reason,
-      @Nullable ShardOriginProbeResult look,
-      boolean refused) {
-    public static final Standing UNKNOWN =
-        new Standing(Mark.UNREADABLE, null, null, "not probed yet", null, false);
+      @Nullable ShardOriginProbeResult probe,
+      boolean configRejected) {
+    public static final Ownership UNKNOWN =
+        new Ownership(MarkerState.UNREADABLE, null, null, "not probed yet", null, false);
 
     public boolean isMisconfigured() {
-      return refused || mark == Mark.FOREIGN || mark == Mark.KEY_MISMATCH;
+      return configRejected
+          || markerState == MarkerState.FOREIGN
+          || markerState == MarkerState.KEY_MISMATCH;
     }
 
-    public boolean isOurs() {
-      return mark == Mark.OURS;
+    public boolean isOwned() {
+      return markerState == MarkerState.OURS;
     }
 
     /// Returns whether initialization only waits for the catalog fence to be lifted.
-    public boolean waits() {
-      return mark == Mark.NEW && cluster != null && cluster.held() != null;
+    public boolean isWaitingForCatalog() {
+      return markerState == MarkerState.NEW && cluster != null && cluster.fenceCode() != null;
     }
 
     /// Describes the problem, or returns null if there is none.
-    public @Nullable String fault() {
-      return isOurs() || reason != null ? reason : mark.word();
+    public @Nullable String failureReason() {
+      return isOwned() || reason != null ? reason : markerState.label();
     }
 
     /// Keeps the previous ownership after a failed probe.
-    public Standing unseen(String why) {
-      return new Standing(mark, cluster, row, why, look, false);
+    public Ownership withFailure(String failure) {
+      return new Ownership(markerState, cluster, row, failure, probe, false);
     }
 
-    public Standing unseen(Seen.Failed failed) {
-      return new Standing(mark, cluster, row, failed.reason(), look, failed.misconfigured());
+    public Ownership withFailure(Observation.Failed failed) {
+      return new Ownership(
+          markerState, cluster, row, failed.reason(), probe, failed.misconfigured());
     }
 
     /// Returns the error if the probe ran out of file descriptors, and otherwise null.
-    public @Nullable String starved() {
-      return look == null ? null : look.starved();
+    public @Nullable String inconclusiveReason() {
+      return probe == null ? null : probe.inconclusiveReason();
     }
 
     /// Returns the identity of the root directory at the last probe.
     public StorageDriver.@Nullable Identity identity() {
-      return look == null ? null : look.identity();
+      return probe == null ? null : probe.identity();
     }
 
     public @Nullable String incarnation() {
@@ -96,76 +99,80 @@ public final class OriginInitializer {
 
     /// Takes the reason from a newly loaded catalog row, so that safe mode applies from startup.
     /// Keeps the current reason if the row is unchanged.
-    public @Nullable String braked(Standing before, @Nullable String now) {
-      return row == null || row.equals(before.row) ? now : row.braked();
+    public @Nullable String safeModeReason(Ownership previous, @Nullable String currentReason) {
+      return row == null || row.equals(previous.row) ? currentReason : row.safeModeReason();
     }
   }
 
   private final RuntimeEnvironment env;
-  private final OriginConfig.Member member;
+  private final OriginConfig.LiveConfig liveConfig;
   private final KeyRing keys;
   private final StorageDriver driver;
-  private final OriginIoExecutor threads;
-  private final Duration lookTimeout;
+  private final OriginIoExecutor executor;
+  private final Duration probeTimeout;
 
   public OriginInitializer(
       RuntimeEnvironment env,
       OriginConfig config,
-      OriginConfig.Member member,
+      OriginConfig.LiveConfig liveConfig,
       KeyRing keys,
       StorageDriver driver,
-      OriginIoExecutor threads) {
+      OriginIoExecutor executor) {
     this.env = env;
-    this.member = member;
+    this.liveConfig = liveConfig;
     this.keys = keys;
     this.driver = driver;
-    this.threads = threads;
-    lookTimeout = config.checkTimeout();
+    this.executor = executor;
+    probeTimeout = config.checkTimeout();
   }
 
   /// Determines ownership and completes any pending initialization. Driver errors are part of the
   /// result; catalog errors fail the future.
-  public Future<Standing> enrol() {
-    return begin().compose(attempt -> advance(attempt, OriginMarkerPolicy::next, MAX_STEPS));
+  public Future<Ownership> initialize() {
+    return loadCatalogState()
+        .compose(attempt -> advance(attempt, OriginMarkerPolicy::nextStep, MAX_STEPS));
   }
 
   /// Initializes a blank origin with a new incarnation.
-  public Future<Standing> replace() {
-    return begin().compose(attempt -> advance(attempt, OriginMarkerPolicy::replace, MAX_STEPS));
+  public Future<Ownership> replace() {
+    return loadCatalogState()
+        .compose(attempt -> advance(attempt, OriginMarkerPolicy::firstReplacementStep, MAX_STEPS));
   }
 
   /// Probes the marker against the cached catalog row without changing anything.
-  public Future<Standing> confirm(Standing before) {
-    var cluster = before.cluster();
-    var row = before.row();
+  public Future<Ownership> recheck(Ownership previous) {
+    var cluster = previous.cluster();
+    var row = previous.row();
     if (cluster == null || row == null) {
-      return Future.succeededFuture(before);
+      return Future.succeededFuture(previous);
     }
     var attempt = new Attempt(cluster, row);
-    return look(attempt)
-        .map(look ->
-            OriginMarkerPolicy.next(attempt.known(member.id()), look.seen())
-                    instanceof Step.Stand(var mark, var reason)
-                ? attempt.stand(mark, reason, look)
-                : attempt.stand(Mark.NEW, "initialization is incomplete", look));
+    return probe(attempt)
+        .map(probe ->
+            OriginMarkerPolicy.nextStep(attempt.catalogFacts(liveConfig.id()), probe.observation())
+                    instanceof Step.Finish(var markerState, var reason)
+                ? attempt.toOwnership(markerState, reason, probe)
+                : attempt.toOwnership(MarkerState.NEW, "initialization is incomplete", probe));
   }
 
   private record Attempt(Cluster cluster, @Nullable OriginRow row) {
-    Known known(String originId) {
-      return new Known(originId, row, cluster.empty(), cluster.held() != null);
+    CatalogFacts catalogFacts(String originId) {
+      return new CatalogFacts(originId, row, cluster.empty(), cluster.fenceCode() != null);
     }
 
-    Standing stand(Mark mark, @Nullable String reason, ShardOriginProbeResult look) {
-      boolean refused = look.seen() instanceof Seen.Failed failed && failed.misconfigured();
-      return new Standing(mark, cluster, row, reason, look, refused);
+    Ownership toOwnership(
+        MarkerState markerState, @Nullable String reason, ShardOriginProbeResult probe) {
+      boolean configRejected =
+          probe.observation() instanceof Observation.Failed failed && failed.misconfigured();
+      return new Ownership(markerState, cluster, row, reason, probe, configRejected);
     }
   }
 
-  private interface Decision {
-    Step of(Known known, Seen seen);
+  private interface StepPolicy {
+    Step nextStep(CatalogFacts facts, Observation observation);
   }
 
-  private Future<Attempt> begin() {
+  private Future<Attempt> loadCatalogState() {
     return env.bus()
         .request(GET_CLUSTER, new GetCluster())
         .compose(cluster ->
@@ -175,123 +182,132 @@ public final class OriginInitializer {
                     new Attempt(
                         cluster,
                         rows.rows().stream()
-                            .filter(row -> row.originId().equals(member.id()))
+                            .filter(row -> row.originId().equals(liveConfig.id()))
                             .findFirst()
                             .orElse(null))));
   }
 
-  private Future<ShardOriginProbeResult> look(Attempt attempt) {
-    var judge = judge(attempt);
-    return threads
-        .run(lookTimeout, () -> ShardOriginProbeResult.take(driver, judge), _ -> {})
+  private Future<ShardOriginProbeResult> probe(Attempt attempt) {
+    var markerDecoder = markerDecoder(attempt);
+    return executor
+        .run(probeTimeout, () -> ShardOriginProbeResult.probe(driver, markerDecoder), _ -> {})
         .recover(cause ->
             Future.succeededFuture(
                 ShardOriginProbeResult.failed(KintsugiException.from(cause).text())));
   }
 
-  private Future<Standing> advance(Attempt attempt, Decision decision, int stepsLeft) {
+  private Future<Ownership> advance(Attempt attempt, StepPolicy policy, int stepsLeft) {
     if (stepsLeft == 0) {
       return Future.succeededFuture(
-          attempt.stand(
-              Mark.NEW,
+          attempt.toOwnership(
+              MarkerState.NEW,
               "initialization did not finish within " + MAX_STEPS + " steps",
               ShardOriginProbeResult.failed("")));
     }
-    return look(attempt)
-        .compose(look -> {
-          var step = possible(decision.of(attempt.known(member.id()), look.seen()), look);
-          return step instanceof Step.Stand(var mark, var reason)
-              ? Future.succeededFuture(attempt.stand(mark, reason, look))
-              : act(attempt, step, decision)
-                  .compose(next -> advance(next, OriginMarkerPolicy::next, stepsLeft - 1))
-                  .recover(cause -> blocked(attempt, look, cause));
+    return probe(attempt)
+        .compose(probe -> {
+          var step =
+              rejectUnwritableReplacement(
+                  policy.nextStep(attempt.catalogFacts(liveConfig.id()), probe.observation()),
+                  probe);
+          return step instanceof Step.Finish(var markerState, var reason)
+              ? Future.succeededFuture(attempt.toOwnership(markerState, reason, probe))
+              : execute(attempt, step, policy)
+                  .compose(next -> advance(next, OriginMarkerPolicy::nextStep, stepsLeft - 1))
+                  .recover(cause -> onStepFailed(attempt, probe, cause));
         });
   }
 
   /// A new incarnation invalidates all shards, so it is rejected for an unwritable root, which may
   /// be an empty mount point.
-  private static Step possible(Step step, ShardOriginProbeResult look) {
-    return step instanceof Step.SaveNew(var replaces) && replaces != null && !look.writable()
-        ? new Step.Refuse(
-            "the root directory is not writable", "Mount the correct disk, or grant this node write access.")
+  private static Step rejectUnwritableReplacement(Step step, ShardOriginProbeResult probe) {
+    return step instanceof Step.SaveNew(var previousIncarnation)
+            && previousIncarnation != null
+            && !probe.writable()
+        ? new Step.Reject(
+            "the root directory is not writable",
+            "Mount the correct disk, or grant this node write access.")
         : step;
   }
 
   /// A driver error leaves the origin uninitialized. Other failures are passed to the caller.
-  private static Future<Standing> blocked(
-      Attempt attempt, ShardOriginProbeResult look, Throwable cause) {
-    var fault = DriverErrorMapper.fault(cause);
-    return fault == null
+  private static Future<Ownership> onStepFailed(
+      Attempt attempt, ShardOriginProbeResult probe, Throwable cause) {
+    var error = DriverErrorMapper.driverError(cause);
+    return error == null
         ? Future.failedFuture(cause)
-        : Future.succeededFuture(attempt.stand(Mark.NEW, fault.text(), look));
+        : Future.succeededFuture(attempt.toOwnership(MarkerState.NEW, error.describe(), probe));
   }
 
-  private Future<Attempt> act(Attempt attempt, Step step, Decision decision) {
+  private Future<Attempt> execute(Attempt attempt, Step step, StepPolicy policy) {
     return switch (step) {
-      case Step.CreateRoot() -> deed(attempt, driver::createRoot);
-      case Step.SaveNew(var replaces) -> saveNew(attempt, replaces, decision);
+      case Step.CreateRoot() -> runIo(attempt, driver::createRoot);
+      case Step.SaveNew(var previousIncarnation) ->
+          saveNewIncarnation(attempt, previousIncarnation, policy);
       case Step.WriteMarker() ->
-          deed(attempt, () -> driver.createSmall(OriginMarker.FILE_NAME, markerBytes(attempt)));
-      case Step.MendMarker() ->
-          deed(attempt, () -> driver.rewriteSmall(OriginMarker.FILE_NAME, markerBytes(attempt)));
+          runIo(attempt, () -> driver.createSmall(OriginMarker.FILE_NAME, markerBytes(attempt)));
+      case Step.RewriteMarker() ->
+          runIo(attempt, () -> driver.rewriteSmall(OriginMarker.FILE_NAME, markerBytes(attempt)));
       case Step.SaveReady() ->
-          deed(attempt, this::settleRoot)
-              .compose(_ -> save(attempt, OriginMarkerPolicy.READY, row(attempt).incarnation()));
-      case Step.Refuse(var reason, var hint) ->
+          runIo(attempt, this::syncRoot)
+              .compose(_ ->
+                  saveRow(attempt, OriginMarkerPolicy.READY, requireRow(attempt).incarnation()));
+      case Step.Reject(var reason, var hint) ->
           Future.failedFuture(
               new KintsugiException(
                   FailureCode.CONFLICT,
-                  "Origin " + member.id() + " cannot be replaced: " + reason,
+                  "Origin " + liveConfig.id() + " cannot be replaced: " + reason,
                   Map.of("hint", hint)));
-      case Step.Stand _ -> Future.succeededFuture(attempt);
+      case Step.Finish _ -> Future.succeededFuture(attempt);
     };
   }
 
-  private Future<Attempt> saveNew(Attempt attempt, @Nullable String replaces, Decision decision) {
+  private Future<Attempt> saveNewIncarnation(
+      Attempt attempt, @Nullable String previousIncarnation, StepPolicy policy) {
     var incarnation = HexFormat.of().toHexDigits(env.random().nextLong());
-    var saved = save(attempt, OriginMarkerPolicy.NEW, incarnation);
+    var saved = saveRow(attempt, OriginMarkerPolicy.NEW, incarnation);
     // A replaced origin may still contain data directories, which normal initialization would
     // reject.
-    return replaces == null
+    return previousIncarnation == null
         ? saved
-        : saved.compose(next -> act(next, new Step.WriteMarker(), decision));
+        : saved.compose(next -> execute(next, new Step.WriteMarker(), policy));
   }
 
-  private Future<Attempt> save(Attempt attempt, String state, String incarnation) {
+  private Future<Attempt> saveRow(Attempt attempt, String state, String incarnation) {
     var row = attempt.row();
     return env.bus()
         .request(
             SAVE_ORIGIN_ROW,
             new SaveOriginRow(
-                member.id(),
-                member.kind(),
-                member.path(),
+                liveConfig.id(),
+                liveConfig.kind(),
+                liveConfig.path(),
                 state,
                 incarnation,
                 row == null ? null : row.incarnation()))
         .map(saved -> new Attempt(attempt.cluster(), saved));
   }
 
-  private interface Deed {
+  private interface IoAction {
     void call() throws DriverException;
   }
 
-  private Future<Attempt> deed(Attempt attempt, Deed deed) {
-    return threads.run(() -> {
-      deed.call();
+  private Future<Attempt> runIo(Attempt attempt, IoAction action) {
+    return executor.run(() -> {
+      action.call();
       return attempt;
     });
   }
 
   /// Flushes the marker, which a crashed process may have written, and creates the `objects`
   /// directory.
-  private void settleRoot() throws DriverException {
+  private void syncRoot() throws DriverException {
     driver.flushFile(OriginMarker.FILE_NAME);
     driver.createDirectory(StoragePaths.OBJECTS);
     driver.flushDirectory("");
   }
 
-  private Function<byte[], Seen> judge(Attempt attempt) {
+  private Function<byte[], Observation> markerDecoder(Attempt attempt) {
     var row = attempt.row();
     byte[] expected =
         row != null && row.state().equals(OriginMarkerPolicy.NEW)
@@ -299,8 +315,9 @@ public final class OriginInitializer {
             : new byte[0];
     return bytes ->
         isTorn(bytes, expected)
-            ? new Seen.Torn()
-            : new Seen.Marked(OriginMarker.decode(bytes, attempt.cluster().clusterId(), keys));
+            ? new Observation.MarkerTorn()
+            : new Observation.MarkerFound(
+                OriginMarker.decode(bytes, attempt.cluster().clusterId(), keys));
   }
 
   /// Returns whether `bytes` is a partial write of `expected`: every byte is either correct or
@@ -319,17 +336,17 @@ public final class OriginInitializer {
 
   /// Encodes the marker deterministically from the catalog row.
   private byte[] markerBytes(Attempt attempt) {
-    var row = row(attempt);
+    var row = requireRow(attempt);
     return new OriginMarker(
             attempt.cluster().clusterId(),
-            member.id(),
+            liveConfig.id(),
             row.incarnation(),
             OriginMarker.FORMAT,
             row.created())
         .encode(keys.current());
   }
 
-  private static OriginRow row(Attempt attempt) {
+  private static OriginRow requireRow(Attempt attempt) {
     var row = attempt.row();
     if (row == null) {
       throw new IllegalStateException("The catalog row must exist before the marker is written");

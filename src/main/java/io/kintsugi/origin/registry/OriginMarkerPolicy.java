@@ -18,7 +18,7 @@ public final class OriginMarkerPolicy {
   static final String REMOVED = "removed";
 
   /// The result of an origin's ownership check.
-  public enum Mark {
+  public enum MarkerState {
     OURS,
     /// Initialization is in progress.
     NEW,
@@ -31,7 +31,7 @@ public final class OriginMarkerPolicy {
     /// The cluster key does not verify the marker.
     KEY_MISMATCH;
 
-    public String word() {
+    public String label() {
       return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
   }
@@ -40,38 +40,39 @@ public final class OriginMarkerPolicy {
   ///
   /// @param row null if the origin is not in the catalog
   /// @param catalogEmpty whether the catalog has never stored data
-  record Known(String originId, @Nullable OriginRow row, boolean catalogEmpty, boolean held) {
-    Known(String originId, @Nullable OriginRow row, boolean catalogEmpty) {
+  record CatalogFacts(
+      String originId, @Nullable OriginRow row, boolean catalogEmpty, boolean catalogFenced) {
+    CatalogFacts(String originId, @Nullable OriginRow row, boolean catalogEmpty) {
       this(originId, row, catalogEmpty, false);
     }
   }
 
   /// The contents of a root without a marker.
-  public enum Content {
+  public enum RootContent {
     EMPTY,
     /// Only directories that Kintsugi creates.
-    FAMILIAR,
-    STRANGE
+    DATA_DIRECTORIES_ONLY,
+    UNRECOGNIZED
   }
 
   /// What a probe found at the root.
-  public sealed interface Seen {
-    record NoRoot() implements Seen {}
+  public sealed interface Observation {
+    record RootMissing() implements Observation {}
 
-    record NoMarker(Content content) implements Seen {}
+    record MarkerMissing(RootContent content) implements Observation {}
 
     /// A partial write of the expected marker.
-    record Torn() implements Seen {}
+    record MarkerTorn() implements Observation {}
 
-    record Marked(OriginMarker.Decoded marker) implements Seen {}
+    record MarkerFound(OriginMarker.Decoded marker) implements Observation {}
 
     /// The probe failed.
     ///
     /// @param misconfigured whether the backend rejects the configured settings or credentials
-    record Failed(String reason, boolean misconfigured) implements Seen {}
+    record Failed(String reason, boolean misconfigured) implements Observation {}
 
     /// The process ran out of file descriptors. The backend may be healthy.
-    record Starved(String reason) implements Seen {}
+    record OutOfDescriptors(String reason) implements Observation {}
   }
 
   /// An action for [OriginInitializer].
@@ -79,114 +80,124 @@ public final class OriginMarkerPolicy {
     record CreateRoot() implements Step {}
 
     /// Stores the row as `new` with a random incarnation.
-    record SaveNew(@Nullable String replaces) implements Step {}
+    record SaveNew(@Nullable String previousIncarnation) implements Step {}
 
     record WriteMarker() implements Step {}
 
-    record MendMarker() implements Step {}
+    record RewriteMarker() implements Step {}
 
     /// Flushes the marker, whose writer may have crashed, and stores the row as `ready`.
     record SaveReady() implements Step {}
 
     /// Ends initialization with the given state.
-    record Stand(Mark mark, @Nullable String reason) implements Step {}
+    record Finish(MarkerState markerState, @Nullable String reason) implements Step {}
 
     /// Rejects a replacement request.
-    record Refuse(String reason, String hint) implements Step {}
+    record Reject(String reason, String hint) implements Step {}
   }
 
   private OriginMarkerPolicy() {}
 
   /// Returns the next step. Nothing is changed while the catalog is fenced, because its rows may be
   /// stale.
-  static Step next(Known known, Seen seen) {
-    var step = step(known, seen);
-    return known.held() && !(step instanceof Step.Stand)
-        ? new Step.Stand(Mark.NEW, "waiting for the catalog to become available")
+  static Step nextStep(CatalogFacts facts, Observation observation) {
+    var step = stepFor(facts, observation);
+    return facts.catalogFenced() && !(step instanceof Step.Finish)
+        ? new Step.Finish(MarkerState.NEW, "waiting for the catalog to become available")
         : step;
   }
 
-  private static Step step(Known known, Seen seen) {
-    var row = known.row();
+  private static Step stepFor(CatalogFacts facts, Observation observation) {
+    var row = facts.row();
     if (row != null && row.state().equals(REMOVED)) {
       return foreign("an origin with this id was removed, and ids cannot be reused");
     }
-    return switch (seen) {
-      case Seen.Failed(var reason, _) -> new Step.Stand(Mark.UNREADABLE, reason);
-      case Seen.Starved(var reason) -> new Step.Stand(Mark.UNREADABLE, reason);
-      case Seen.NoRoot() ->
+    return switch (observation) {
+      case Observation.Failed(var reason, _) -> new Step.Finish(MarkerState.UNREADABLE, reason);
+      case Observation.OutOfDescriptors(var reason) ->
+          new Step.Finish(MarkerState.UNREADABLE, reason);
+      case Observation.RootMissing() ->
           row == null
               ? new Step.CreateRoot()
-              : new Step.Stand(Mark.UNREADABLE, "the root directory does not exist; check that it is mounted");
-      case Seen.NoMarker(var content) -> unmarked(known, row, content);
-      case Seen.Torn() -> new Step.MendMarker();
-      case Seen.Marked(var marker) -> marked(known, row, marker);
+              : new Step.Finish(
+                  MarkerState.UNREADABLE,
+                  "the root directory does not exist; check that it is mounted");
+      case Observation.MarkerMissing(var content) -> stepWithoutMarker(facts, row, content);
+      case Observation.MarkerTorn() -> new Step.RewriteMarker();
+      case Observation.MarkerFound(var marker) -> stepWithMarker(facts, row, marker);
     };
   }
 
-  private static Step unmarked(Known known, @Nullable OriginRow row, Content content) {
+  private static Step stepWithoutMarker(
+      CatalogFacts facts, @Nullable OriginRow row, RootContent content) {
     if (row != null && row.state().equals(READY)) {
-      return new Step.Stand(
-          Mark.BLANK, "the marker is missing; if this is a new disk, replace the origin");
+      return new Step.Finish(
+          MarkerState.BLANK, "the marker is missing; if this is a new disk, replace the origin");
     }
-    if (content != Content.EMPTY) {
+    if (content != RootContent.EMPTY) {
       return foreign(
-          known.catalogEmpty()
+          facts.catalogEmpty()
               ? "origin holds data that this catalog does not know"
               : "the root directory is not empty and has no marker");
     }
     return row == null ? new Step.SaveNew(null) : new Step.WriteMarker();
   }
 
-  private static Step marked(Known known, @Nullable OriginRow row, OriginMarker.Decoded decoded) {
+  private static Step stepWithMarker(
+      CatalogFacts facts, @Nullable OriginRow row, OriginMarker.Decoded decoded) {
     return switch (decoded) {
       case OriginMarker.Decoded.Foreign(var marker) ->
           foreign("the marker belongs to another cluster, " + marker.clusterId());
       case OriginMarker.Decoded.WrongKey _ ->
-          new Step.Stand(
-              Mark.KEY_MISMATCH, "the cluster key does not verify the marker of this cluster");
+          new Step.Finish(
+              MarkerState.KEY_MISMATCH,
+              "the cluster key does not verify the marker of this cluster");
       case OriginMarker.Decoded.Unreadable(var reason) ->
-          new Step.Stand(Mark.UNREADABLE, "the marker cannot be read: " + reason);
-      case OriginMarker.Decoded.Ours(var marker) -> ours(known, row, marker);
+          new Step.Finish(MarkerState.UNREADABLE, "the marker cannot be read: " + reason);
+      case OriginMarker.Decoded.Authentic(var marker) -> stepWithVerifiedMarker(facts, row, marker);
     };
   }
 
-  private static Step ours(Known known, @Nullable OriginRow row, OriginMarker marker) {
+  private static Step stepWithVerifiedMarker(
+      CatalogFacts facts, @Nullable OriginRow row, OriginMarker marker) {
     if (row == null) {
       return foreign("origin holds data that this catalog does not know");
     }
-    if (!marker.originId().equals(known.originId())) {
+    if (!marker.originId().equals(facts.originId())) {
       return foreign("the marker belongs to origin " + marker.originId());
     }
     if (!marker.incarnation().equals(row.incarnation())) {
       return foreign("the marker has another incarnation, " + marker.incarnation());
     }
-    return row.state().equals(NEW) ? new Step.SaveReady() : new Step.Stand(Mark.OURS, null);
+    return row.state().equals(NEW) ? new Step.SaveReady() : new Step.Finish(MarkerState.OURS, null);
   }
 
   /// Returns the first step of an operator's replacement. Once the new marker is written,
   /// [#nextStep] completes it.
-  static Step replace(Known known, Seen seen) {
-    if (known.held()) {
-      return new Step.Refuse("the catalog is fenced", "Recover the catalog first.");
+  static Step firstReplacementStep(CatalogFacts facts, Observation observation) {
+    if (facts.catalogFenced()) {
+      return new Step.Reject("the catalog is fenced", "Recover the catalog first.");
     }
-    var row = known.row();
-    if (seen instanceof Seen.NoMarker(var content)) {
-      if (content == Content.STRANGE || (content == Content.FAMILIAR && row == null)) {
-        return new Step.Refuse(
-            "the root directory is not empty", "Provide an empty directory, then replace the origin.");
+    var row = facts.row();
+    if (observation instanceof Observation.MarkerMissing(var content)) {
+      if (content == RootContent.UNRECOGNIZED
+          || (content == RootContent.DATA_DIRECTORIES_ONLY && row == null)) {
+        return new Step.Reject(
+            "the root directory is not empty",
+            "Provide an empty directory, then replace the origin.");
       }
       if (row == null || row.state().equals(REMOVED)) {
-        return next(known, seen);
+        return nextStep(facts, observation);
       }
       // An interrupted replacement keeps the incarnation that it already stored.
       return row.state().equals(NEW) ? new Step.WriteMarker() : new Step.SaveNew(row.incarnation());
     }
-    var step = next(known, seen);
-    if (step instanceof Step.Stand(var mark, var reason) && mark != Mark.OURS) {
-      return new Step.Refuse(
-          reason == null ? mark.word() : reason,
-          mark == Mark.UNREADABLE
+    var step = nextStep(facts, observation);
+    if (step instanceof Step.Finish(var markerState, var reason)
+        && markerState != MarkerState.OURS) {
+      return new Step.Reject(
+          reason == null ? markerState.label() : reason,
+          markerState == MarkerState.UNREADABLE
               ? "Mount or repair the root directory first."
               : "Only a blank origin can be replaced. Provide an empty directory.");
     }
@@ -194,6 +205,6 @@ public final class OriginMarkerPolicy {
   }
 
   private static Step foreign(String reason) {
-    return new Step.Stand(Mark.FOREIGN, reason);
+    return new Step.Finish(MarkerState.FOREIGN, reason);
   }
 }

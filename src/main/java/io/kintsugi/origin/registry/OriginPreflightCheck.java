@@ -20,9 +20,9 @@ import io.kintsugi.format.OriginMarker;
 import io.kintsugi.origin.config.DriverFactory;
 import io.kintsugi.origin.health.FileOriginProbeResult;
 import io.kintsugi.origin.health.ShardOriginProbeResult;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Known;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Mark;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Seen;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.CatalogFacts;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.MarkerState;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Step;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.OriginIoExecutor;
@@ -50,134 +50,150 @@ public final class OriginPreflightCheck {
 
   /// Fails with UNAVAILABLE if the backend is unreachable, and CONFLICT if its contents are
   /// unsuitable.
-  Future<Void> of(OriginDefinition definition, StorageDriver driver) {
+  Future<Void> check(OriginDefinition definition, StorageDriver driver) {
     if (definition.holdsFiles()) {
-      return ofFiles(definition, driver);
+      return checkFileOrigin(definition, driver);
     }
     var cluster = env.bus().request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
     var rows = env.bus().request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
-    var threads = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
+    var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
     return Future.all(cluster, rows)
         .compose(_ -> {
           var row =
               rows.result().rows().stream()
-                  .filter(one -> one.originId().equals(definition.id()))
+                  .filter(candidate -> candidate.originId().equals(definition.id()))
                   .findFirst()
                   .orElse(null);
-          var known =
-              new Known(
-                  definition.id(), row, cluster.result().empty(), cluster.result().held() != null);
-          var id = cluster.result().clusterId();
-          return threads
+          var facts =
+              new CatalogFacts(
+                  definition.id(),
+                  row,
+                  cluster.result().empty(),
+                  cluster.result().fenceCode() != null);
+          var clusterId = cluster.result().clusterId();
+          return executor
               .run(() ->
-                  ShardOriginProbeResult.take(
-                      driver, bytes -> new Seen.Marked(OriginMarker.decode(bytes, id, keys))))
+                  ShardOriginProbeResult.probe(
+                      driver,
+                      bytes ->
+                          new Observation.MarkerFound(OriginMarker.decode(bytes, clusterId, keys))))
               .recover(cause ->
                   Future.succeededFuture(
                       ShardOriginProbeResult.failed(KintsugiException.from(cause).text())))
-              .<Void>map(look -> {
-                judge(definition, known, row, look);
+              .<Void>map(probe -> {
+                requireUsable(definition, facts, row, probe);
                 return null;
               });
         })
-        .onComplete(_ -> threads.close());
+        .onComplete(_ -> executor.close());
   }
 
   /// Also stores the root's identity in the catalog. Later probes accept only this root.
-  private Future<Void> ofFiles(OriginDefinition definition, StorageDriver driver) {
-    var threads = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
-    return threads
+  private Future<Void> checkFileOrigin(OriginDefinition definition, StorageDriver driver) {
+    var executor = new OriginIoExecutor(env, context, definition.id(), "trial", timeout, 1);
+    return executor
         .run(() -> {
-          var look = FileOriginProbeResult.take(driver, null);
-          if (look instanceof FileOriginProbeResult.Seen && isMarked(driver)) {
-            throw refusal(
+          var probe = FileOriginProbeResult.probe(driver, null);
+          if (probe instanceof FileOriginProbeResult.RootFound && hasMarker(driver)) {
+            throw rejection(
                 definition,
                 FailureCode.CONFLICT,
                 "the directory belongs to a shard origin",
                 "Choose a directory that contains user files.");
           }
-          return look;
+          return probe;
         })
-        .compose(look ->
-            switch (look) {
-              case FileOriginProbeResult.Seen(var identity, _, _) ->
+        .compose(probe ->
+            switch (probe) {
+              case FileOriginProbeResult.RootFound(var identity, _, _) ->
                   env.bus().request(SAVE_FILE_ROOT, new FileRoot(definition.id(), identity));
-              case FileOriginProbeResult.NoRoot() ->
+              case FileOriginProbeResult.RootMissing() ->
                   Future.<EmptyResponse>failedFuture(
-                      refusal(
+                      rejection(
                           definition,
                           FailureCode.CONFLICT,
                           "the root directory does not exist",
                           "Create or mount the directory first."));
-              case FileOriginProbeResult.Failed(var why) ->
-                  Future.<EmptyResponse>failedFuture(silent(definition, why));
-              case FileOriginProbeResult.Starved(var why) ->
-                  Future.<EmptyResponse>failedFuture(silent(definition, why));
+              case FileOriginProbeResult.Failed(var reason) ->
+                  Future.<EmptyResponse>failedFuture(unreachable(definition, reason));
+              case FileOriginProbeResult.OutOfDescriptors(var reason) ->
+                  Future.<EmptyResponse>failedFuture(unreachable(definition, reason));
             })
         .<Void>mapEmpty()
-        .recover(cause -> Future.failedFuture(DriverErrorMapper.of(definition.id(), cause)))
-        .onComplete(_ -> threads.close());
+        .recover(cause -> Future.failedFuture(DriverErrorMapper.toFailure(definition.id(), cause)))
+        .onComplete(_ -> executor.close());
   }
 
-  private static boolean isMarked(StorageDriver driver) throws DriverException {
+  private static boolean hasMarker(StorageDriver driver) throws DriverException {
     try {
       return driver.readSmall(OriginMarker.FILE_NAME, 1).length > 0;
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return false;
       }
       throw e;
     }
   }
 
-  private static KintsugiException silent(OriginDefinition definition, String why) {
-    return refusal(
-        definition,
-        FailureCode.UNAVAILABLE,
-        why,
-        "Check the connection and the credentials.");
+  private static KintsugiException unreachable(OriginDefinition definition, String reason) {
+    return rejection(
+        definition, FailureCode.UNAVAILABLE, reason, "Check the connection and the credentials.");
   }
 
-  private static void judge(
+  private static void requireUsable(
       OriginDefinition definition,
-      Known known,
+      CatalogFacts facts,
       @Nullable OriginRow row,
-      ShardOriginProbeResult look) {
-    if (known.held()) {
-      throw KintsugiException.of(FailureCode.UNAVAILABLE, "Cannot check origin " + definition.id() + ": the catalog is fenced");
+      ShardOriginProbeResult probe) {
+    if (facts.catalogFenced()) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "Cannot check origin " + definition.id() + ": the catalog is fenced");
     }
-    boolean missing = look.seen() instanceof Seen.NoRoot;
-    if (missing && !isMadeByUs(definition.kind())) {
-      throw refusal(
-          definition, FailureCode.CONFLICT, "the root directory does not exist", "Create or mount the directory first.");
-    }
-    var step = OriginMarkerPolicy.next(known, look.seen());
-    if (step instanceof Step.Stand(var mark, var reason) && mark != Mark.OURS) {
-      throw refusal(
+    boolean rootMissing = probe.observation() instanceof Observation.RootMissing;
+    if (rootMissing && !canCreateRoot(definition.kind())) {
+      throw rejection(
           definition,
-          mark == Mark.UNREADABLE ? FailureCode.UNAVAILABLE : FailureCode.CONFLICT,
-          reason == null ? mark.word() : reason,
-          mark == Mark.UNREADABLE
+          FailureCode.CONFLICT,
+          "the root directory does not exist",
+          "Create or mount the directory first.");
+    }
+    var step = OriginMarkerPolicy.nextStep(facts, probe.observation());
+    if (step instanceof Step.Finish(var markerState, var reason)
+        && markerState != MarkerState.OURS) {
+      throw rejection(
+          definition,
+          markerState == MarkerState.UNREADABLE ? FailureCode.UNAVAILABLE : FailureCode.CONFLICT,
+          reason == null ? markerState.label() : reason,
+          markerState == MarkerState.UNREADABLE
               ? "Check the connection and the credentials."
               : "Use an empty location that no other origin uses.");
     }
-    if (row == null && !missing && !look.writable()) {
-      throw refusal(
-          definition, FailureCode.CONFLICT, "the root directory is not writable", "Grant this node write access.");
+    if (row == null && !rootMissing && !probe.writable()) {
+      throw rejection(
+          definition,
+          FailureCode.CONFLICT,
+          "the root directory is not writable",
+          "Grant this node write access.");
     }
   }
 
   /// A missing root on a network share may indicate a missing mount, so it is not created. An S3
   /// prefix cannot be created in advance.
-  private static boolean isMadeByUs(String kind) {
+  private static boolean canCreateRoot(String kind) {
     return kind.equals("local") || kind.equals("s3");
   }
 
-  private static KintsugiException refusal(
+  private static KintsugiException rejection(
       OriginDefinition definition, FailureCode code, String reason, String hint) {
     return new KintsugiException(
         code,
-        "Cannot use origin " + definition.id() + " at " + DriverFactory.place(definition) + ": " + reason,
+        "Cannot use origin "
+            + definition.id()
+            + " at "
+            + DriverFactory.location(definition)
+            + ": "
+            + reason,
         Map.of("what", "origin", "hint", hint));
   }
 }

@@ -49,51 +49,54 @@ public final class OriginRegistry {
   private static final Logger LOG = LoggerFactory.getLogger(OriginRegistry.class);
 
   /// Creates the host verticle of one origin.
-  public interface Hosting {
-    HostedOrigin host(OriginConfig.Member member, StorageDriver driver, Consumer<OriginState> ear);
+  public interface HostFactory {
+    HostedOrigin create(
+        OriginConfig.LiveConfig liveConfig,
+        StorageDriver driver,
+        Consumer<OriginState> stateListener);
   }
 
   private final RuntimeEnvironment env;
   private final Vertx vertx;
   private final JsonObject config;
-  private final DriverFactory kinds;
-  private final CredentialCipher wrapping;
-  private final Hosting hosting;
-  private final Runnable news;
+  private final DriverFactory driverFactory;
+  private final CredentialCipher cipher;
+  private final HostFactory hostFactory;
+  private final Runnable onStateChanged;
   private final Map<String, OriginRegistryEntry> entries = new LinkedHashMap<>();
-  private final Set<String> busy = new HashSet<>();
-  private @Nullable Duration interval;
-  private final Set<String> configured = new HashSet<>();
+  private final Set<String> lockedIds = new HashSet<>();
+  private @Nullable Duration probeInterval;
+  private final Set<String> configuredIds = new HashSet<>();
 
   public OriginRegistry(
       RuntimeEnvironment env,
       Vertx vertx,
       JsonObject config,
-      DriverFactory kinds,
+      DriverFactory driverFactory,
       KeyRing keys,
-      Hosting hosting,
-      Runnable news) {
+      HostFactory hostFactory,
+      Runnable onStateChanged) {
     this.env = env;
     this.vertx = vertx;
     this.config = config;
-    this.kinds = kinds;
-    this.wrapping = new CredentialCipher(keys);
-    this.hosting = hosting;
-    this.news = news;
+    this.driverFactory = driverFactory;
+    this.cipher = new CredentialCipher(keys);
+    this.hostFactory = hostFactory;
+    this.onStateChanged = onStateChanged;
   }
 
   Collection<OriginRegistryEntry> entries() {
     return entries.values();
   }
 
-  public Map<String, OriginDefinition> definitions() {
+  public Map<String, OriginDefinition> shardDefinitions() {
     return entries.values().stream()
         .filter(entry -> !entry.definition().holdsFiles())
         .collect(Collectors.toMap(e -> e.definition().id(), OriginRegistryEntry::definition));
   }
 
   /// Excludes file origins, which take no part in placement, scans or garbage collection.
-  public List<OriginState> states() {
+  public List<OriginState> shardStates() {
     return states(false);
   }
 
@@ -104,7 +107,7 @@ public final class OriginRegistry {
   private List<OriginState> states(boolean files) {
     return entries.values().stream()
         .filter(entry -> entry.definition().holdsFiles() == files)
-        .map(OriginRegistryEntry::told)
+        .map(OriginRegistryEntry::effectiveState)
         .toList();
   }
 
@@ -117,58 +120,61 @@ public final class OriginRegistry {
     return entry;
   }
 
-  public boolean has(String id) {
+  public boolean contains(String id) {
     return entries.containsKey(id);
   }
 
   /// Returns whether the configuration file defines the origin, so that a restart would restore it.
   boolean isConfigured(String id) {
-    return configured.contains(id);
+    return configuredIds.contains(id);
   }
 
-  Future<StorageDriver> open(OriginDefinition definition, OriginCredentials secrets) {
+  Future<StorageDriver> openDriver(OriginDefinition definition, OriginCredentials credentials) {
     return vertx
-        .executeBlocking(() -> Optional.of(kinds.open(definition, secrets)), false)
+        .executeBlocking(() -> Optional.of(driverFactory.open(definition, credentials)), false)
         .map(opened -> Objects.requireNonNull(opened).orElseThrow());
   }
 
   /// Loads and deploys all origins. A runtime definition never fails startup, because it can only
   /// be corrected on a running node.
-  public Future<Void> start(List<OriginDefinition> ofFile) {
-    return known()
-        .compose(known -> {
-          for (var definition : ofFile) {
-            configured.add(definition.id());
-            if (known.removed().contains(definition.id())) {
+  public Future<Void> start(List<OriginDefinition> fromConfigFile) {
+    return loadStored()
+        .compose(stored -> {
+          for (var definition : fromConfigFile) {
+            configuredIds.add(definition.id());
+            if (stored.removed().contains(definition.id())) {
               LOG.warn(
-                  "Ignoring a removed origin in the configuration file origin={}",
-                  definition.id());
+                  "Ignoring a removed origin in the configuration file origin={}", definition.id());
             } else {
               entries.put(definition.id(), new OriginRegistryEntry(definition, 0));
             }
           }
-          known.rows().forEach(this::learn);
-          known.drains().forEach(this::learn);
-          entries.values().forEach(entry -> requireApart(entry, known));
-          return Future.all(entries.values().stream().map(this::begin).toList()).mapEmpty();
+          stored.rows().forEach(this::applyStored);
+          stored.drains().forEach(this::applyStored);
+          entries.values().forEach(entry -> requireNoOverlap(entry, stored));
+          return Future.all(entries.values().stream().map(this::deployAtStartup).toList())
+              .mapEmpty();
         });
   }
 
   /// Rejects a configuration file that exposes shards as user files or nests origins. An overlap
   /// between origins already in use only causes a warning.
-  private void requireApart(OriginRegistryEntry entry, Known known) {
+  private void requireNoOverlap(OriginRegistryEntry entry, StoredOrigins stored) {
     var definition = entry.definition();
     if (entry.version() > 0) {
       return;
     }
     var id = definition.id();
-    boolean enrolled = known.enrolled().contains(id);
-    if (definition.holdsFiles() && enrolled) {
-      throw conflict("Origin " + id + " holds shards and cannot become a file origin. Drain and remove it first.");
+    boolean initialized = stored.initialized().contains(id);
+    if (definition.holdsFiles() && initialized) {
+      throw conflict(
+          "Origin "
+              + id
+              + " holds shards and cannot become a file origin. Drain and remove it first.");
     }
-    for (var other : neighbours(definition)) {
-      var message = "%s overlaps %s".formatted(said(definition), said(other));
-      if (definition.holdsFiles() ? !other.holdsFiles() : !enrolled) {
+    for (var other : findOverlapping(definition)) {
+      var message = "%s overlaps %s".formatted(describe(definition), describe(other));
+      if (definition.holdsFiles() ? !other.holdsFiles() : !initialized) {
         throw conflict("Cannot start: " + message + ". Give each origin a separate location.");
       }
       LOG.warn("Overlapping origins will fail together detail=\"{}\"", message);
@@ -181,41 +187,44 @@ public final class OriginRegistry {
 
   /// A misconfigured local disk from the configuration file fails startup, before data is written
   /// elsewhere. Other origins, which may only lack a credential, do not.
-  private Future<?> begin(OriginRegistryEntry entry) {
+  private Future<?> deployAtStartup(OriginRegistryEntry entry) {
     boolean required = entry.version() == 0 && entry.definition().kind().equals("local");
-    return required ? serve(entry) : serve(entry).otherwise(cause -> null);
+    return required ? deploy(entry) : deploy(entry).otherwise(cause -> null);
   }
 
   /// @param initialized the ids of shard origins that have a catalog row and were not removed
-  private record Known(
-      Set<String> enrolled, Set<String> removed, List<DefinitionRow> rows, List<Drain> drains) {}
+  private record StoredOrigins(
+      Set<String> initialized, Set<String> removed, List<DefinitionRow> rows, List<Drain> drains) {}
 
-  private Future<Known> known() {
+  private Future<StoredOrigins> loadStored() {
     var bus = env.bus();
     var rows = bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
     var definitions = bus.request(CatalogRegistryContract.LIST_DEFINITIONS, new ListDefinitions());
     var drains = bus.request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false));
     return Future.all(rows, definitions, drains)
         .map(_ ->
-            new Known(
+            new StoredOrigins(
                 ids(rows.result(), false),
                 ids(rows.result(), true),
-                definitions.result().rows().stream().map(this::found).toList(),
+                definitions.result().rows().stream().map(this::resolvePath).toList(),
                 drains.result().drains()));
   }
 
-  private DefinitionRow found(DefinitionRow row) {
-    var definition = OriginDefinitionMerger.found(row.definition(), config.getString("dataFolder"));
+  private DefinitionRow resolvePath(DefinitionRow row) {
+    var definition =
+        OriginDefinitionMerger.resolve(row.definition(), config.getString("dataFolder"));
     return new DefinitionRow(definition, row.wrappedSecrets(), row.version());
   }
 
   /// Stores a runtime definition by compare-and-set and returns its new version.
-  Future<Long> save(OriginDefinition definition, OriginCredentials secrets, long replaces) {
-    var kept = OriginDefinitionMerger.kept(definition, config.getString("dataFolder"));
-    var wrapped = wrapping.close(definition.id(), secrets);
+  Future<Long> save(
+      OriginDefinition definition, OriginCredentials credentials, long expectedVersion) {
+    var relative = OriginDefinitionMerger.relativize(definition, config.getString("dataFolder"));
+    var ciphertext = cipher.encrypt(definition.id(), credentials);
     return env.bus()
         .request(
-            CatalogRegistryContract.SAVE_DEFINITION, new SaveDefinition(kept, wrapped, replaces))
+            CatalogRegistryContract.SAVE_DEFINITION,
+            new SaveDefinition(relative, ciphertext, expectedVersion))
         .map(row -> row.version());
   }
 
@@ -227,14 +236,14 @@ public final class OriginRegistry {
   }
 
   /// Applies a runtime definition, which overrides the configuration file.
-  private Future<Void> learn(DefinitionRow row) {
+  private Future<Void> applyStored(DefinitionRow row) {
     var definition = row.definition();
-    var old = entries.get(definition.id());
-    if (old == null) {
-      old = new OriginRegistryEntry(definition, row.version());
-      entries.put(definition.id(), old);
-    } else if (old.version() == 0) {
-      var differing = OriginDefinitionMerger.differences(old.definition(), definition);
+    var existing = entries.get(definition.id());
+    if (existing == null) {
+      existing = new OriginRegistryEntry(definition, row.version());
+      entries.put(definition.id(), existing);
+    } else if (existing.version() == 0) {
+      var differing = OriginDefinitionMerger.differences(existing.definition(), definition);
       if (!differing.isEmpty()) {
         LOG.warn(
             "Runtime definition overrides the configuration file origin={} fields={}",
@@ -242,158 +251,161 @@ public final class OriginRegistry {
             differing);
       }
     }
-    var secrets = wrapping.open(definition.id(), row.wrappedSecrets());
-    return old.define(definition, secrets, row.version());
+    var credentials = cipher.decrypt(definition.id(), row.wrappedSecrets());
+    return existing.update(definition, credentials, row.version());
   }
 
-  private void learn(Drain drain) {
+  private void applyStored(Drain drain) {
     var entry = entries.get(drain.originId());
     if (entry != null) {
-      entry.drain(true);
+      entry.setDraining(true);
     }
   }
 
   /// Applies the changes that other nodes or a rebuild made in the catalog.
   public Future<Void> reload() {
-    return known()
-        .compose(known -> {
-          var changed = new HashMap<String, Boolean>();
-          var work = new ArrayList<Future<Void>>();
-          for (var row : known.rows()) {
+    return loadStored()
+        .compose(stored -> {
+          var reopenById = new HashMap<String, Boolean>();
+          var updates = new ArrayList<Future<Void>>();
+          for (var row : stored.rows()) {
             var id = row.definition().id();
-            var old = entries.get(id);
-            if (!busy.contains(id) && (old == null || old.version() != row.version())) {
-              boolean moves =
-                  old == null
-                      || OriginDefinitionMerger.movesPlace(old.definition(), row.definition());
-              work.add(learn(row));
-              changed.put(id, moves);
+            var existing = entries.get(id);
+            if (!lockedIds.contains(id)
+                && (existing == null || existing.version() != row.version())) {
+              boolean reopen =
+                  existing == null
+                      || OriginDefinitionMerger.requiresReopen(
+                          existing.definition(), row.definition());
+              updates.add(applyStored(row));
+              reopenById.put(id, reopen);
             }
           }
-          var leaving = known.drains().stream().map(Drain::originId).collect(Collectors.toSet());
+          var drainingIds =
+              stored.drains().stream().map(Drain::originId).collect(Collectors.toSet());
           entries.values().stream()
-              .filter(entry -> !busy.contains(entry.definition().id()))
-              .forEach(entry -> entry.drain(leaving.contains(entry.definition().id())));
-          var gone =
+              .filter(entry -> !lockedIds.contains(entry.definition().id()))
+              .forEach(entry -> entry.setDraining(drainingIds.contains(entry.definition().id())));
+          var removedIds =
               entries.values().stream()
-                  .filter(entry -> isGone(entry, known))
+                  .filter(entry -> isRemoved(entry, stored))
                   .map(entry -> entry.definition().id())
-                  .filter(id -> !busy.contains(id))
+                  .filter(id -> !lockedIds.contains(id))
                   .toList();
-          gone.stream().map(this::forget).forEach(work::add);
-          changed.forEach((id, moves) -> {
-            if (moves) {
-              work.add(serveAnew(require(id)).otherwise(cause -> null));
+          removedIds.stream().map(this::remove).forEach(updates::add);
+          reopenById.forEach((id, reopen) -> {
+            if (reopen) {
+              updates.add(redeploy(require(id)).otherwise(cause -> null));
             }
           });
-          return Future.all(work).<Void>mapEmpty();
+          return Future.all(updates).<Void>mapEmpty();
         })
-        .onSuccess(_ -> news.run());
+        .onSuccess(_ -> onStateChanged.run());
   }
 
   /// A removed file origin leaves no tombstone row, because it has no marker that could reappear.
-  private static boolean isGone(OriginRegistryEntry entry, Known known) {
+  private static boolean isRemoved(OriginRegistryEntry entry, StoredOrigins stored) {
     var definition = entry.definition();
-    return known.removed().contains(definition.id())
+    return stored.removed().contains(definition.id())
         || (definition.holdsFiles()
             && entry.version() > 0
-            && known.rows().stream()
+            && stored.rows().stream()
                 .noneMatch(row -> row.definition().id().equals(definition.id())));
   }
 
   /// Opens a driver and deploys the host, unless the origin is disabled.
-  Future<Void> serve(OriginRegistryEntry entry) {
+  Future<Void> deploy(OriginRegistryEntry entry) {
     var definition = entry.definition();
     if (!definition.enabled()) {
       return Future.succeededFuture();
     }
-    return open(definition, entry.secrets())
-        .compose(driver -> serve(entry, driver))
+    return openDriver(definition, entry.credentials())
+        .compose(driver -> deploy(entry, driver))
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
           LOG.error("Failed to start origin origin={} error={}", definition.id(), failure.text());
-          entry.refused(failure.text());
+          entry.onDeployFailed(failure.text());
         });
   }
 
-  Future<Void> serve(OriginRegistryEntry entry, StorageDriver driver) {
+  Future<Void> deploy(OriginRegistryEntry entry, StorageDriver driver) {
     var definition = entry.definition();
-    var member = new OriginConfig.Member(definition);
-    int life = entry.begin();
+    var liveConfig = new OriginConfig.LiveConfig(definition);
+    int generation = entry.nextGeneration();
     var host =
-        hosting.host(
-            member,
+        hostFactory.create(
+            liveConfig,
             driver,
             state -> {
-              entry.heard(life, state);
-              news.run();
+              entry.onStateReported(generation, state);
+              onStateChanged.run();
             });
     return vertx
         .deployVerticle(host, new DeploymentOptions().setConfig(config))
-        .onSuccess(deployed -> {
-          entry.served(host, deployed);
-          if (interval != null) {
-            entry.probeEvery(interval);
+        .onSuccess(deploymentId -> {
+          entry.onDeployed(host, deploymentId);
+          if (probeInterval != null) {
+            entry.setProbeInterval(probeInterval);
           }
         })
         .mapEmpty();
   }
 
   /// Applies to current and future origins.
-  public void probeEvery(Duration said) {
-    interval = said;
-    entries.values().forEach(entry -> entry.probeEvery(said));
+  public void setProbeInterval(Duration interval) {
+    probeInterval = interval;
+    entries.values().forEach(entry -> entry.setProbeInterval(interval));
   }
 
-  private Future<Void> serveAnew(OriginRegistryEntry entry) {
-    return release(entry).compose(_ -> serve(entry));
+  private Future<Void> redeploy(OriginRegistryEntry entry) {
+    return undeploy(entry).compose(_ -> deploy(entry));
   }
 
   /// Stops the host, which releases its threads, timers, watches and files.
-  Future<Void> release(OriginRegistryEntry entry) {
-    var deployed = entry.deployment();
-    if (deployed == null) {
+  Future<Void> undeploy(OriginRegistryEntry entry) {
+    var deploymentId = entry.deploymentId();
+    if (deploymentId == null) {
       return Future.succeededFuture();
     }
-    entry.unserved();
-    return vertx.undeploy(deployed);
+    entry.onUndeployed();
+    return vertx.undeploy(deploymentId);
   }
 
   void add(OriginRegistryEntry entry) {
     entries.put(entry.definition().id(), entry);
   }
 
-  Future<Void> forget(String id) {
+  Future<Void> remove(String id) {
     var entry = entries.remove(id);
-    news.run();
-    return entry == null ? Future.succeededFuture() : release(entry);
+    onStateChanged.run();
+    return entry == null ? Future.succeededFuture() : undeploy(entry);
   }
 
   /// Runs a change to an origin, or fails with CONFLICT if another is in progress.
-  <T> Future<T> alone(String id, Supplier<Future<T>> work) {
-    if (!busy.add(id)) {
+  <T> Future<T> runExclusive(String id, Supplier<Future<T>> task) {
+    if (!lockedIds.add(id)) {
       return Future.failedFuture(
           conflict("Origin " + id + " is being changed by another request; retry later"));
     }
-    Future<T> done;
+    Future<T> result;
     try {
-      done = work.get();
+      result = task.get();
     } catch (RuntimeException e) {
-      done = Future.failedFuture(e);
+      result = Future.failedFuture(e);
     }
-    return done.onComplete(_ -> busy.remove(id));
+    return result.onComplete(_ -> lockedIds.remove(id));
   }
 
-  static String said(OriginDefinition definition) {
-    return "origin " + definition.id() + " at " + DriverFactory.place(definition);
+  static String describe(OriginDefinition definition) {
+    return "origin " + definition.id() + " at " + DriverFactory.location(definition);
   }
 
   /// Returns the other origins whose location equals, contains or is inside this one's.
-  List<OriginDefinition> neighbours(OriginDefinition definition) {
+  List<OriginDefinition> findOverlapping(OriginDefinition definition) {
     return entries.values().stream()
         .map(OriginRegistryEntry::definition)
         .filter(other ->
-            !other.id().equals(definition.id()) && DriverFactory.collide(other, definition))
+            !other.id().equals(definition.id()) && DriverFactory.overlaps(other, definition))
         .toList();
   }
 }

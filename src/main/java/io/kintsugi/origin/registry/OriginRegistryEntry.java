@@ -3,7 +3,7 @@ package io.kintsugi.origin.registry;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
-import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
+import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.origin.config.DriverFactory;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -15,20 +15,20 @@ import org.jspecify.annotations.Nullable;
 /// state.
 final class OriginRegistryEntry {
   private OriginDefinition definition;
-  private OriginCredentials secrets = OriginCredentials.NONE;
+  private OriginCredentials credentials = OriginCredentials.NONE;
   private @Nullable OriginState state;
   private @Nullable HostedOrigin host;
-  private @Nullable String deployment;
-  private @Nullable String trouble;
-  private Usage usage = Usage.NONE;
+  private @Nullable String deploymentId;
+  private @Nullable String deployFailure;
+  private SpaceUsage usage = SpaceUsage.NONE;
   private long version;
   private boolean draining;
 
   /// Incremented on every deployment and undeployment.
-  private int life;
+  private int generation;
 
   /// @param version the version of the stored definition, or 0 if it comes from the configuration
-  ///     file
+  ///   file
   OriginRegistryEntry(OriginDefinition definition, long version) {
     this.definition = definition;
     this.version = version;
@@ -42,8 +42,8 @@ final class OriginRegistryEntry {
     return version;
   }
 
-  OriginCredentials secrets() {
-    return secrets;
+  OriginCredentials credentials() {
+    return credentials;
   }
 
   String source() {
@@ -51,27 +51,29 @@ final class OriginRegistryEntry {
   }
 
   /// Completes when the host, if any, has applied the definition.
-  Future<Void> define(OriginDefinition changed, OriginCredentials credentials, long newVersion) {
-    definition = changed;
-    secrets = credentials;
+  Future<Void> update(
+      OriginDefinition newDefinition, OriginCredentials newCredentials, long newVersion) {
+    definition = newDefinition;
+    credentials = newCredentials;
     version = newVersion;
-    var by = host;
-    int now = life;
-    if (by == null) {
+    var currentHost = host;
+    int hostGeneration = generation;
+    if (currentHost == null) {
       return Future.succeededFuture();
     }
-    return by.apply(changed)
-        .map(said -> {
-          if (said != null) {
-            heard(now, said);
+    return currentHost
+        .updateDefinition(newDefinition)
+        .map(newState -> {
+          if (newState != null) {
+            onStateReported(hostGeneration, newState);
           }
           return null;
         });
   }
 
-  void probeEvery(Duration interval) {
+  void setProbeInterval(Duration interval) {
     if (host != null) {
-      host.probeEvery(interval);
+      host.setProbeInterval(interval);
     }
   }
 
@@ -81,105 +83,105 @@ final class OriginRegistryEntry {
 
   /// Draining excludes the origin from placement. Shards that were already placed can still be
   /// written.
-  void drain(boolean leaves) {
-    draining = leaves;
+  void setDraining(boolean value) {
+    draining = value;
   }
 
-  void use(Usage counted) {
-    usage = counted;
+  void setUsage(SpaceUsage value) {
+    usage = value;
   }
 
-  Usage usage() {
+  SpaceUsage usage() {
     return usage;
   }
 
-  void served(HostedOrigin by, String deploymentId) {
-    host = by;
-    deployment = deploymentId;
-    trouble = null;
+  void onDeployed(HostedOrigin newHost, String newDeploymentId) {
+    host = newHost;
+    deploymentId = newDeploymentId;
+    deployFailure = null;
   }
 
-  void refused(String why) {
-    trouble = why;
+  void onDeployFailed(String reason) {
+    deployFailure = reason;
   }
 
-  @Nullable String deployment() {
-    return deployment;
+  @Nullable String deploymentId() {
+    return deploymentId;
   }
 
-  boolean isServed() {
-    return deployment != null;
+  boolean isDeployed() {
+    return deploymentId != null;
   }
 
-  void unserved() {
-    life++;
+  void onUndeployed() {
+    generation++;
     host = null;
-    deployment = null;
+    deploymentId = null;
     state = null;
   }
 
   /// Returns the generation that identifies the next host.
-  int begin() {
-    return ++life;
+  int nextGeneration() {
+    return ++generation;
   }
 
   /// Ignores reports from hosts that have been undeployed.
-  void heard(int by, OriginState told) {
-    if (by == life) {
-      state = told;
+  void onStateReported(int hostGeneration, OriginState newState) {
+    if (hostGeneration == generation) {
+      state = newState;
     }
   }
 
   /// Returns the host's state with the capacity limit, write setting and drain applied.
-  OriginState told() {
-    var seen = state;
-    if (seen == null) {
-      return unseen();
+  OriginState effectiveState() {
+    var reported = state;
+    if (reported == null) {
+      return undeployedState();
     }
     long capacity = definition.capacityBytes();
-    long total = capacity > 0 ? Math.min(capacity, seen.totalBytes()) : seen.totalBytes();
+    long total = capacity > 0 ? Math.min(capacity, reported.totalBytes()) : reported.totalBytes();
     long free =
         capacity > 0
-            ? Math.clamp(capacity - usage.usedBytes(), 0, Math.max(0, seen.freeBytes()))
-            : seen.freeBytes();
-    boolean over = capacity > 0 && free < definition.reserveBytes();
-    var flags = new ArrayList<>(seen.flags());
-    if (over && !flags.contains(OriginState.FULL)) {
+            ? Math.clamp(capacity - usage.usedBytes(), 0, Math.max(0, reported.freeBytes()))
+            : reported.freeBytes();
+    boolean overCapacity = capacity > 0 && free < definition.reserveBytes();
+    var flags = new ArrayList<>(reported.flags());
+    if (overCapacity && !flags.contains(OriginState.FULL)) {
       flags.add(OriginState.FULL);
     }
     if (draining) {
       flags.add(OriginState.DRAINING);
     }
-    var reason = seen.reason();
-    if (reason == null && over) {
+    var reason = reported.reason();
+    if (reason == null && overCapacity) {
       reason = "the configured capacity is exhausted";
     }
     return new OriginState(
-        seen.id(),
-        seen.kind(),
-        seen.path(),
+        reported.id(),
+        reported.kind(),
+        reported.path(),
         definition.domain(),
         definition.priority(),
-        seen.health(),
-        seen.marker(),
-        seen.incarnation(),
-        seen.writable() && definition.writeEnabled() && !draining && !over,
+        reported.health(),
+        reported.marker(),
+        reported.incarnation(),
+        reported.writable() && definition.writeEnabled() && !draining && !overCapacity,
         total,
         free,
-        seen.freeInodes(),
-        seen.latencyP50Millis(),
-        seen.latencyP99Millis(),
-        seen.consecutiveFailures(),
-        seen.lastCheck(),
+        reported.freeInodes(),
+        reported.latencyP50Millis(),
+        reported.latencyP99Millis(),
+        reported.consecutiveFailures(),
+        reported.lastCheck(),
         reason,
-        seen.braked(),
+        reported.safeModeReason(),
         flags);
   }
 
-  private OriginState unseen() {
-    var why = definition.enabled() ? "the origin has not started yet" : "the origin is disabled";
+  private OriginState undeployedState() {
+    var reason = definition.enabled() ? "the origin has not started yet" : "the origin is disabled";
     var flags = new ArrayList<String>();
-    if (trouble != null) {
+    if (deployFailure != null) {
       flags.add(OriginState.MISCONFIGURED);
     }
     if (draining) {
@@ -188,10 +190,10 @@ final class OriginRegistryEntry {
     return new OriginState(
         definition.id(),
         definition.kind(),
-        DriverFactory.place(definition),
+        DriverFactory.location(definition),
         definition.domain(),
         definition.priority(),
-        trouble == null ? "unknown" : "unhealthy",
+        deployFailure == null ? "unknown" : "unhealthy",
         "unreadable",
         null,
         false,
@@ -202,7 +204,7 @@ final class OriginRegistryEntry {
         0,
         0,
         Instant.EPOCH,
-        trouble == null ? why : trouble,
+        deployFailure == null ? reason : deployFailure,
         null,
         flags);
   }

@@ -3,18 +3,18 @@ package io.kintsugi.origin.registry;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.Drains;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract;
-import io.kintsugi.contract.origin.OriginRegistryContract.CountWork;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
+import io.kintsugi.contract.origin.OriginRegistryContract.GetIoCounters;
+import io.kintsugi.contract.origin.OriginRegistryContract.IoCounters;
 import io.kintsugi.contract.origin.OriginRegistryContract.ListViews;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginViews;
 import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
-import io.kintsugi.contract.origin.OriginRegistryContract.Usage;
-import io.kintsugi.contract.origin.OriginRegistryContract.Work;
+import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -34,149 +34,155 @@ import org.slf4j.LoggerFactory;
 /// and cached space usage.
 public final class OriginViewBuilder {
   private static final Logger LOG = LoggerFactory.getLogger(OriginViewBuilder.class);
-  private static final Duration COUNT_AGAIN = Duration.ofSeconds(30);
+  private static final Duration USAGE_REFRESH_INTERVAL = Duration.ofSeconds(30);
 
-  private static final Duration FRESH = Duration.ofSeconds(1);
+  private static final Duration MIN_USAGE_TTL = Duration.ofSeconds(1);
 
   /// The usage query is slow on large catalogs, so its result is cached for this multiple of its
   /// duration.
-  private static final int PAUSE_PER_COUNT = 20;
+  private static final int TTL_PER_QUERY_TIME = 20;
 
   /// After this time a request uses the previous usage values.
-  private static final Duration COUNT_TIMEOUT = Duration.ofSeconds(10);
+  private static final Duration USAGE_TIMEOUT = Duration.ofSeconds(10);
 
-  private static final long WORK_TIMEOUT_MILLIS = 2_000;
+  private static final long COUNTERS_TIMEOUT_MILLIS = 2_000;
 
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
-  private final Runnable news;
-  private Instant countFrom = Instant.MIN;
-  private @Nullable Future<Void> counting;
+  private final Runnable onStateChanged;
+  private Instant usageExpiry = Instant.MIN;
+  private @Nullable Future<Void> pendingRefresh;
 
-  public OriginViewBuilder(RuntimeEnvironment env, OriginRegistry registry, Runnable news) {
+  public OriginViewBuilder(
+      RuntimeEnvironment env, OriginRegistry registry, Runnable onStateChanged) {
     this.env = env;
     this.registry = registry;
-    this.news = news;
+    this.onStateChanged = onStateChanged;
   }
 
   /// Registers the list handler and starts the periodic usage refresh.
   public void start() {
     env.bus().handle(OriginRegistryContract.LIST_VIEWS, this::list);
-    env.every(COUNT_AGAIN, this::count);
-    count();
+    env.every(USAGE_REFRESH_INTERVAL, this::refreshUsage);
+    refreshUsage();
   }
 
-  private Future<Void> count() {
-    var running = counting;
+  private Future<Void> refreshUsage() {
+    var running = pendingRefresh;
     var now = env.clock().instant();
-    if (running != null || now.isBefore(countFrom)) {
+    if (running != null || now.isBefore(usageExpiry)) {
       return running == null ? Future.succeededFuture() : running;
     }
-    long began = env.nanos();
-    var counted =
+    long startNanos = env.nanos();
+    var refresh =
         env.bus()
             .request(CatalogRegistryContract.COUNT_USAGE, new CountUsage())
             .<Void>map(usages -> {
-              var usage = new HashMap<String, Usage>();
-              usages.origins().forEach(one -> usage.put(one.originId(), one.usage()));
+              var usage = new HashMap<String, SpaceUsage>();
+              usages.origins().forEach(row -> usage.put(row.originId(), row.usage()));
               registry
                   .entries()
-                  .forEach(
-                      entry -> entry.use(usage.getOrDefault(entry.definition().id(), Usage.NONE)));
-              news.run();
+                  .forEach(entry ->
+                      entry.setUsage(usage.getOrDefault(entry.definition().id(), SpaceUsage.NONE)));
+              onStateChanged.run();
               return null;
             })
             .onComplete(_ -> {
               // Also back off after a timeout, because the query may still be running.
-              var pause = Duration.ofNanos((env.nanos() - began) * PAUSE_PER_COUNT);
-              countFrom = env.clock().instant().plus(pause.compareTo(FRESH) > 0 ? pause : FRESH);
-              counting = null;
+              var ttl = Duration.ofNanos((env.nanos() - startNanos) * TTL_PER_QUERY_TIME);
+              usageExpiry =
+                  env.clock()
+                      .instant()
+                      .plus(ttl.compareTo(MIN_USAGE_TTL) > 0 ? ttl : MIN_USAGE_TTL);
+              pendingRefresh = null;
             })
             .recover(cause -> {
-              LOG.debug("Failed to refresh space usage error={}", KintsugiException.from(cause).text());
+              LOG.debug(
+                  "Failed to refresh space usage error={}", KintsugiException.from(cause).text());
               return Future.succeededFuture();
             });
-    counting = counted.isComplete() ? null : counted;
-    return counted;
+    pendingRefresh = refresh.isComplete() ? null : refresh;
+    return refresh;
   }
 
-  private Future<Void> counted() {
-    Promise<Void> enough = Promise.promise();
-    var timeout = env.after(COUNT_TIMEOUT, enough::tryComplete);
-    count()
+  private Future<Void> awaitUsage() {
+    Promise<Void> done = Promise.promise();
+    var timeout = env.after(USAGE_TIMEOUT, done::tryComplete);
+    refreshUsage()
         .onComplete(_ -> {
           timeout.cancel();
-          enough.tryComplete();
+          done.tryComplete();
         });
-    return enough.future();
+    return done.future();
   }
 
   private Future<OriginViews> list(ListViews request) {
-    return all().map(OriginViews::new);
+    return buildAll().map(OriginViews::new);
   }
 
   /// Omits the remaining work if counting it fails or times out.
-  public Future<Drains> drains() {
+  public Future<DrainList> loadDrains() {
     var bus = env.bus();
     return bus.request(
-            CatalogRegistryContract.LIST_DRAINS, new ListDrains(true), COUNT_TIMEOUT.toMillis())
+            CatalogRegistryContract.LIST_DRAINS, new ListDrains(true), USAGE_TIMEOUT.toMillis())
         .recover(_ -> bus.request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false)));
   }
 
-  Future<List<OriginView>> all() {
-    var drains = drains();
-    var works = new ArrayList<Future<Work>>();
+  Future<List<OriginView>> buildAll() {
+    var drains = loadDrains();
+    var counters = new ArrayList<Future<IoCounters>>();
     var entries = List.copyOf(registry.entries());
-    entries.forEach(entry -> works.add(work(entry)));
-    return Future.all(counted(), drains, Future.join(works))
+    entries.forEach(entry -> counters.add(fetchIoCounters(entry)));
+    return Future.all(awaitUsage(), drains, Future.join(counters))
         .map(_ -> {
-          var found = new ArrayList<OriginView>();
+          var views = new ArrayList<OriginView>();
           for (int i = 0; i < entries.size(); i++) {
-            found.add(view(entries.get(i), works.get(i).result(), drains.result()));
+            views.add(toView(entries.get(i), counters.get(i).result(), drains.result()));
           }
-          return found;
+          return views;
         });
   }
 
   /// Excludes file origins, which are not part of the pool.
-  public Future<List<OriginView>> ofShards() {
-    return all()
+  public Future<List<OriginView>> buildShardViews() {
+    return buildAll()
         .map(views -> views.stream().filter(view -> !view.definition().holdsFiles()).toList());
   }
 
-  Future<OriginView> of(String id) {
+  Future<OriginView> build(String id) {
     var entry = registry.require(id);
-    var drains = drains();
-    var work = work(entry);
-    return Future.all(counted(), drains, work)
-        .map(_ -> view(entry, work.result(), drains.result()));
+    var drains = loadDrains();
+    var counters = fetchIoCounters(entry);
+    return Future.all(awaitUsage(), drains, counters)
+        .map(_ -> toView(entry, counters.result(), drains.result()));
   }
 
-  private Future<Work> work(OriginRegistryEntry entry) {
-    return entry.isServed()
+  private Future<IoCounters> fetchIoCounters(OriginRegistryEntry entry) {
+    return entry.isDeployed()
         ? env.bus()
             .request(
-                OriginRegistryContract.COUNT_WORK.at(entry.definition().id()),
-                new CountWork(),
-                WORK_TIMEOUT_MILLIS)
-            .otherwise(Work.NONE)
-        : Future.succeededFuture(Work.NONE);
+                OriginRegistryContract.GET_IO_COUNTERS.at(entry.definition().id()),
+                new GetIoCounters(),
+                COUNTERS_TIMEOUT_MILLIS)
+            .otherwise(IoCounters.NONE)
+        : Future.succeededFuture(IoCounters.NONE);
   }
 
-  private static OriginView view(OriginRegistryEntry entry, Work work, Drains drains) {
+  private static OriginView toView(
+      OriginRegistryEntry entry, IoCounters counters, DrainList drains) {
     var definition = entry.definition();
-    var running = RegistryRequestHandler.find(drains, definition.id());
+    var drain = RegistryRequestHandler.findDrain(drains, definition.id());
     return new OriginView(
         definition,
-        entry.told(),
+        entry.effectiveState(),
         entry.source(),
-        List.copyOf(new TreeSet<>(entry.secrets().values().keySet())),
-        work,
+        List.copyOf(new TreeSet<>(entry.credentials().values().keySet())),
+        counters,
         entry.usage(),
-        running == null ? null : drain(definition.id(), running));
+        drain == null ? null : toDrainView(definition.id(), drain));
   }
 
-  static DrainView drain(String id, @Nullable Drain drain) {
+  static DrainView toDrainView(String id, @Nullable Drain drain) {
     if (drain == null) {
       return new DrainView(id, "none", null, 0, 0, 0, 0);
     }
@@ -184,35 +190,35 @@ public final class OriginViewBuilder {
     return new DrainView(
         id,
         empty ? "drained" : drain.state(),
-        drain.began(),
+        drain.startedAt(),
         drain.segmentsLeft(),
         drain.bytesLeft(),
         drain.movedSegments(),
         drain.movedBytes());
   }
 
-  public @Nullable RebalanceView rebalance(Drains drains) {
-    var found = RegistryRequestHandler.find(drains, CatalogRegistryContract.REBALANCE);
-    if (found == null) {
+  public @Nullable RebalanceView toRebalanceView(DrainList drains) {
+    var rebalance = RegistryRequestHandler.findDrain(drains, CatalogRegistryContract.REBALANCE);
+    if (rebalance == null) {
       return null;
     }
-    Map<String, Double> fill = new HashMap<>();
+    Map<String, Double> utilization = new HashMap<>();
     for (var entry : registry.entries()) {
       if (entry.definition().holdsFiles()) {
         continue;
       }
-      fill.put(entry.definition().id(), fill(entry.told(), entry.usage()));
+      utilization.put(entry.definition().id(), utilization(entry.effectiveState(), entry.usage()));
     }
     return new RebalanceView(
-        found.state(),
-        found.towards(),
-        found.began(),
-        found.movedSegments(),
-        found.movedBytes(),
-        fill);
+        rebalance.state(),
+        rebalance.targetOriginId(),
+        rebalance.startedAt(),
+        rebalance.movedSegments(),
+        rebalance.movedBytes(),
+        utilization);
   }
 
-  private static double fill(OriginState origin, Usage usage) {
+  private static double utilization(OriginState origin, SpaceUsage usage) {
     double size = (double) usage.usedBytes() + origin.freeBytes();
     return size == 0 ? 0 : usage.liveBytes() / size;
   }

@@ -4,7 +4,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
-import io.kintsugi.contract.catalog.CatalogRegistryContract.Drains;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
@@ -42,21 +42,21 @@ public final class RegistryRequestHandler {
 
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
-  private final OriginPreflightCheck trial;
+  private final OriginPreflightCheck preflightCheck;
   private final OriginViewBuilder views;
 
   public RegistryRequestHandler(
       RuntimeEnvironment env,
       OriginRegistry registry,
-      OriginPreflightCheck trial,
+      OriginPreflightCheck preflightCheck,
       OriginViewBuilder views) {
     this.env = env;
     this.registry = registry;
-    this.trial = trial;
+    this.preflightCheck = preflightCheck;
     this.views = views;
   }
 
-  public void open() {
+  public void registerHandlers() {
     var bus = env.bus();
     bus.handle(OriginRegistryContract.CREATE_ORIGIN, this::create);
     bus.handle(OriginRegistryContract.CHANGE_ORIGIN, this::change);
@@ -73,37 +73,40 @@ public final class RegistryRequestHandler {
   /// Probes, stores and then deploys the origin. After a crash, startup deploys any stored
   /// definition.
   private Future<OriginView> create(CreateOrigin request) {
-    var definition = DriverFactory.normal(request.definition());
-    requireSecrets(definition, request.secrets());
+    var definition = DriverFactory.validateAndNormalize(request.definition());
+    validateCredentials(definition, request.credentials());
     var id = definition.id();
-    if (registry.has(id)) {
+    if (registry.contains(id)) {
       throw conflict("Origin " + id + " already exists", "Choose another id.");
     }
-    requireFree(definition);
-    return registry.alone(
+    requireNoOverlap(definition);
+    return registry.runExclusive(
         id,
         () ->
             registry
-                .open(definition, request.secrets())
+                .openDriver(definition, request.credentials())
                 .compose(driver ->
-                    trial
-                        .of(definition, driver)
-                        .compose(_ -> registry.save(definition, request.secrets(), 0))
-                        .onFailure(_ -> abandon(driver))
+                    preflightCheck
+                        .check(definition, driver)
+                        .compose(_ -> registry.save(definition, request.credentials(), 0))
+                        .onFailure(_ -> closeQuietly(driver))
                         .compose(version -> {
                           var entry = new OriginRegistryEntry(definition, version);
                           registry.add(entry);
-                          LOG.info("Origin added origin={} location={}", id, DriverFactory.place(definition));
+                          LOG.info(
+                              "Origin added origin={} location={}",
+                              id,
+                              DriverFactory.location(definition));
                           return entry
-                              .define(definition, request.secrets(), version)
-                              .compose(_ -> registry.serve(entry, driver))
-                              .onFailure(
-                                  cause -> entry.refused(KintsugiException.from(cause).text()));
+                              .update(definition, request.credentials(), version)
+                              .compose(_ -> registry.deploy(entry, driver))
+                              .onFailure(cause ->
+                                  entry.onDeployFailed(KintsugiException.from(cause).text()));
                         }))
-                .compose(_ -> views.of(id)));
+                .compose(_ -> views.build(id)));
   }
 
-  private void abandon(StorageDriver driver) {
+  private void closeQuietly(StorageDriver driver) {
     env.compute(
             () -> {
               driver.close();
@@ -112,26 +115,35 @@ public final class RegistryRequestHandler {
         .onFailure(cause ->
             LOG.debug(
                 "Failed to close driver error={}",
-                cause instanceof DriverException e ? e.fault().text() : cause.toString()));
+                cause instanceof DriverException e ? e.error().describe() : cause.toString()));
   }
 
-  private void requireFree(OriginDefinition definition) {
-    for (var neighbour : registry.neighbours(definition)) {
+  private void requireNoOverlap(OriginDefinition definition) {
+    for (var other : registry.findOverlapping(definition)) {
       throw conflict(
           "Location %s overlaps %s"
-              .formatted(DriverFactory.place(definition), OriginRegistry.said(neighbour)),
-          "Give each origin a separate location. A federated bucket can use a subdirectory of an existing origin.");
+              .formatted(DriverFactory.location(definition), OriginRegistry.describe(other)),
+          "Give each origin a separate location. A federated bucket can use a subdirectory of an"
+              + " existing origin.");
     }
   }
 
-  private static void requireSecrets(OriginDefinition definition, OriginCredentials secrets) {
-    var known =
-        io.kintsugi.contract.origin.OriginKind.of(definition.kind()).orElseThrow().secrets();
-    for (var name : secrets.values().keySet()) {
-      if (!known.contains(name)) {
+  private static void validateCredentials(
+      OriginDefinition definition, OriginCredentials credentials) {
+    var validNames =
+        io.kintsugi.contract.origin.OriginKind.parse(definition.kind())
+            .orElseThrow()
+            .credentialNames();
+    for (var name : credentials.values().keySet()) {
+      if (!validNames.contains(name)) {
         throw KintsugiException.of(
             FailureCode.INVALID_REQUEST,
-            "Unknown credential '" + name + "' for kind " + definition.kind() + "; valid credentials: " + known,
+            "Unknown credential '"
+                + name
+                + "' for kind "
+                + definition.kind()
+                + "; valid credentials: "
+                + validNames,
             "field",
             "credentials." + name);
       }
@@ -142,57 +154,59 @@ public final class RegistryRequestHandler {
     var id = request.originId();
     var entry = registry.require(id);
     var definition =
-        DriverFactory.normal(OriginDefinitionMerger.changed(entry.definition(), request.change()));
-    var secrets = OriginDefinitionMerger.changed(entry.secrets(), request.change().secrets());
-    requireSecrets(definition, secrets);
-    if (!DriverFactory.place(definition).equals(DriverFactory.place(entry.definition()))) {
-      requireFree(definition);
+        DriverFactory.validateAndNormalize(
+            OriginDefinitionMerger.merge(entry.definition(), request.change()));
+    var credentials =
+        OriginDefinitionMerger.merge(entry.credentials(), request.change().credentials());
+    validateCredentials(definition, credentials);
+    if (!DriverFactory.location(definition).equals(DriverFactory.location(entry.definition()))) {
+      requireNoOverlap(definition);
     }
-    boolean moves =
-        OriginDefinitionMerger.movesPlace(entry.definition(), definition)
-            || !secrets.equals(entry.secrets())
-            || (definition.enabled() && !entry.isServed());
+    boolean needsReopen =
+        OriginDefinitionMerger.requiresReopen(entry.definition(), definition)
+            || !credentials.equals(entry.credentials())
+            || (definition.enabled() && !entry.isDeployed());
     return registry
-        .alone(
+        .runExclusive(
             id,
             () ->
-                moves && definition.enabled()
-                    ? move(entry, definition, secrets)
+                needsReopen && definition.enabled()
+                    ? reopen(entry, definition, credentials)
                     : registry
-                        .save(definition, secrets, entry.version())
-                        .compose(version -> entry.define(definition, secrets, version))
+                        .save(definition, credentials, entry.version())
+                        .compose(version -> entry.update(definition, credentials, version))
                         .compose(_ ->
                             definition.enabled()
                                 ? Future.succeededFuture()
-                                : registry.release(entry)))
+                                : registry.undeploy(entry)))
         .compose(_ -> {
           LOG.info("Origin changed origin={}", id);
           return registry.reload();
         })
-        .compose(_ -> views.of(id));
+        .compose(_ -> views.build(id));
   }
 
-  private Future<Void> move(
-      OriginRegistryEntry entry, OriginDefinition definition, OriginCredentials secrets) {
+  private Future<Void> reopen(
+      OriginRegistryEntry entry, OriginDefinition definition, OriginCredentials credentials) {
     return registry
-        .open(definition, secrets)
+        .openDriver(definition, credentials)
         .compose(driver ->
-            trial
-                .of(definition, driver)
-                .compose(_ -> registry.save(definition, secrets, entry.version()))
-                .onFailure(_ -> abandon(driver))
+            preflightCheck
+                .check(definition, driver)
+                .compose(_ -> registry.save(definition, credentials, entry.version()))
+                .onFailure(_ -> closeQuietly(driver))
                 .compose(version ->
                     registry
-                        .release(entry)
-                        .compose(_ -> entry.define(definition, secrets, version))
-                        .compose(_ -> registry.serve(entry, driver))));
+                        .undeploy(entry)
+                        .compose(_ -> entry.update(definition, credentials, version))
+                        .compose(_ -> registry.deploy(entry, driver))));
   }
 
   /// Requires a drain first, even if the origin is empty, because it could still receive writes.
   private Future<OriginRemoved> remove(RemoveOrigin request) {
     var id = request.originId();
-    if (!registry.has(id)) {
-      return removeUnnamed(request);
+    if (!registry.contains(id)) {
+      return removeUnconfigured(request);
     }
     var entry = registry.require(id);
     if (entry.definition().holdsFiles() && registry.isConfigured(id)) {
@@ -200,10 +214,10 @@ public final class RegistryRequestHandler {
           "Cannot remove origin " + id + ": it is defined in the configuration file",
           "Remove it from the file and restart, or disable it with enabled=false.");
     }
-    boolean enrolled = entry.told().incarnation() != null;
-    if (enrolled && !entry.isDraining() && !request.force()) {
+    boolean initialized = entry.effectiveState().incarnation() != null;
+    if (initialized && !entry.isDraining() && !request.force()) {
       return views
-          .of(id)
+          .build(id)
           .compose(view ->
               Future.failedFuture(
                   new KintsugiException(
@@ -218,64 +232,64 @@ public final class RegistryRequestHandler {
                           "hint",
                           "Drain it first, or set force=true if its data is lost."))));
     }
-    return drop(request);
+    return removeFromCatalog(request);
   }
 
-  private Future<OriginRemoved> drop(RemoveOrigin request) {
+  private Future<OriginRemoved> removeFromCatalog(RemoveOrigin request) {
     var id = request.originId();
-    return registry.alone(
+    return registry.runExclusive(
         id,
         () ->
             env.bus()
                 .request(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin(id, request.force()))
                 .compose(dropped -> {
                   LOG.warn("Origin removed origin={} segments={}", id, dropped.segments());
-                  return registry.forget(id).map(new OriginRemoved(id, dropped.segments()));
+                  return registry.remove(id).map(new OriginRemoved(id, dropped.segments()));
                 }));
   }
 
   /// Removes an origin that is no longer configured but still has a catalog row.
-  private Future<OriginRemoved> removeUnnamed(RemoveOrigin request) {
+  private Future<OriginRemoved> removeUnconfigured(RemoveOrigin request) {
     return env.bus()
         .request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows())
         .compose(rows -> {
-          boolean missed =
+          boolean inCatalog =
               rows.rows().stream()
                   .anyMatch(row ->
                       row.originId().equals(request.originId())
                           && !row.state().equals(OriginMarkerPolicy.REMOVED));
-          if (!missed) {
+          if (!inCatalog) {
             registry.require(request.originId());
           }
-          return drop(request);
+          return removeFromCatalog(request);
         });
   }
 
   private Future<DrainView> drain(DrainOrigin request) {
     var id = request.originId();
     var entry = registry.require(id);
-    requireShards(entry);
+    requireShardOrigin(entry);
     return views
-        .drains()
-        .compose(now -> {
-          var running = find(now, id);
+        .loadDrains()
+        .compose(current -> {
+          var existing = findDrain(current, id);
           boolean cancel = request.action().equals("cancel");
-          var state = state(request, running);
+          var state = nextDrainState(request, existing);
           return env.bus()
               .request(
                   CatalogRegistryContract.SAVE_DRAIN,
                   new SaveDrain(id, cancel ? null : state, null));
         })
         .compose(_ -> {
-          entry.drain(!request.action().equals("cancel"));
+          entry.setDraining(!request.action().equals("cancel"));
           LOG.info("Drain updated origin={} action={}", id, request.action());
           return registry.reload();
         })
-        .compose(_ -> views.drains())
-        .map(drains -> OriginViewBuilder.drain(id, find(drains, id)));
+        .compose(_ -> views.loadDrains())
+        .map(drains -> OriginViewBuilder.toDrainView(id, findDrain(drains, id)));
   }
 
-  private static void requireShards(OriginRegistryEntry entry) {
+  private static void requireShardOrigin(OriginRegistryEntry entry) {
     if (entry.definition().holdsFiles()) {
       throw conflict(
           "Origin " + entry.definition().id() + " is a file origin and has no shards to move",
@@ -283,12 +297,13 @@ public final class RegistryRequestHandler {
     }
   }
 
-  private static String state(DrainOrigin request, @Nullable Drain running) {
+  private static String nextDrainState(DrainOrigin request, @Nullable Drain existing) {
     return switch (request.action()) {
       case "start" -> RUNNING;
       case "pause", "resume", "cancel" -> {
-        if (running == null) {
-          throw conflict("Origin " + request.originId() + " is not being drained", "Start a drain first.");
+        if (existing == null) {
+          throw conflict(
+              "Origin " + request.originId() + " is not being drained", "Start a drain first.");
         }
         yield request.action().equals("resume") ? RUNNING : "paused";
       }
@@ -301,7 +316,7 @@ public final class RegistryRequestHandler {
     };
   }
 
-  static @Nullable Drain find(Drains drains, String id) {
+  static @Nullable Drain findDrain(DrainList drains, String id) {
     return drains.drains().stream()
         .filter(drain -> drain.originId().equals(id))
         .findFirst()
@@ -310,7 +325,7 @@ public final class RegistryRequestHandler {
 
   private Future<RebalanceView> rebalance(Rebalance request) {
     if (request.originId() != null) {
-      requireShards(registry.require(request.originId()));
+      requireShardOrigin(registry.require(request.originId()));
     }
     boolean start = request.action().equals("start");
     if (!start && !request.action().equals("cancel")) {
@@ -328,7 +343,7 @@ public final class RegistryRequestHandler {
         .compose(_ -> env.bus().request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false)))
         .map(drains ->
             Objects.requireNonNullElseGet(
-                views.rebalance(drains),
+                views.toRebalanceView(drains),
                 () -> new RebalanceView("none", null, null, 0, 0, new HashMap<>())));
   }
 }

@@ -25,31 +25,34 @@ public final class UnconfiguredOriginCheck {
 
   /// Warns about unconfigured origins. Fails with CONFLICT if the catalog has data and all its
   /// origins are unconfigured, which indicates a wrong or missing configuration file.
-  public static Future<Void> look(RuntimeEnvironment env, List<OriginDefinition> ofFile) {
+  public static Future<Void> run(RuntimeEnvironment env, List<OriginDefinition> fromConfigFile) {
     var bus = env.bus();
     var cluster = bus.request(CatalogOriginContract.GET_CLUSTER, new GetCluster());
     var rows = bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows());
     var definitions = bus.request(CatalogRegistryContract.LIST_DEFINITIONS, new ListDefinitions());
     return Future.all(cluster, rows, definitions)
         .map(_ -> {
-          var missed = new TreeSet<String>();
+          var unconfigured = new TreeSet<String>();
           rows.result().rows().stream()
               .filter(row -> row.state().equals(OriginMarkerPolicy.READY))
-              .forEach(row -> missed.add(row.originId()));
-          int all = missed.size();
-          ofFile.forEach(definition -> missed.remove(definition.id()));
-          definitions.result().rows().forEach(row -> missed.remove(row.definition().id()));
-          if (missed.isEmpty() || cluster.result().empty()) {
+              .forEach(row -> unconfigured.add(row.originId()));
+          int readyCount = unconfigured.size();
+          fromConfigFile.forEach(definition -> unconfigured.remove(definition.id()));
+          definitions.result().rows().forEach(row -> unconfigured.remove(row.definition().id()));
+          if (unconfigured.isEmpty() || cluster.result().empty()) {
             return null;
           }
-          var who = String.join(", ", missed);
-          if (missed.size() == all) {
+          var ids = String.join(", ", unconfigured);
+          if (unconfigured.size() == readyCount) {
             throw new KintsugiException(
                 FailureCode.CONFLICT,
-                "All objects are on origins that are not in the configuration: " + who + ". Check the --config option. To migrate, keep these origins configured and drain them.",
+                "All objects are on origins that are not in the configuration: "
+                    + ids
+                    + ". Check the --config option. To migrate, keep these origins configured and"
+                    + " drain them.",
                 Map.of("what", "origin"));
           }
-          LOG.warn("Origins with shards are not in the configuration origins={}", who);
+          LOG.warn("Origins with shards are not in the configuration origins={}", ids);
           return null;
         });
   }

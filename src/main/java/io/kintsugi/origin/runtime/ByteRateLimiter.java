@@ -6,12 +6,12 @@ public final class ByteRateLimiter {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
   private final long bytesPerSecond;
-  private long freeAtNanos;
+  private long nextFreeNanos;
 
   /// @param bytesPerSecond 0 for no limit
   public ByteRateLimiter(long bytesPerSecond, long nowNanos) {
     this.bytesPerSecond = bytesPerSecond;
-    freeAtNanos = nowNanos;
+    nextFreeNanos = nowNanos;
   }
 
   /// Records transferred bytes and returns the delay before the next transfer.
@@ -20,8 +20,8 @@ public final class ByteRateLimiter {
       return 0;
     }
     // Idle time earns no credit, so a pause is not followed by a burst.
-    freeAtNanos = Math.max(freeAtNanos, nowNanos);
-    freeAtNanos += (long) (bytes * NANOS_PER_SECOND / bytesPerSecond);
-    return (freeAtNanos - nowNanos) / NANOS_PER_MILLI;
+    nextFreeNanos = Math.max(nextFreeNanos, nowNanos);
+    nextFreeNanos += (long) (bytes * NANOS_PER_SECOND / bytesPerSecond);
+    return (nextFreeNanos - nowNanos) / NANOS_PER_MILLI;
   }
 }

@@ -13,32 +13,33 @@ public final class DriverErrorMapper {
   private DriverErrorMapper() {}
 
   /// Returns the driver error, or null if the cause is not a [DriverException].
-  public static @Nullable DriverError fault(Throwable cause) {
-    return cause instanceof DriverException e ? e.fault() : null;
+  public static @Nullable DriverError driverError(Throwable cause) {
+    return cause instanceof DriverException e ? e.error() : null;
   }
 
-  public static KintsugiException of(String originId, Throwable cause) {
-    var fault = fault(cause);
-    if (fault == null) {
+  public static KintsugiException toFailure(String originId, Throwable cause) {
+    var error = driverError(cause);
+    if (error == null) {
       return KintsugiException.from(cause);
     }
     var code =
-        switch (fault) {
+        switch (error) {
           case DriverError.NotFound _ -> FailureCode.NOT_FOUND;
-          case DriverError.Exists _, DriverError.Alike _ -> FailureCode.CONFLICT;
-          case DriverError.Full _ -> FailureCode.STORAGE_ERROR;
+          case DriverError.AlreadyExists _, DriverError.CaseConflict _ -> FailureCode.CONFLICT;
+          case DriverError.NoSpace _ -> FailureCode.STORAGE_ERROR;
           case DriverError.Timeout _ -> FailureCode.TIMEOUT;
-          case DriverError.Unsayable _,
+          case DriverError.InvalidName _,
               DriverError.ReadOnly _,
-              DriverError.Denied _,
-              DriverError.TooManyFiles _,
+              DriverError.AccessDenied _,
+              DriverError.TooManyOpenFiles _,
               DriverError.Disconnected _,
               DriverError.Throttled _,
               DriverError.Misconfigured _,
               DriverError.Io _ ->
               FailureCode.UNAVAILABLE;
         };
-    var what = code == FailureCode.NOT_FOUND ? "shard" : "origin";
-    return KintsugiException.of(code, "Origin " + originId + ": " + fault.text(), "what", what);
+    var subject = code == FailureCode.NOT_FOUND ? "shard" : "origin";
+    return KintsugiException.of(
+        code, "Origin " + originId + ": " + error.describe(), "what", subject);
   }
 }

@@ -38,41 +38,42 @@ import org.slf4j.LoggerFactory;
 /// stored in the catalog.
 public final class FileOrigin implements MonitoredOrigin {
   private static final Logger LOG = LoggerFactory.getLogger(FileOrigin.class);
-  private static final String NOT_LOOKED = "not probed yet";
+  private static final String NOT_PROBED = "not probed yet";
 
   private final RuntimeEnvironment env;
-  private final OriginConfig.Member member;
+  private final OriginConfig.LiveConfig liveConfig;
   private final StorageDriver driver;
-  private final OriginIoExecutor threads;
-  private final OriginIoExecutor probes;
-  private final Duration lookTimeout;
-  private final OriginHealthTracker vitals;
+  private final OriginIoExecutor ioExecutor;
+  private final OriginIoExecutor probeExecutor;
+  private final Duration probeTimeout;
+  private final OriginHealthTracker healthTracker;
 
-  private @Nullable String root;
-  private FileOriginProbeResult look = new FileOriginProbeResult.Failed(NOT_LOOKED);
+  private @Nullable String registeredRoot;
+  private FileOriginProbeResult lastProbe = new FileOriginProbeResult.Failed(NOT_PROBED);
   private boolean written;
   private final SyncedDirectoryCache directories;
-  private final Map<String, Future<Void>> changing = new HashMap<>();
-  private FileOriginProbeResult.Verdict verdict = FileOriginProbeResult.Verdict.UNREADABLE;
+  private final Map<String, Future<Void>> pathQueues = new HashMap<>();
+  private FileOriginProbeResult.RootState rootState = FileOriginProbeResult.RootState.UNREADABLE;
 
   /// The path of the last I/O error, or null if an operation has succeeded since.
-  private @Nullable String spoilt;
+  private @Nullable String lastFailedPath;
 
-  private @Nullable Future<OriginState> checking;
+  private @Nullable Future<OriginState> pendingCheck;
 
-  public FileOrigin(OriginContext means, Consumer<OriginState> listener) {
-    env = means.env();
-    member = means.member();
-    driver = means.driver();
+  public FileOrigin(OriginContext originContext, Consumer<OriginState> listener) {
+    env = originContext.env();
+    liveConfig = originContext.liveConfig();
+    driver = originContext.driver();
     directories = new SyncedDirectoryCache(driver);
-    threads = means.threads();
-    probes = means.probes();
-    lookTimeout = means.settings().checkTimeout();
-    vitals = new OriginHealthTracker(means, this::check, () -> listener.accept(state()));
+    ioExecutor = originContext.ioExecutor();
+    probeExecutor = originContext.probeExecutor();
+    probeTimeout = originContext.originConfig().checkTimeout();
+    healthTracker =
+        new OriginHealthTracker(originContext, this::check, () -> listener.accept(state()));
   }
 
   public String id() {
-    return member.id();
+    return liveConfig.id();
   }
 
   public RuntimeEnvironment env() {
@@ -89,30 +90,30 @@ public final class FileOrigin implements MonitoredOrigin {
 
   /// Returns whether the backend has real directories, and therefore possibly symbolic links.
   public boolean hasDirectories() {
-    return !member.kind().equals("s3");
+    return !liveConfig.kind().equals("s3");
   }
 
   @Override
-  public OriginHealthTracker vitals() {
-    return vitals;
+  public OriginHealthTracker healthTracker() {
+    return healthTracker;
   }
 
   @Override
   public Future<OriginState> check() {
-    var running = checking;
+    var running = pendingCheck;
     if (running != null) {
       return running;
     }
-    long began = env.nanos();
-    return alone(
-        known()
-            .compose(_ -> look())
-            .compose(this::learn)
+    long startNanos = env.nanos();
+    return trackCheck(
+        loadRegisteredRoot()
+            .compose(_ -> probe())
+            .compose(this::registerRootIfNeeded)
             .recover(cause ->
                 Future.succeededFuture(
                     new FileOriginProbeResult.Failed(KintsugiException.from(cause).text())))
-            .map(found -> {
-              stand(found, env.nanos() - began);
+            .map(result -> {
+              applyProbe(result, env.nanos() - startNanos);
               return state();
             }));
   }
@@ -120,118 +121,122 @@ public final class FileOrigin implements MonitoredOrigin {
   /// Registers the directory that is currently at the path as the root.
   @Override
   public Future<OriginState> replace() {
-    var running = checking;
+    var running = pendingCheck;
     if (running != null) {
       return running.transform(_ -> replace());
     }
-    long began = env.nanos();
-    return alone(
-        look()
-            .compose(found -> {
-              if (!(found instanceof FileOriginProbeResult.Seen(var identity, _, _))) {
+    long startNanos = env.nanos();
+    return trackCheck(
+        probe()
+            .compose(result -> {
+              if (!(result instanceof FileOriginProbeResult.RootFound(var identity, _, _))) {
                 throw unavailable(
-                    "cannot be replaced: " + FileOriginProbeResult.reason(found, null));
+                    "cannot be replaced: " + FileOriginProbeResult.reason(result, null));
               }
-              return save(identity).map(found);
+              return saveRoot(identity).map(result);
             })
-            .map(found -> {
-              stand(found, env.nanos() - began);
+            .map(result -> {
+              applyProbe(result, env.nanos() - startNanos);
               return state();
             }));
   }
 
-  private Future<OriginState> alone(Future<OriginState> work) {
-    var running = work.onComplete(_ -> checking = null);
-    checking = running.isComplete() ? null : running;
+  private Future<OriginState> trackCheck(Future<OriginState> task) {
+    var running = task.onComplete(_ -> pendingCheck = null);
+    pendingCheck = running.isComplete() ? null : running;
     return running;
   }
 
-  private Future<Void> known() {
-    return root != null
+  private Future<Void> loadRegisteredRoot() {
+    return registeredRoot != null
         ? Future.succeededFuture()
         : env.bus()
             .request(GET_FILE_ROOT, new GetFileRoot(id()))
-            .map(found -> {
-              root = found.identity();
+            .map(result -> {
+              registeredRoot = result.identity();
               return null;
             });
   }
 
-  private Future<FileOriginProbeResult> look() {
-    var meant = root;
-    return probes
+  private Future<FileOriginProbeResult> probe() {
+    var expectedRoot = registeredRoot;
+    return probeExecutor
         .<FileOriginProbeResult>run(
-            lookTimeout, () -> FileOriginProbeResult.take(driver, meant), _ -> {})
+            probeTimeout, () -> FileOriginProbeResult.probe(driver, expectedRoot), _ -> {})
         .recover(cause ->
             Future.succeededFuture(
                 new FileOriginProbeResult.Failed(KintsugiException.from(cause).text())));
   }
 
   /// Registers the first root ever seen, and upgrades a legacy identity.
-  private Future<FileOriginProbeResult> learn(FileOriginProbeResult found) {
-    return found instanceof FileOriginProbeResult.Seen(var identity, _, var renamed)
-            && (root == null || renamed)
-        ? save(identity).map(found)
-        : Future.succeededFuture(found);
+  private Future<FileOriginProbeResult> registerRootIfNeeded(FileOriginProbeResult result) {
+    return result instanceof FileOriginProbeResult.RootFound(var identity, _, var legacyIdentity)
+            && (registeredRoot == null || legacyIdentity)
+        ? saveRoot(identity).map(result)
+        : Future.succeededFuture(result);
   }
 
-  private Future<Void> save(String identity) {
+  private Future<Void> saveRoot(String identity) {
     return env.bus()
         .request(SAVE_FILE_ROOT, new FileRoot(id(), identity))
         .map(_ -> {
-          root = identity;
+          registeredRoot = identity;
           return null;
         });
   }
 
-  private void stand(FileOriginProbeResult found, long nanos) {
-    if (found instanceof FileOriginProbeResult.Starved(var why)) {
-      vitals.starved(why);
+  private void applyProbe(FileOriginProbeResult result, long nanos) {
+    if (result instanceof FileOriginProbeResult.OutOfDescriptors(var reason)) {
+      healthTracker.recordInconclusive(reason);
       return;
     }
-    var now = FileOriginProbeResult.judge(found, root);
-    var why = FileOriginProbeResult.reason(found, root);
-    if (now != verdict) {
-      LOG.info("File origin root changed origin={} root={} reason={}", id(), now, why);
+    var newState = FileOriginProbeResult.classify(result, registeredRoot);
+    var reason = FileOriginProbeResult.reason(result, registeredRoot);
+    if (newState != rootState) {
+      LOG.info("File origin root changed origin={} root={} reason={}", id(), newState, reason);
     }
-    verdict = now;
-    look = found;
-    vitals.looked();
-    var space = found instanceof FileOriginProbeResult.Seen(_, var seen, _) ? seen : null;
-    vitals.fitness().look(now == FileOriginProbeResult.Verdict.FOREIGN, space);
-    vitals.probed(why, nanos);
+    rootState = newState;
+    lastProbe = result;
+    healthTracker.markChecked();
+    var space =
+        result instanceof FileOriginProbeResult.RootFound(_, var probedSpace, _)
+            ? probedSpace
+            : null;
+    healthTracker.capabilities().update(newState == FileOriginProbeResult.RootState.FOREIGN, space);
+    healthTracker.recordProbe(reason, nanos);
   }
 
   @Override
   public OriginState state() {
-    var word = verdict.name().toLowerCase(Locale.ROOT);
-    var more = member.writeEnabled() ? List.<String>of() : List.of(OriginState.READ_ONLY);
-    return vitals.state(word, null, false, more);
+    var marker = rootState.name().toLowerCase(Locale.ROOT);
+    var extraFlags = liveConfig.writeEnabled() ? List.<String>of() : List.of(OriginState.READ_ONLY);
+    return healthTracker.state(marker, null, false, extraFlags);
   }
 
-  private void requireOurs(String done) {
-    if (verdict != FileOriginProbeResult.Verdict.OURS) {
-      throw unavailable("cannot be " + done + ": " + FileOriginProbeResult.reason(look, root));
+  private void requireRegisteredRoot(String action) {
+    if (rootState != FileOriginProbeResult.RootState.OURS) {
+      throw unavailable(
+          "cannot be " + action + ": " + FileOriginProbeResult.reason(lastProbe, registeredRoot));
     }
   }
 
   public void requireReadable() {
-    requireOurs("read");
-    if (!member.readEnabled()) {
+    requireRegisteredRoot("read");
+    if (!liveConfig.readEnabled()) {
       throw unavailable("is disabled for reading");
     }
-    requireAnswering();
+    requireResponsive();
   }
 
   /// Fails fast instead of queuing behind hung operations.
-  private void requireAnswering() {
-    if (vitals.fitness().isHung()) {
+  private void requireResponsive() {
+    if (healthTracker.capabilities().isHung()) {
       throw unavailable("hangs");
     }
   }
 
   public boolean isWritable() {
-    return verdict == FileOriginProbeResult.Verdict.OURS && member.writeEnabled();
+    return rootState == FileOriginProbeResult.RootState.OURS && liveConfig.writeEnabled();
   }
 
   /// Returns whether a file was written since the origin started.
@@ -239,178 +244,187 @@ public final class FileOrigin implements MonitoredOrigin {
     return written;
   }
 
-  public void noteWritten() {
+  public void markWritten() {
     written = true;
   }
 
   public void requireWritable() {
-    requireOurs("written to");
-    if (!member.writeEnabled()) {
+    requireRegisteredRoot("written to");
+    if (!liveConfig.writeEnabled()) {
       throw unavailable("is disabled for writing");
     }
-    requireAnswering();
+    requireResponsive();
   }
 
-  public KintsugiException unavailable(String why) {
+  public KintsugiException unavailable(String reason) {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + id() + " " + why, "what", "origin");
+        FailureCode.UNAVAILABLE, "Origin " + id() + " " + reason, "what", "origin");
   }
 
-  public <T> Future<T> guarded(IoOperationType operation, Supplier<Future<T>> work) {
-    return vitals.guarded(operation, work);
+  public <T> Future<T> withCircuitBreaker(IoOperationType operation, Supplier<Future<T>> task) {
+    return healthTracker.withCircuitBreaker(operation, task);
   }
 
   /// Runs a blocking task if the origin is readable and its root is the registered one.
-  public <T> Future<T> open(OriginIoExecutor.Work<T> work, Consumer<T> late) {
+  public <T> Future<T> runChecked(OriginIoExecutor.IoTask<T> task, Consumer<T> onLateResult) {
     requireReadable();
-    return meant(work, late);
+    return runWithRootCheck(task, onLateResult);
   }
 
   /// Runs a blocking task if the origin is writable and its root is the registered one.
-  public <T> Future<T> change(OriginIoExecutor.Work<T> work, Consumer<T> late) {
+  public <T> Future<T> runCheckedWrite(OriginIoExecutor.IoTask<T> task, Consumer<T> onLateResult) {
     requireWritable();
-    return meant(work, late);
+    return runWithRootCheck(task, onLateResult);
   }
 
-  private <T> Future<T> meant(OriginIoExecutor.Work<T> work, Consumer<T> late) {
-    var meant = root;
-    return threads.open(
+  private <T> Future<T> runWithRootCheck(
+      OriginIoExecutor.IoTask<T> task, Consumer<T> onLateResult) {
+    var expectedRoot = registeredRoot;
+    return ioExecutor.run(
         () -> {
-          requireRoot(meant);
-          return work.call();
+          requireRoot(expectedRoot);
+          return task.call();
         },
-        late);
+        onLateResult);
   }
 
-  private void requireRoot(@Nullable String meant) throws DriverException {
+  private void requireRoot(@Nullable String expectedRoot) throws DriverException {
     try {
-      if (!driver.identity().key().equals(meant)) {
+      if (!driver.identity().key().equals(expectedRoot)) {
         throw new DriverException(
-            new DriverError.Disconnected("", "the root is a different directory than the registered one"));
+            new DriverError.Disconnected(
+                "", "the root is a different directory than the registered one"));
       }
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         // A missing root must not be reported as a missing file.
-        throw new DriverException(new DriverError.Disconnected("", "the root directory does not exist"), e);
+        throw new DriverException(
+            new DriverError.Disconnected("", "the root directory does not exist"), e);
       }
       throw e;
     }
   }
 
   /// Serializes modifications of one path.
-  public <T> Future<T> alone(String path, Supplier<Future<T>> work) {
-    var before = changing.getOrDefault(path, Future.succeededFuture());
-    var mine = before.compose(_ -> work.get());
-    Future<Void> over = mine.<Void>mapEmpty().otherwiseEmpty();
-    changing.put(path, over);
-    over.onComplete(_ -> changing.remove(path, over));
-    return mine;
+  public <T> Future<T> withPathLock(String path, Supplier<Future<T>> task) {
+    var previous = pathQueues.getOrDefault(path, Future.succeededFuture());
+    var result = previous.compose(_ -> task.get());
+    Future<Void> tail = result.<Void>mapEmpty().otherwiseEmpty();
+    pathQueues.put(path, tail);
+    tail.onComplete(_ -> pathQueues.remove(path, tail));
+    return result;
   }
 
-  public <T> Future<T> run(OriginIoExecutor.Work<T> work) {
-    return threads.run(work);
+  public <T> Future<T> run(OriginIoExecutor.IoTask<T> task) {
+    return ioExecutor.run(task);
   }
 
-  public void release(StorageDriver.Opened file) {
-    threads.release(() -> {
+  public void closeAsync(StorageDriver.Handle file) {
+    ioExecutor.runCleanup(() -> {
       file.close();
       return true;
     });
   }
 
-  public <T> Future<T> failed(IoOperationType operation, Throwable cause) {
-    return failed(operation, cause, "");
+  public <T> Future<T> confirmFailure(IoOperationType operation, Throwable cause) {
+    return confirmFailure(operation, cause, "");
   }
 
   /// Records a failure and returns it as a failed future. NOT_FOUND becomes UNAVAILABLE unless the
   /// registered root and the required directory still exist.
-  public <T> Future<T> failed(IoOperationType operation, Throwable cause, String within) {
-    var failure = fail(operation, cause);
+  public <T> Future<T> confirmFailure(
+      IoOperationType operation, Throwable cause, String requiredDirectory) {
+    var failure = recordFailure(operation, cause);
     if (!failure.is(FailureCode.NOT_FOUND)) {
       return Future.failedFuture(failure);
     }
-    var meant = root;
-    return threads
+    var expectedRoot = registeredRoot;
+    return ioExecutor
         .run(() -> {
-          requireRoot(meant);
-          FileStat.requireStanding(this, within);
+          requireRoot(expectedRoot);
+          FileStat.requireAvailableDirectory(this, requiredDirectory);
           return true;
         })
-        .transform(still ->
-            Future.failedFuture(still.succeeded() ? failure : untold(operation, still.cause())));
+        .transform(rootCheck ->
+            Future.failedFuture(
+                rootCheck.succeeded()
+                    ? failure
+                    : toUncertainFailure(operation, rootCheck.cause())));
   }
 
-  private KintsugiException untold(IoOperationType operation, Throwable cause) {
-    var why = fail(operation, cause);
-    return OriginFileReadContract.NO_DIRECTORY.equals(why.detail("what"))
-        ? why
-        : unavailable("cannot confirm that the file is missing: " + why.text());
+  private KintsugiException toUncertainFailure(IoOperationType operation, Throwable cause) {
+    var failure = recordFailure(operation, cause);
+    return OriginFileReadContract.NO_DIRECTORY.equals(failure.detail("what"))
+        ? failure
+        : unavailable("cannot confirm that the file is missing: " + failure.text());
   }
 
   /// Records a failed operation and returns the failure for the caller.
-  public KintsugiException fail(IoOperationType operation, Throwable cause) {
-    var told = DriverErrorMapper.of(id(), cause);
-    switch (DriverErrorMapper.fault(cause)) {
+  public KintsugiException recordFailure(IoOperationType operation, Throwable cause) {
+    var failure = DriverErrorMapper.toFailure(id(), cause);
+    switch (DriverErrorMapper.driverError(cause)) {
       case DriverError.NotFound(var name) -> {
         return KintsugiException.of(
             FailureCode.NOT_FOUND, "Origin " + id() + " has no file " + name, "what", "file");
       }
-      case DriverError.Unsayable _ -> {
+      case DriverError.InvalidName _ -> {
         // An unsupported name does not affect health: the file cannot exist here and must be
         // written elsewhere.
         return operation == IoOperationType.WRITE
-            ? told
-            : KintsugiException.of(FailureCode.NOT_FOUND, told.text(), "what", "file");
+            ? failure
+            : KintsugiException.of(FailureCode.NOT_FOUND, failure.text(), "what", "file");
       }
-      case DriverError.Denied _,
-          DriverError.Exists _,
-          DriverError.Alike _,
-          DriverError.Full _,
+      case DriverError.AccessDenied _,
+          DriverError.AlreadyExists _,
+          DriverError.CaseConflict _,
+          DriverError.NoSpace _,
           DriverError.ReadOnly _ -> {}
-      case DriverError.TooManyFiles _ -> vitals.starved(told.text());
-      case DriverError.Io(var name, _) -> spoil(operation, name, told);
+      case DriverError.TooManyOpenFiles _ -> healthTracker.recordInconclusive(failure.text());
+      case DriverError.Io(var name, _) -> recordIoError(operation, name, failure);
       case DriverError.Throttled _,
           DriverError.Timeout _,
           DriverError.Disconnected _,
           DriverError.Misconfigured _ ->
-          vitals.suspect(operation, told);
+          healthTracker.recordFailure(operation, failure);
       case null -> {
-        if (told.is(FailureCode.TIMEOUT)) {
-          vitals.timedOut(operation, told);
+        if (failure.is(FailureCode.TIMEOUT)) {
+          healthTracker.recordTimeout(operation, failure);
         }
       }
     }
-    vitals.tell();
-    return operation == IoOperationType.READ && isOfOne(DriverErrorMapper.fault(cause))
-        ? KintsugiException.of(told.code(), told.text(), "what", OriginFileReadContract.UNREAD)
-        : told;
+    healthTracker.publishState();
+    return operation == IoOperationType.READ && isFileSpecific(DriverErrorMapper.driverError(cause))
+        ? KintsugiException.of(
+            failure.code(), failure.text(), "what", OriginFileReadContract.UNREADABLE)
+        : failure;
   }
 
-  private static boolean isOfOne(@Nullable DriverError fault) {
-    return (fault instanceof DriverError.Denied || fault instanceof DriverError.Io)
-        && !fault.name().isEmpty();
+  private static boolean isFileSpecific(@Nullable DriverError error) {
+    return (error instanceof DriverError.AccessDenied || error instanceof DriverError.Io)
+        && !error.name().isEmpty();
   }
 
   /// Records an error that may affect only one path.
-  public void doubt(IoOperationType operation, DriverError fault) {
-    vitals.doubt(operation, DriverErrorMapper.of(id(), new DriverException(fault)));
-    vitals.tell();
+  public void recordIsolatedFailure(IoOperationType operation, DriverError error) {
+    healthTracker.recordIsolatedFailure(
+        operation, DriverErrorMapper.toFailure(id(), new DriverException(error)));
+    healthTracker.publishState();
   }
 
   /// An error on one file only triggers a probe. A consecutive error on a different file counts
   /// against the origin.
-  private void spoil(IoOperationType operation, String name, KintsugiException told) {
-    boolean another = spoilt != null && !spoilt.equals(name);
-    spoilt = name;
-    if (another || name.isEmpty()) {
-      vitals.suspect(operation, told);
+  private void recordIoError(IoOperationType operation, String name, KintsugiException failure) {
+    boolean differentFile = lastFailedPath != null && !lastFailedPath.equals(name);
+    lastFailedPath = name;
+    if (differentFile || name.isEmpty()) {
+      healthTracker.recordFailure(operation, failure);
     } else {
-      vitals.doubt(operation, told);
+      healthTracker.recordIsolatedFailure(operation, failure);
     }
   }
 
-  public void took(IoOperationType operation, long nanos) {
-    spoilt = null;
-    vitals.took(operation, nanos);
+  public void recordSuccess(IoOperationType operation, long nanos) {
+    lastFailedPath = null;
+    healthTracker.recordSuccess(operation, nanos);
   }
 }

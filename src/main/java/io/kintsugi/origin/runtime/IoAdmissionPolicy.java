@@ -9,33 +9,34 @@ import java.time.Duration;
 /// @param threads the maximum concurrency
 /// @param meanNanos the exponential moving average of task duration
 @Pure
-record IoAdmissionPolicy(int threads, int width, long meanNanos) {
-  private static final int MEMORY = 16;
+record IoAdmissionPolicy(int threads, int concurrency, long meanNanos) {
+  private static final int SMOOTHING_SAMPLES = 16;
 
   static IoAdmissionPolicy of(int threads) {
     return new IoAdmissionPolicy(threads, threads, 0);
   }
 
-  IoAdmissionPolicy narrow() {
+  IoAdmissionPolicy slowStart() {
     return new IoAdmissionPolicy(threads, 1, meanNanos);
   }
 
-  IoAdmissionPolicy wider() {
-    return new IoAdmissionPolicy(threads, Math.min(threads, 2 * width), meanNanos);
+  IoAdmissionPolicy rampUp() {
+    return new IoAdmissionPolicy(threads, Math.min(threads, 2 * concurrency), meanNanos);
   }
 
-  boolean isWhole() {
-    return width == threads;
+  boolean isAtFullConcurrency() {
+    return concurrency == threads;
   }
 
-  IoAdmissionPolicy took(long nanos) {
-    return new IoAdmissionPolicy(threads, width, meanNanos + (nanos - meanNanos) / MEMORY);
+  IoAdmissionPolicy recordDuration(long nanos) {
+    return new IoAdmissionPolicy(
+        threads, concurrency, meanNanos + (nanos - meanNanos) / SMOOTHING_SAMPLES);
   }
 
   /// Returns whether the estimated queue time of a new task exceeds its timeout.
   ///
   /// @param pendingTasks running and queued tasks
-  boolean isTooMuch(int waiting, Duration timeout) {
-    return (long) (waiting / width) * meanNanos > timeout.toNanos();
+  boolean wouldTimeOut(int pendingTasks, Duration timeout) {
+    return (long) (pendingTasks / concurrency) * meanNanos > timeout.toNanos();
   }
 }

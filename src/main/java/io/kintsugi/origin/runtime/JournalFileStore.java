@@ -34,46 +34,47 @@ import org.slf4j.LoggerFactory;
 /// process created stay open for appending; all others are never modified.
 public final class JournalFileStore {
   private static final Logger LOG = LoggerFactory.getLogger(JournalFileStore.class);
-  private static final int READ_BYTES_MAX =
-      JournalRecord.HEADER_BYTES + JournalRecord.BODY_BYTES_MAX + JournalRecord.TRAILER_BYTES;
+  private static final int MAX_READ_BYTES =
+      JournalRecord.HEADER_BYTES + JournalRecord.MAX_BODY_BYTES + JournalRecord.TRAILER_BYTES;
 
   private static final int PAGE_ENTRIES = 1000;
 
   /// Zeros written ahead of the last record, so that deletions can still be journaled on a full
   /// disk.
-  private static final int AHEAD_BYTES = 256 * 1024;
+  private static final int PREALLOCATE_BYTES = 256 * 1024;
 
   /// A file that is open for appending.
   ///
   /// @param sizeBytes the end of the last record
   /// @param allocatedBytes the end of the preallocated space
   /// @param syncEpoch the origin's sync epoch when the file was created
-  private record Open(StorageDriver.Appending file, long sizeBytes, long madeBytes, int losses) {
+  private record OpenFile(
+      StorageDriver.AppendHandle file, long sizeBytes, long allocatedBytes, int syncEpoch) {
     /// Appends a record and flushes it if the mode requires that. Blocks.
-    Open append(ByteBuffer record, Manner manner) throws DriverException {
+    OpenFile append(ByteBuffer record, AppendMode mode) throws DriverException {
       long end = sizeBytes + record.remaining();
-      long made = manner.ahead() ? makeRoom(end) : madeBytes;
+      long allocated = mode.preallocate() ? preallocate(end) : allocatedBytes;
       file.write(record, sizeBytes);
-      CrashPoint.JOURNAL_WRITTEN.pass();
-      if (manner.flush()) {
+      CrashPoint.JOURNAL_WRITTEN.hit();
+      if (mode.flush()) {
         file.flush();
       }
-      CrashPoint.JOURNAL_FLUSHED.pass();
-      return new Open(file, end, made, losses);
+      CrashPoint.JOURNAL_FLUSHED.hit();
+      return new OpenFile(file, end, allocated, syncEpoch);
     }
 
-    private long makeRoom(long end) throws DriverException {
-      if (madeBytes - end >= AHEAD_BYTES / 2) {
-        return madeBytes;
+    private long preallocate(long end) throws DriverException {
+      if (allocatedBytes - end >= PREALLOCATE_BYTES / 2) {
+        return allocatedBytes;
       }
-      long from = Math.max(madeBytes, end);
+      long start = Math.max(allocatedBytes, end);
       try {
-        file.write(ByteBuffer.allocate((int) (end + AHEAD_BYTES - from)), from);
-        return end + AHEAD_BYTES;
+        file.write(ByteBuffer.allocate((int) (end + PREALLOCATE_BYTES - start)), start);
+        return end + PREALLOCATE_BYTES;
       } catch (DriverException e) {
         // The record itself may still fit; otherwise its own write fails.
-        if (e.fault() instanceof DriverError.Full) {
-          return madeBytes;
+        if (e.error() instanceof DriverError.NoSpace) {
+          return allocatedBytes;
         }
         throw e;
       }
@@ -83,17 +84,19 @@ public final class JournalFileStore {
   /// How a record is written.
   ///
   /// @param last whether the file is closed afterwards
-  private record Manner(boolean ahead, boolean flush, boolean last) {
+  private record AppendMode(boolean preallocate, boolean flush, boolean last) {
     /// On a backend that cannot append, a flush completes the file. Each log record then becomes
     /// its own file, and a snapshot is flushed only at its end.
-    static Manner of(boolean grows, boolean snapshot, boolean last) {
-      return new Manner(
-          grows && !snapshot && !last, grows || !snapshot || last, last || !(grows || snapshot));
+    static AppendMode of(boolean canAppend, boolean snapshot, boolean last) {
+      return new AppendMode(
+          canAppend && !snapshot && !last,
+          canAppend || !snapshot || last,
+          last || !(canAppend || snapshot));
     }
   }
 
   private final ShardOrigin origin;
-  private final Map<String, Open> open = new HashMap<>();
+  private final Map<String, OpenFile> openFiles = new HashMap<>();
 
   public JournalFileStore(ShardOrigin origin) {
     this.origin = origin;
@@ -102,110 +105,120 @@ public final class JournalFileStore {
   /// The file is taken out of the map during the append, which excludes concurrent appends. It is
   /// put back only on success.
   public Future<JournalAppended> append(AppendJournal request) {
-    var name = name(request.name());
+    var name = parseName(request.name());
     origin.requireAppendable(request.incarnation());
-    var before = take(name.fileName());
-    long size = before == null ? 0 : before.sizeBytes();
+    var existing = takeOpenFile(name.fileName());
+    long size = existing == null ? 0 : existing.sizeBytes();
     if (size != request.offset()) {
-      if (before != null) {
-        origin.release(before.file());
+      if (existing != null) {
+        origin.closeAsync(existing.file());
       }
       throw KintsugiException.of(
           FailureCode.CONFLICT,
-          "Cannot append to journal file " + request.name() + " at offset " + request.offset() + ": expected offset " + size);
+          "Cannot append to journal file "
+              + request.name()
+              + " at offset "
+              + request.offset()
+              + ": expected offset "
+              + size);
     }
-    if (before == null) {
-      leaveOthers(name);
+    if (existing == null) {
+      closeSuperseded(name);
     }
-    int losses = origin.losses();
-    var manner = Manner.of(origin.driver().canAppend(), name.snapshot(), request.last());
+    int syncEpoch = origin.syncEpoch();
+    var mode = AppendMode.of(origin.driver().canAppend(), name.snapshot(), request.last());
     var bytes = request.bytes();
     var written =
-        before == null
-            ? origin.open(
-                () -> create(name.path(), bytes, manner, losses),
-                late -> origin.release(late.file()))
-            : origin.open(() -> grow(name.path(), before, bytes, manner), _ -> {});
-    return written.transform(done -> {
-      if (done.failed()) {
-        if (before != null) {
-          origin.release(before.file());
+        existing == null
+            ? origin.runChecked(
+                () -> create(name.path(), bytes, mode, syncEpoch),
+                lateResult -> origin.closeAsync(lateResult.file()))
+            : origin.runChecked(() -> appendToFile(name.path(), existing, bytes, mode), _ -> {});
+    return written.transform(result -> {
+      if (result.failed()) {
+        if (existing != null) {
+          origin.closeAsync(existing.file());
         }
-        return Future.failedFuture(origin.fail(IoOperationType.WRITE, done.cause()));
+        return Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, result.cause()));
       }
-      return appended(request, done.result(), manner);
+      return acknowledge(request, result.result(), mode);
     });
   }
 
   /// Discards a file from an earlier sync epoch. It would accept writes although its name may be
   /// lost or its disk replaced.
-  private @Nullable Open take(String fileName) {
-    var grown = open.remove(fileName);
-    if (grown == null || grown.losses() == origin.losses()) {
-      return grown;
+  private @Nullable OpenFile takeOpenFile(String fileName) {
+    var openFile = openFiles.remove(fileName);
+    if (openFile == null || openFile.syncEpoch() == origin.syncEpoch()) {
+      return openFile;
     }
-    origin.release(grown.file());
+    origin.closeAsync(openFile.file());
     return null;
   }
 
   /// A new log or snapshot file supersedes the open files of the same type, which would otherwise
   /// leak after a caller's timeout.
-  private void leaveOthers(JournalFileName begun) {
-    var left =
-        open.keySet().stream()
+  private void closeSuperseded(JournalFileName newFile) {
+    var superseded =
+        openFiles.keySet().stream()
             .filter(file ->
                 JournalFileName.parse(file)
-                    .filter(n -> n.snapshot() == begun.snapshot())
+                    .filter(n -> n.snapshot() == newFile.snapshot())
                     .isPresent())
             .toList();
-    for (var file : left) {
-      var grown = open.remove(file);
-      if (grown != null) {
-        origin.release(grown.file());
+    for (var file : superseded) {
+      var openFile = openFiles.remove(file);
+      if (openFile != null) {
+        origin.closeAsync(openFile.file());
       }
     }
   }
 
-  private Future<JournalAppended> appended(AppendJournal request, Open grown, Manner manner) {
+  private Future<JournalAppended> acknowledge(
+      AppendJournal request, OpenFile openFile, AppendMode mode) {
     try {
       // Never acknowledge a write to a disk that has been replaced.
-      origin.requireOurs(request.incarnation());
-      if (grown.losses() != origin.losses()) {
+      origin.requireOwned(request.incarnation());
+      if (openFile.syncEpoch() != origin.syncEpoch()) {
         throw origin.unavailable("may have lost journal file " + request.name());
       }
-    } catch (KintsugiException lost) {
-      origin.release(grown.file());
-      return Future.failedFuture(lost);
+    } catch (KintsugiException e) {
+      origin.closeAsync(openFile.file());
+      return Future.failedFuture(e);
     }
-    if (manner.last()) {
-      origin.release(grown.file());
+    if (mode.last()) {
+      origin.closeAsync(openFile.file());
     } else {
-      open.put(request.name(), grown);
+      openFiles.put(request.name(), openFile);
     }
-    origin.wrote(request.bytes().sizeBytes());
+    origin.recordBytesWritten(request.bytes().sizeBytes());
     return Future.succeededFuture(
-        new JournalAppended(grown.sizeBytes(), manner.last() ? true : null));
+        new JournalAppended(openFile.sizeBytes(), mode.last() ? true : null));
   }
 
-  private Open grow(String path, Open before, InlineBytes bytes, Manner manner)
+  private OpenFile appendToFile(String path, OpenFile existing, InlineBytes bytes, AppendMode mode)
       throws DriverException {
-    var grown = before.append(bytes.view(), manner);
+    var openFile = existing.append(bytes.view(), mode);
     // An open file still accepts writes after it is unlinked.
-    if (origin.driver().canAppend() && origin.driver().sizeOf(path) < grown.sizeBytes()) {
-      throw new DriverException(new DriverError.Io(path, "file is missing or truncated after a flush"));
+    if (origin.driver().canAppend() && origin.driver().sizeOf(path) < openFile.sizeBytes()) {
+      throw new DriverException(
+          new DriverError.Io(path, "file is missing or truncated after a flush"));
     }
-    return grown;
+    return openFile;
   }
 
-  private Open create(String path, InlineBytes bytes, Manner manner, int losses)
+  private OpenFile create(String path, InlineBytes bytes, AppendMode mode, int syncEpoch)
       throws DriverException {
     var driver = origin.driver();
-    var file = driver.canAppend() ? driver.createAppending(path) : inTurn(driver.createNew(path));
+    var file =
+        driver.canAppend()
+            ? driver.createAppending(path)
+            : asSequentialAppender(driver.createNew(path));
     try {
-      var grown = new Open(file, 0, 0, losses).append(bytes.view(), manner);
+      var openFile = new OpenFile(file, 0, 0, syncEpoch).append(bytes.view(), mode);
       driver.flushDirectory(JournalFileName.DIRECTORY);
       driver.flushDirectory("");
-      return grown;
+      return openFile;
     } catch (DriverException e) {
       file.close();
       throw e;
@@ -213,8 +226,8 @@ public final class JournalFileStore {
   }
 
   /// Ignores positions, because records are written in order.
-  private static StorageDriver.Appending inTurn(StorageDriver.Writing file) {
-    return new StorageDriver.Appending() {
+  private static StorageDriver.AppendHandle asSequentialAppender(StorageDriver.WriteHandle file) {
+    return new StorageDriver.AppendHandle() {
       @Override
       public void write(ByteBuffer bytes, long position) throws DriverException {
         file.write(bytes);
@@ -235,14 +248,14 @@ public final class JournalFileStore {
   /// Does not require ownership. The caller checks the returned marker identity and authenticates
   /// the records.
   public Future<JournalFiles> list() {
-    return origin.open(this::look, _ -> {}).recover(this::failed);
+    return origin.runChecked(this::listFiles, _ -> {}).recover(this::recordFailure);
   }
 
-  private JournalFiles look() throws DriverException {
-    var marker = marker(origin.driver());
+  private JournalFiles listFiles() throws DriverException {
+    var marker = readMarker(origin.driver());
     var files = new ArrayList<JournalFile>();
     for (@Nullable String after = ""; after != null; ) {
-      var page = page(origin.driver(), after);
+      var page = listPage(origin.driver(), after);
       page.entries().stream()
           .filter(entry -> entry.kind() == StorageDriver.Kind.FILE)
           .filter(entry -> JournalFileName.parse(entry.name()).isPresent())
@@ -254,54 +267,57 @@ public final class JournalFileStore {
         : new JournalFiles(marker.clusterId(), marker.originId(), marker.incarnation(), files);
   }
 
-  private static StorageDriver.Page page(StorageDriver driver, String after)
+  private static StorageDriver.Page listPage(StorageDriver driver, String after)
       throws DriverException {
     try {
       return driver.list(JournalFileName.DIRECTORY, after, PAGE_ENTRIES);
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return new StorageDriver.Page(List.of(), null);
       }
       throw e;
     }
   }
 
-  private @Nullable OriginMarker marker(StorageDriver driver) throws DriverException {
+  private @Nullable OriginMarker readMarker(StorageDriver driver) throws DriverException {
     byte[] bytes;
     try {
       bytes = driver.readSmall(OriginMarker.FILE_NAME, OriginMarker.MAX_BYTES + 1);
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return null;
       }
       throw e;
     }
     // Decode once to learn the cluster id, and again to verify the marker against it.
-    var claimed =
+    var claimedClusterId =
         OriginMarker.decode(bytes, "", origin.keys())
                 instanceof OriginMarker.Decoded.Foreign(var marker)
             ? marker.clusterId()
             : "";
-    return OriginMarker.decode(bytes, claimed, origin.keys())
-            instanceof OriginMarker.Decoded.Ours(var ours)
-        ? ours
+    return OriginMarker.decode(bytes, claimedClusterId, origin.keys())
+            instanceof OriginMarker.Decoded.Authentic(var verified)
+        ? verified
         : null;
   }
 
   public Future<JournalBytes> read(ReadJournal request) {
-    var name = name(request.name());
+    var name = parseName(request.name());
     int length = request.lengthBytes();
-    if (request.offset() < 0 || length < 1 || length > READ_BYTES_MAX) {
+    if (request.offset() < 0 || length < 1 || length > MAX_READ_BYTES) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "A journal read needs a non-negative offset and a length of 1 to " + READ_BYTES_MAX + " bytes");
+          FailureCode.INVALID_REQUEST,
+          "A journal read needs a non-negative offset and a length of 1 to "
+              + MAX_READ_BYTES
+              + " bytes");
     }
     return origin
-        .open(() -> bytes(name.path(), request.offset(), length), _ -> {})
+        .runChecked(() -> readRange(name.path(), request.offset(), length), _ -> {})
         .map(bytes -> new JournalBytes(InlineBytes.of(bytes)))
-        .recover(this::failed);
+        .recover(this::recordFailure);
   }
 
-  private byte[] bytes(String path, long offset, int length) throws DriverException {
+  private byte[] readRange(String path, long offset, int length) throws DriverException {
     try (var file = origin.driver().openRead(path)) {
       var buffer = ByteBuffer.allocate(length);
       int read = file.read(buffer, offset);
@@ -312,10 +328,10 @@ public final class JournalFileStore {
   /// Removes the named journal files, except those that are open for appending.
   public Future<EmptyResponse> remove(RemoveJournal request) {
     origin.requireAppendable(request.incarnation());
-    request.names().forEach(JournalFileStore::name);
-    var names = request.names().stream().filter(name -> !open.containsKey(name)).toList();
+    request.names().forEach(JournalFileStore::parseName);
+    var names = request.names().stream().filter(name -> !openFiles.containsKey(name)).toList();
     return origin
-        .open(
+        .runChecked(
             () -> {
               for (var name : names) {
                 origin.driver().remove(JournalFileName.DIRECTORY + "/" + name);
@@ -329,15 +345,15 @@ public final class JournalFileStore {
                 "Journal files removed origin={} names={} reason={}",
                 origin.id(),
                 names,
-                request.evidence()))
-        .recover(this::failed);
+                request.reason()))
+        .recover(this::recordFailure);
   }
 
-  private <T> Future<T> failed(Throwable cause) {
-    return Future.failedFuture(origin.fail(IoOperationType.WRITE, cause));
+  private <T> Future<T> recordFailure(Throwable cause) {
+    return Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause));
   }
 
-  private static JournalFileName name(String fileName) {
+  private static JournalFileName parseName(String fileName) {
     return JournalFileName.parse(fileName)
         .orElseThrow(() ->
             KintsugiException.of(

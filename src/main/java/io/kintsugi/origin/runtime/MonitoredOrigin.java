@@ -9,7 +9,7 @@ import io.vertx.core.Future;
 public interface MonitoredOrigin {
   OriginState state();
 
-  OriginHealthTracker vitals();
+  OriginHealthTracker healthTracker();
 
   /// Probes the origin. Concurrent callers share one probe.
   Future<OriginState> check();
@@ -17,7 +17,7 @@ public interface MonitoredOrigin {
   /// Adopts the storage that is currently at the origin's location.
   Future<OriginState> replace();
 
-  default OriginHealth health() {
-    return vitals().report(state());
+  default OriginHealth healthReport() {
+    return healthTracker().report(state());
   }
 }

@@ -15,43 +15,43 @@ import io.vertx.core.json.JsonObject;
 /// @param probeExecutor separate from `ioExecutor`, so that a busy origin does not fail its probes
 public record OriginContext(
     RuntimeEnvironment env,
-    OriginConfig settings,
-    OriginConfig.Member member,
+    OriginConfig originConfig,
+    OriginConfig.LiveConfig liveConfig,
     StorageDriver driver,
-    OriginIoExecutor threads,
-    OriginIoExecutor probes,
-    HealthThresholds rules,
+    OriginIoExecutor ioExecutor,
+    OriginIoExecutor probeExecutor,
+    HealthThresholds thresholds,
     CircuitBreakerGroup breakers) {
   /// Creates the resources. Must be called on the context of the origin's host.
-  public static OriginContext of(
+  public static OriginContext create(
       Vertx vertx,
       Context context,
       JsonObject config,
-      OriginConfig settings,
-      OriginConfig.Member member,
+      OriginConfig originConfig,
+      OriginConfig.LiveConfig liveConfig,
       StorageDriver driver) {
     var env = VertxEnvironment.of(vertx, config);
-    var id = member.id();
-    var deadline = settings.operationTimeout();
-    var rules = HealthThresholds.parse(config, member.kind());
+    var id = liveConfig.id();
+    var timeout = originConfig.operationTimeout();
+    var thresholds = HealthThresholds.parse(config, liveConfig.kind());
     return new OriginContext(
         env,
-        settings,
-        member,
+        originConfig,
+        liveConfig,
         driver,
-        new OriginIoExecutor(env, context, id, "work", deadline, settings.threads()),
-        new OriginIoExecutor(env, context, id, "probe", deadline, 1),
-        rules,
-        new CircuitBreakerGroup(vertx, env, id, rules.slow()));
+        new OriginIoExecutor(env, context, id, "work", timeout, originConfig.threads()),
+        new OriginIoExecutor(env, context, id, "probe", timeout, 1),
+        thresholds,
+        new CircuitBreakerGroup(vertx, env, id, thresholds.slowThreshold()));
   }
 
   /// Closes the driver asynchronously and stops the threads once they are idle.
   public void close() {
-    threads.release(() -> {
+    ioExecutor.runCleanup(() -> {
       driver.close();
       return true;
     });
-    threads.close();
-    probes.close();
+    ioExecutor.close();
+    probeExecutor.close();
   }
 }

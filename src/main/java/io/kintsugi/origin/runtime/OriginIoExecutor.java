@@ -25,32 +25,32 @@ import org.slf4j.LoggerFactory;
 public final class OriginIoExecutor {
   private static final Logger LOG = LoggerFactory.getLogger(OriginIoExecutor.class);
 
-  private static final int MAX_WAITING = 4096;
+  private static final int MAX_PENDING_TASKS = 4096;
 
   private static final long IDLE_SECONDS = 60;
 
   /// The time between concurrency increases after an outage.
-  static final Duration STEP = Duration.ofSeconds(1);
+  static final Duration RAMP_UP_INTERVAL = Duration.ofSeconds(1);
 
   /// Pending tasks without any completion for this long count as a stall.
-  static final Duration SILENCE = Duration.ofSeconds(5);
+  static final Duration STALL_THRESHOLD = Duration.ofSeconds(5);
 
-  public interface Work<T> {
+  public interface IoTask<T> {
     T call() throws DriverException;
   }
 
   private final RuntimeEnvironment env;
   private final Context context;
   private final String originId;
-  private final Duration deadline;
+  private final Duration defaultTimeout;
   private final int threads;
   private final ThreadPoolExecutor pool;
-  private IoAdmissionPolicy intake;
-  private int stuck;
+  private IoAdmissionPolicy admission;
+  private int stuckThreads;
   private long stuckSinceNanos;
-  private int waiting;
-  private long heardNanos;
-  private Runnable whenSilent = () -> {};
+  private int pendingTasks;
+  private long lastProgressNanos;
+  private Runnable stallListener = () -> {};
   private boolean closed;
 
   /// @param purpose becomes part of the thread names
@@ -59,15 +59,15 @@ public final class OriginIoExecutor {
       Context context,
       String originId,
       String purpose,
-      Duration deadline,
+      Duration defaultTimeout,
       int threads) {
     this.env = env;
     this.context = context;
     this.originId = originId;
-    this.deadline = deadline;
+    this.defaultTimeout = defaultTimeout;
     this.threads = threads;
-    intake = IoAdmissionPolicy.of(threads);
-    var number = new AtomicInteger();
+    admission = IoAdmissionPolicy.of(threads);
+    var threadNumber = new AtomicInteger();
     pool =
         new ThreadPoolExecutor(
             threads,
@@ -78,97 +78,100 @@ public final class OriginIoExecutor {
             task ->
                 Thread.ofPlatform()
                     .daemon()
-                    .name("origin-" + originId + "-" + purpose + "-" + number.incrementAndGet())
+                    .name(
+                        "origin-" + originId + "-" + purpose + "-" + threadNumber.incrementAndGet())
                     .unstarted(task));
     pool.allowCoreThreadTimeOut(true);
   }
 
   /// Sets the callback for a stall, which is detected on submission and well before tasks time out.
-  public void whenSilent(Runnable listener) {
-    whenSilent = listener;
+  public void setStallListener(Runnable listener) {
+    stallListener = listener;
   }
 
-  private void listen() {
+  private void detectStall() {
     long now = env.nanos();
-    if (waiting == 0) {
-      heardNanos = now;
-    } else if (now - heardNanos > SILENCE.toNanos()) {
-      heardNanos = now;
-      whenSilent.run();
+    if (pendingTasks == 0) {
+      lastProgressNanos = now;
+    } else if (now - lastProgressNanos > STALL_THRESHOLD.toNanos()) {
+      lastProgressNanos = now;
+      stallListener.run();
     }
   }
 
   /// Runs a task with the default timeout.
-  public <T> Future<T> run(Work<T> work) {
-    return run(deadline, work, _ -> {});
+  public <T> Future<T> run(IoTask<T> task) {
+    return run(defaultTimeout, task, _ -> {});
   }
 
   /// Runs a task with the default timeout. `onLateResult` releases a result that arrives after it.
-  <T> Future<T> open(Work<T> work, Consumer<T> late) {
-    return run(deadline, work, late);
+  <T> Future<T> run(IoTask<T> task, Consumer<T> onLateResult) {
+    return run(defaultTimeout, task, onLateResult);
   }
 
-  public <T> Future<T> run(Duration limit, Work<T> work, Consumer<T> late) {
+  public <T> Future<T> run(Duration timeout, IoTask<T> task, Consumer<T> onLateResult) {
     if (closed) {
       return Future.failedFuture(unavailable("is shutting down"));
     }
-    if (isStuck() || waiting >= MAX_WAITING || intake.isTooMuch(waiting, limit)) {
+    if (isStuck()
+        || pendingTasks >= MAX_PENDING_TASKS
+        || admission.wouldTimeOut(pendingTasks, timeout)) {
       return Future.failedFuture(unavailable(isStuck() ? "hangs" : "is overloaded; retry later"));
     }
-    listen();
-    var job = new Job<>(work, late);
-    waiting++;
-    job.timer = env.after(limit, job::expire);
+    detectStall();
+    var job = new Job<>(task, onLateResult);
+    pendingTasks++;
+    job.timer = env.after(timeout, job::expire);
     pool.execute(job);
     return job.promise.future();
   }
 
   /// Runs a task such as a close, without a deadline or admission check.
-  public void release(Work<?> work) {
+  public void runCleanup(IoTask<?> task) {
     pool.execute(() -> {
       try {
-        work.call();
+        task.call();
       } catch (DriverException e) {
-        LOG.debug("Cleanup task failed origin={} error={}", originId, e.fault().text());
+        LOG.debug("Cleanup task failed origin={} error={}", originId, e.error().describe());
       }
     });
   }
 
   /// Drops concurrency to one and ramps it up, so that the backlog does not overload a recovered
   /// origin.
-  public void recovered() {
-    boolean widens = !intake.isWhole();
-    intake = intake.narrow();
-    pool.setCorePoolSize(intake.width());
-    pool.setMaximumPoolSize(intake.width());
-    if (!widens) {
-      widenLater();
+  public void beginSlowStart() {
+    boolean rampingUp = !admission.isAtFullConcurrency();
+    admission = admission.slowStart();
+    pool.setCorePoolSize(admission.concurrency());
+    pool.setMaximumPoolSize(admission.concurrency());
+    if (!rampingUp) {
+      scheduleRampUp();
     }
   }
 
-  private void widenLater() {
-    if (!intake.isWhole()) {
+  private void scheduleRampUp() {
+    if (!admission.isAtFullConcurrency()) {
       env.after(
-          STEP,
+          RAMP_UP_INTERVAL,
           () -> {
             if (closed) {
               return;
             }
-            intake = intake.wider();
-            pool.setMaximumPoolSize(intake.width());
-            pool.setCorePoolSize(intake.width());
-            widenLater();
+            admission = admission.rampUp();
+            pool.setMaximumPoolSize(admission.concurrency());
+            pool.setCorePoolSize(admission.concurrency());
+            scheduleRampUp();
           });
     }
   }
 
   /// Returns the number of threads that are blocked past their deadline.
-  public int stuck() {
-    return stuck;
+  public int stuckThreads() {
+    return stuckThreads;
   }
 
   public boolean isStuck() {
-    return stuck >= threads;
+    return stuckThreads >= threads;
   }
 
   /// Returns when the number of stuck threads last rose from zero.
@@ -180,8 +183,8 @@ public final class OriginIoExecutor {
     return threads;
   }
 
-  public long deadlineNanos() {
-    return deadline.toNanos();
+  public long timeoutNanos() {
+    return defaultTimeout.toNanos();
   }
 
   /// Rejects new tasks except cleanup. Threads exit once they are idle.
@@ -190,27 +193,27 @@ public final class OriginIoExecutor {
     pool.setKeepAliveTime(1, TimeUnit.MILLISECONDS);
   }
 
-  private KintsugiException unavailable(String why) {
+  private KintsugiException unavailable(String reason) {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + originId + " " + why, "what", "origin");
+        FailureCode.UNAVAILABLE, "Origin " + originId + " " + reason, "what", "origin");
   }
 
   /// A submitted task. `state` is the only mutable field that is shared between threads.
   private final class Job<T> implements Runnable {
-    private final Work<T> work;
-    private final Consumer<T> late;
+    private final IoTask<T> task;
+    private final Consumer<T> onLateResult;
     private final Promise<T> promise = Promise.promise();
     private final AtomicInteger state = new AtomicInteger(WAITING);
     private RuntimeEnvironment.Timer timer = () -> false;
-    private boolean counted;
+    private boolean countedAsStuck;
 
     private static final int WAITING = 0;
     private static final int STARTED = 1;
     private static final int EXPIRED = 2;
 
-    Job(Work<T> work, Consumer<T> late) {
-      this.work = work;
-      this.late = late;
+    Job(IoTask<T> task, Consumer<T> onLateResult) {
+      this.task = task;
+      this.onLateResult = onLateResult;
     }
 
     @Override
@@ -218,10 +221,10 @@ public final class OriginIoExecutor {
       if (!state.compareAndSet(WAITING, STARTED)) {
         return;
       }
-      long begunNanos = env.nanos();
+      long startNanos = env.nanos();
       try {
-        T value = work.call();
-        long nanos = env.nanos() - begunNanos;
+        T value = task.call();
+        long nanos = env.nanos() - startNanos;
         context.runOnContext(_ -> succeed(value, nanos));
       } catch (DriverException | RuntimeException | Error e) {
         context.runOnContext(_ -> fail(e));
@@ -233,10 +236,10 @@ public final class OriginIoExecutor {
         return;
       }
       if (state.compareAndSet(WAITING, EXPIRED)) {
-        waiting--;
+        pendingTasks--;
       } else {
-        counted = true;
-        if (stuck++ == 0) {
+        countedAsStuck = true;
+        if (stuckThreads++ == 0) {
           stuckSinceNanos = env.nanos();
         }
       }
@@ -246,13 +249,13 @@ public final class OriginIoExecutor {
     }
 
     private void succeed(T value, long nanos) {
-      if (!counted) {
-        intake = intake.took(nanos);
+      if (!countedAsStuck) {
+        admission = admission.recordDuration(nanos);
       }
       end();
       if (!promise.tryComplete(value)) {
-        release(() -> {
-          late.accept(value);
+        runCleanup(() -> {
+          onLateResult.accept(value);
           return value;
         });
       }
@@ -264,12 +267,12 @@ public final class OriginIoExecutor {
     }
 
     private void end() {
-      heardNanos = env.nanos();
-      waiting--;
+      lastProgressNanos = env.nanos();
+      pendingTasks--;
       timer.cancel();
-      if (counted) {
-        counted = false;
-        stuck--;
+      if (countedAsStuck) {
+        countedAsStuck = false;
+        stuckThreads--;
       }
     }
   }

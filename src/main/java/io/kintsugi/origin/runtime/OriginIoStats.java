@@ -1,6 +1,6 @@
 package io.kintsugi.origin.runtime;
 
-import io.kintsugi.contract.origin.OriginRegistryContract.Work;
+import io.kintsugi.contract.origin.OriginRegistryContract.IoCounters;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -13,30 +13,30 @@ public final class OriginIoStats {
   private long bytesWritten;
   private long errors;
 
-  public Work work() {
-    return new Work(reads, writes, bytesRead, bytesWritten, errors);
+  public IoCounters snapshot() {
+    return new IoCounters(reads, writes, bytesRead, bytesWritten, errors);
   }
 
-  public <T> Future<T> read(long bytes, Future<T> response) {
+  public <T> Future<T> trackRead(long bytes, Future<T> response) {
     return response
         .onSuccess(_ -> {
           reads++;
           bytesRead += bytes;
         })
-        .onFailure(this::failed);
+        .onFailure(this::recordFailure);
   }
 
-  public <T> Future<T> written(long bytes, Future<T> response) {
+  public <T> Future<T> trackWrite(long bytes, Future<T> response) {
     return response
         .onSuccess(_ -> {
           writes++;
           bytesWritten += bytes;
         })
-        .onFailure(this::failed);
+        .onFailure(this::recordFailure);
   }
 
   /// Missing files, cancellations and invalid requests do not count as origin errors.
-  void failed(Throwable cause) {
+  void recordFailure(Throwable cause) {
     var failure = KintsugiException.from(cause);
     if (!failure.is(FailureCode.NOT_FOUND)
         && !failure.is(FailureCode.CANCELLED)

@@ -13,8 +13,8 @@ import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.health.OriginCapabilities;
 import io.kintsugi.origin.health.OriginHealthTracker;
 import io.kintsugi.origin.registry.OriginInitializer;
-import io.kintsugi.origin.registry.OriginInitializer.Standing;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Seen;
+import io.kintsugi.origin.registry.OriginInitializer.Ownership;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.shard.DirectorySyncBatcher;
 import io.vertx.core.Future;
 import java.util.List;
@@ -31,45 +31,53 @@ public final class ShardOrigin implements MonitoredOrigin {
   private static final Logger LOG = LoggerFactory.getLogger(ShardOrigin.class);
 
   private final RuntimeEnvironment env;
-  private final OriginConfig.Member member;
+  private final OriginConfig.LiveConfig liveConfig;
   private final KeyRing keys;
   private final StorageDriver driver;
-  private final OriginIoExecutor threads;
-  private final OriginCapabilities fitness;
-  private final OriginInitializer enrolment;
-  private final OriginHealthTracker vitals;
-  public final VerifyBufferPool windows = new VerifyBufferPool();
-  private DirectorySyncBatcher flushes;
+  private final OriginIoExecutor ioExecutor;
+  private final OriginCapabilities capabilities;
+  private final OriginInitializer initializer;
+  private final OriginHealthTracker healthTracker;
+  public final VerifyBufferPool verifyBuffers = new VerifyBufferPool();
+  private DirectorySyncBatcher directorySync;
 
   /// Incremented whenever directory entries may have been lost, by a failed directory fsync or a
   /// backend change. The kernel reports an fsync error only once, so a later successful fsync
   /// proves nothing about files created in an earlier epoch.
-  private int losses;
+  private int syncEpoch;
 
-  private Runnable whenMoved = () -> {};
-  private Standing standing = Standing.UNKNOWN;
-  private @Nullable Future<OriginState> checking;
+  private Runnable backendChangeListener = () -> {};
+  private Ownership ownership = Ownership.UNKNOWN;
+  private @Nullable Future<OriginState> pendingCheck;
 
-  public ShardOrigin(OriginContext means, KeyRing keys, Consumer<OriginState> listener) {
+  public ShardOrigin(OriginContext originContext, KeyRing keys, Consumer<OriginState> listener) {
     this.keys = keys;
-    env = means.env();
-    member = means.member();
-    driver = means.driver();
-    threads = means.threads();
-    vitals = new OriginHealthTracker(means, this::check, () -> listener.accept(state()));
-    fitness = vitals.fitness();
-    enrolment = new OriginInitializer(env, means.settings(), member, keys, driver, means.probes());
-    flushes = new DirectorySyncBatcher(this, driver);
+    env = originContext.env();
+    liveConfig = originContext.liveConfig();
+    driver = originContext.driver();
+    ioExecutor = originContext.ioExecutor();
+    healthTracker =
+        new OriginHealthTracker(originContext, this::check, () -> listener.accept(state()));
+    capabilities = healthTracker.capabilities();
+    initializer =
+        new OriginInitializer(
+            env,
+            originContext.originConfig(),
+            liveConfig,
+            keys,
+            driver,
+            originContext.probeExecutor());
+    directorySync = new DirectorySyncBatcher(this, driver);
   }
 
   /// Sets the callback for a change of root, marker or incarnation, which invalidates all open
   /// files.
-  public void whenMoved(Runnable listener) {
-    whenMoved = listener;
+  public void setBackendChangeListener(Runnable listener) {
+    backendChangeListener = listener;
   }
 
   public String id() {
-    return member.id();
+    return liveConfig.id();
   }
 
   public RuntimeEnvironment env() {
@@ -86,308 +94,317 @@ public final class ShardOrigin implements MonitoredOrigin {
 
   /// Runs the first probe. Unlike later probes, it fails if the catalog is unavailable.
   public Future<OriginState> start() {
-    long began = env.nanos();
-    return enrolment
-        .enrol()
-        .map(found -> {
-          stand(found, env.nanos() - began);
-          tellShortcomings();
+    long startNanos = env.nanos();
+    return initializer
+        .initialize()
+        .map(result -> {
+          applyProbe(result, env.nanos() - startNanos);
+          logLimitations();
           return state();
         });
   }
 
   /// Warns at startup about guarantees that the backend cannot provide.
-  private void tellShortcomings() {
-    if (standing.isOurs()) {
-      run(driver::shortcomings)
-          .onSuccess(lacks -> lacks.forEach(lack -> LOG.warn("Backend has a limitation origin={} limitation={}", id(), lack)));
+  private void logLimitations() {
+    if (ownership.isOwned()) {
+      run(driver::limitations)
+          .onSuccess(limitations ->
+              limitations.forEach(limitation ->
+                  LOG.warn("Backend has a limitation origin={} limitation={}", id(), limitation)));
     }
   }
 
   @Override
-  public OriginHealthTracker vitals() {
-    return vitals;
+  public OriginHealthTracker healthTracker() {
+    return healthTracker;
   }
 
   @Override
   public Future<OriginState> check() {
-    var running = checking;
+    var running = pendingCheck;
     if (running != null) {
       return running;
     }
-    long began = env.nanos();
-    return alone(
-        (standing.isOurs() ? confirm() : enrolment.enrol())
-            .otherwise(cause -> standing.unseen(KintsugiException.from(cause).text()))
-            .map(found -> {
-              stand(found, env.nanos() - began);
+    long startNanos = env.nanos();
+    return trackCheck(
+        (ownership.isOwned() ? recheckOwnership() : initializer.initialize())
+            .otherwise(cause -> ownership.withFailure(KintsugiException.from(cause).text()))
+            .map(result -> {
+              applyProbe(result, env.nanos() - startNanos);
               return state();
             }));
   }
 
   /// Tracks the running probe or replacement, so that they never overlap.
-  private Future<OriginState> alone(Future<OriginState> work) {
-    var running = work.onComplete(_ -> checking = null);
-    checking = running.isComplete() ? null : running;
+  private Future<OriginState> trackCheck(Future<OriginState> task) {
+    var running = task.onComplete(_ -> pendingCheck = null);
+    pendingCheck = running.isComplete() ? null : running;
     return running;
   }
 
   /// A failed probe affects health but not ownership. A mismatching marker takes effect at once;
   /// the catalog row is then reloaded in case a replacement is in progress.
-  private Future<Standing> confirm() {
-    return enrolment
-        .confirm(standing)
-        .compose(found -> {
-          if (found.isOurs() || found.starved() != null) {
-            return Future.succeededFuture(found);
+  private Future<Ownership> recheckOwnership() {
+    return initializer
+        .recheck(ownership)
+        .compose(result -> {
+          if (result.isOwned() || result.inconclusiveReason() != null) {
+            return Future.succeededFuture(result);
           }
-          if (found.look() != null && found.look().seen() instanceof Seen.Failed failed) {
-            return Future.succeededFuture(standing.unseen(failed));
+          if (result.probe() != null
+              && result.probe().observation() instanceof Observation.Failed failed) {
+            return Future.succeededFuture(ownership.withFailure(failed));
           }
-          take(found);
-          vitals.tell();
-          return enrolment.enrol().otherwise(found);
+          updateOwnership(result);
+          healthTracker.publishState();
+          return initializer.initialize().otherwise(result);
         });
   }
 
   /// Initializes a blank origin with a new incarnation. Has no effect on an owned origin.
   @Override
   public Future<OriginState> replace() {
-    var running = checking;
+    var running = pendingCheck;
     if (running != null) {
       return running.transform(_ -> replace());
     }
-    long began = env.nanos();
-    return alone(
-        enrolment
+    long startNanos = env.nanos();
+    return trackCheck(
+        initializer
             .replace()
-            .map(found -> {
-              stand(found, env.nanos() - began);
-              if (!found.isOurs()) {
-                throw unavailable("could not be replaced: " + found.reason());
+            .map(result -> {
+              applyProbe(result, env.nanos() - startNanos);
+              if (!result.isOwned()) {
+                throw unavailable("could not be replaced: " + result.reason());
               }
               return state();
             }));
   }
 
-  private void stand(Standing found, long nanos) {
-    if (found.starved() != null) {
-      vitals.starved(String.valueOf(found.starved()));
+  private void applyProbe(Ownership result, long nanos) {
+    if (result.inconclusiveReason() != null) {
+      healthTracker.recordInconclusive(String.valueOf(result.inconclusiveReason()));
       return;
     }
-    take(found);
-    if (found.waits()) {
-      vitals.starved(String.valueOf(found.reason()));
+    updateOwnership(result);
+    if (result.isWaitingForCatalog()) {
+      healthTracker.recordInconclusive(String.valueOf(result.reason()));
       return;
     }
-    vitals.probed(found.fault(), nanos);
+    healthTracker.recordProbe(result.failureReason(), nanos);
   }
 
-  private void take(Standing found) {
-    boolean moved =
-        found.mark() != standing.mark()
-            || !Objects.equals(found.incarnation(), standing.incarnation())
-            || !Objects.equals(found.identity(), standing.identity());
-    if (moved) {
+  private void updateOwnership(Ownership result) {
+    boolean backendChanged =
+        result.markerState() != ownership.markerState()
+            || !Objects.equals(result.incarnation(), ownership.incarnation())
+            || !Objects.equals(result.identity(), ownership.identity());
+    if (backendChanged) {
       LOG.info(
           "Origin ownership changed origin={} marker={} incarnation={} reason={}",
           id(),
-          found.mark().word(),
-          found.incarnation(),
-          found.reason());
-      flushes = new DirectorySyncBatcher(this, driver);
-      losses++;
-      whenMoved.run();
+          result.markerState().label(),
+          result.incarnation(),
+          result.reason());
+      directorySync = new DirectorySyncBatcher(this, driver);
+      syncEpoch++;
+      backendChangeListener.run();
     }
-    fitness.look(standing, found, member.reserveBytes());
-    standing = found;
-    vitals.looked();
-    var look = found.look();
-    var why = found.reason();
-    if (found.isOurs() && why == null && look != null && !look.hasObjects()) {
+    capabilities.update(ownership, result, liveConfig.reserveBytes());
+    ownership = result;
+    healthTracker.markChecked();
+    var probe = result.probe();
+    var reason = result.reason();
+    if (result.isOwned() && reason == null && probe != null && !probe.hasObjects()) {
       // The marker just verified, so this is the correct disk and the directory was deleted.
-      flushes.makeRoot().onFailure(cause -> fail(IoOperationType.WRITE, cause));
+      directorySync
+          .createObjectsDirectory()
+          .onFailure(cause -> recordFailure(IoOperationType.WRITE, cause));
     }
   }
 
   @Override
   public OriginState state() {
-    return vitals.state(standing.mark().word(), standing.incarnation(), isWritable(), List.of());
+    return healthTracker.state(
+        ownership.markerState().label(), ownership.incarnation(), isWritable(), List.of());
   }
 
   private boolean isWritable() {
-    return standing.isOurs()
-        && member.writeEnabled()
-        && fitness.takesShards()
-        && vitals.word().isUsable();
+    return ownership.isOwned()
+        && liveConfig.writeEnabled()
+        && capabilities.acceptsShards()
+        && healthTracker.status().isUsable();
   }
 
   /// Fails with UNAVAILABLE unless the origin is owned and has this incarnation.
-  public void requireOurs(String incarnation) {
-    if (!standing.isOurs()) {
-      throw unavailable("is " + standing.mark().word() + ": " + standing.reason());
+  public void requireOwned(String incarnation) {
+    if (!ownership.isOwned()) {
+      throw unavailable("is " + ownership.markerState().label() + ": " + ownership.reason());
     }
-    if (!incarnation.equals(standing.incarnation())) {
+    if (!incarnation.equals(ownership.incarnation())) {
       throw unavailable("has a different incarnation than the requested " + incarnation);
     }
   }
 
   /// Fails fast instead of queuing behind hung operations.
-  private void requireAnswering() {
-    if (fitness.isHung()) {
+  private void requireResponsive() {
+    if (capabilities.isHung()) {
       throw unavailable("hangs");
     }
   }
 
   public void requireReadable(String incarnation) {
-    requireOurs(incarnation);
-    requireAnswering();
-    if (!member.readEnabled()) {
+    requireOwned(incarnation);
+    requireResponsive();
+    if (!liveConfig.readEnabled()) {
       throw unavailable("is disabled for reading");
     }
   }
 
   public void requireWritable(String incarnation) {
     requireAppendable(incarnation);
-    if (fitness.room().full()) {
+    if (capabilities.freeSpace().full()) {
       throw KintsugiException.of(
           FailureCode.STORAGE_ERROR, "Origin " + id() + " is full", "what", "origin");
     }
     if (!isWritable()) {
-      throw unavailable("cannot be written: " + vitals.reason());
+      throw unavailable("cannot be written: " + healthTracker.reason());
     }
   }
 
   /// Permits journal writes even on a full origin, because freeing space must be journaled.
   void requireAppendable(String incarnation) {
-    requireOurs(incarnation);
-    requireAnswering();
-    boolean readOnly = fitness.isReadOnly();
-    if (!member.writeEnabled() || readOnly) {
+    requireOwned(incarnation);
+    requireResponsive();
+    boolean readOnly = capabilities.isReadOnly();
+    if (!liveConfig.writeEnabled() || readOnly) {
       throw unavailable(readOnly ? "is read-only" : "is disabled for writing");
     }
   }
 
   /// Blocks deletions on an origin where too much damage was found.
-  public void requireUnbraked() {
-    if (fitness.braked() != null) {
-      throw unavailable("is in safe mode: " + fitness.braked());
+  public void requireNotInSafeMode() {
+    if (capabilities.safeModeReason() != null) {
+      throw unavailable("is in safe mode: " + capabilities.safeModeReason());
     }
   }
 
   /// Enters safe mode, or leaves it if the reason is null.
-  public OriginState brake(@Nullable String why) {
-    fitness.brake(why);
-    vitals.tell();
+  public OriginState setSafeMode(@Nullable String reason) {
+    capabilities.setSafeMode(reason);
+    healthTracker.publishState();
     return state();
   }
 
-  public KintsugiException unavailable(String why) {
+  public KintsugiException unavailable(String reason) {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + id() + " " + why, "what", "origin");
+        FailureCode.UNAVAILABLE, "Origin " + id() + " " + reason, "what", "origin");
   }
 
   /// Runs a blocking task after checking that the root is still the probed directory.
-  public <T> Future<T> open(OriginIoExecutor.Work<T> work, Consumer<T> late) {
-    var identity = standing.identity();
-    return threads.open(
+  public <T> Future<T> runChecked(OriginIoExecutor.IoTask<T> task, Consumer<T> onLateResult) {
+    var identity = ownership.identity();
+    return ioExecutor.run(
         () -> {
           if (!driver.identity().equals(identity)) {
             throw new DriverException(new DriverError.Io("", "the root directory was replaced"));
           }
-          return work.call();
+          return task.call();
         },
-        late);
+        onLateResult);
   }
 
-  public <T> Future<T> run(OriginIoExecutor.Work<T> work) {
-    return threads.run(work);
+  public <T> Future<T> run(OriginIoExecutor.IoTask<T> task) {
+    return ioExecutor.run(task);
   }
 
-  public void release(StorageDriver.Opened file) {
-    threads.release(() -> {
+  public void closeAsync(StorageDriver.Handle file) {
+    ioExecutor.runCleanup(() -> {
       file.close();
       return true;
     });
   }
 
-  public int losses() {
-    return losses;
+  public int syncEpoch() {
+    return syncEpoch;
   }
 
   /// Starts a new sync epoch, unless the fsync never started.
-  public void loseFlush(Throwable cause) {
-    if (DriverErrorMapper.fault(cause) instanceof DriverError.Io
+  public void onDirectorySyncFailed(Throwable cause) {
+    if (DriverErrorMapper.driverError(cause) instanceof DriverError.Io
         || KintsugiException.from(cause).is(FailureCode.TIMEOUT)) {
-      losses++;
+      syncEpoch++;
     }
   }
 
   /// Makes the directory entries of a partition durable.
   ///
   /// @param creationEpoch the sync epoch before the caller created its file; the sync fails if it
-  ///     has changed
-  public Future<Void> flushLeaf(String leaf, int lossesBefore) {
-    return flushes
-        .flush(leaf)
+  ///   has changed
+  public Future<Void> syncPartition(String partition, int creationEpoch) {
+    return directorySync
+        .sync(partition)
         .compose(_ ->
-            losses == lossesBefore
+            syncEpoch == creationEpoch
                 ? Future.succeededFuture()
-                : Future.failedFuture(unavailable("may have lost new files after a failed directory sync or a disk change")));
+                : Future.failedFuture(
+                    unavailable(
+                        "may have lost new files after a failed directory sync or a disk change")));
   }
 
-  public <T> Future<T> guarded(IoOperationType operation, Supplier<Future<T>> work) {
-    return vitals.guarded(operation, work);
+  public <T> Future<T> withCircuitBreaker(IoOperationType operation, Supplier<Future<T>> task) {
+    return healthTracker.withCircuitBreaker(operation, task);
   }
 
   /// Records a failed operation and returns the failure for the caller.
-  public KintsugiException fail(IoOperationType operation, Throwable cause) {
-    var failure = DriverErrorMapper.of(id(), cause);
-    var fault = DriverErrorMapper.fault(cause);
-    switch (fault) {
-      case DriverError.Full _ -> fitness.ranFull();
-      case DriverError.ReadOnly _ -> fitness.refusedWrites();
-      case DriverError.NotFound _, DriverError.Exists _ -> {}
-      case DriverError.TooManyFiles _ -> vitals.starved(failure.text());
+  public KintsugiException recordFailure(IoOperationType operation, Throwable cause) {
+    var failure = DriverErrorMapper.toFailure(id(), cause);
+    var error = DriverErrorMapper.driverError(cause);
+    switch (error) {
+      case DriverError.NoSpace _ -> capabilities.markFull();
+      case DriverError.ReadOnly _ -> capabilities.markReadOnly();
+      case DriverError.NotFound _, DriverError.AlreadyExists _ -> {}
+      case DriverError.TooManyOpenFiles _ -> healthTracker.recordInconclusive(failure.text());
       case null -> {
         if (failure.is(FailureCode.TIMEOUT)) {
-          vitals.timedOut(operation, failure);
+          healthTracker.recordTimeout(operation, failure);
         }
       }
-      default -> vitals.suspect(operation, failure);
+      default -> healthTracker.recordFailure(operation, failure);
     }
-    vitals.tell();
+    healthTracker.publishState();
     return failure;
   }
 
   /// Like [#recordFailure], for an error that affects only one file.
-  public KintsugiException doubt(IoOperationType operation, Throwable cause) {
-    var failure = DriverErrorMapper.of(id(), cause);
-    vitals.doubt(operation, failure);
-    vitals.tell();
+  public KintsugiException recordIsolatedFailure(IoOperationType operation, Throwable cause) {
+    var failure = DriverErrorMapper.toFailure(id(), cause);
+    healthTracker.recordIsolatedFailure(operation, failure);
+    healthTracker.publishState();
     return failure;
   }
 
   /// Rereads the marker. A file that was not found counts as missing only if this returns true
   /// afterwards.
-  public Future<Boolean> isStillOurs() {
-    var before = standing;
-    return enrolment
-        .confirm(before)
-        .map(found -> {
-          boolean same = found.isOurs() && Objects.equals(found.identity(), before.identity());
-          if (!same) {
+  public Future<Boolean> verifyOwnership() {
+    var previous = ownership;
+    return initializer
+        .recheck(previous)
+        .map(result -> {
+          boolean unchanged =
+              result.isOwned() && Objects.equals(result.identity(), previous.identity());
+          if (!unchanged) {
             check();
           }
-          return same && standing.isOurs();
+          return unchanged && ownership.isOwned();
         });
   }
 
-  public void took(IoOperationType operation, long nanos) {
-    vitals.took(operation, nanos);
+  public void recordSuccess(IoOperationType operation, long nanos) {
+    healthTracker.recordSuccess(operation, nanos);
   }
 
-  public void wrote(long bytes) {
-    vitals.wrote(bytes);
+  public void recordBytesWritten(long bytes) {
+    healthTracker.recordBytesWritten(bytes);
   }
 }

@@ -5,7 +5,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileCleanup;
-import io.kintsugi.driver.TempFileCleanup.Swept;
+import io.kintsugi.driver.TempFileCleanup.SweepResult;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.PackName;
 import io.kintsugi.format.StoragePaths;
@@ -22,20 +22,20 @@ import org.slf4j.LoggerFactory;
 /// Removes the temporary files and uploads that interrupted writes left on an origin, once a day.
 public final class TempFileSweeper {
   private static final Logger LOG = LoggerFactory.getLogger(TempFileSweeper.class);
-  private static final Duration FIRST = Duration.ofMinutes(5);
-  private static final Duration EVERY = Duration.ofDays(1);
+  private static final Duration INITIAL_DELAY = Duration.ofMinutes(5);
+  private static final Duration INTERVAL = Duration.ofDays(1);
 
   /// Exceeds the longest write plus any plausible clock skew.
-  private static final Duration GRACE = Duration.ofDays(2);
+  private static final Duration MIN_AGE = Duration.ofDays(2);
 
   /// Remaining work is left for the next sweep.
-  private static final Duration LIMIT = Duration.ofMinutes(30);
+  private static final Duration TIME_BUDGET = Duration.ofMinutes(30);
 
   /// Reached only if the backend hangs.
-  private static final Duration LONGEST = Duration.ofHours(1);
+  private static final Duration TIMEOUT = Duration.ofHours(1);
 
   /// These can be large and never contain temporary files.
-  private static final Set<String> APART =
+  private static final Set<String> EXCLUDED_DIRECTORIES =
       Set.of(
           StoragePaths.OBJECTS,
           PackName.DIRECTORY,
@@ -45,10 +45,10 @@ public final class TempFileSweeper {
   private final RuntimeEnvironment env;
   private final String originId;
   private final StorageDriver driver;
-  private final OriginIoExecutor threads;
+  private final OriginIoExecutor executor;
 
-  private final Set<String> apart;
-  private final Predicate<String> own;
+  private final Set<String> excludedDirectories;
+  private final Predicate<String> isOwnUpload;
   private final BooleanSupplier writable;
   private final BooleanSupplier written;
 
@@ -56,29 +56,29 @@ public final class TempFileSweeper {
       RuntimeEnvironment env,
       String originId,
       StorageDriver driver,
-      OriginIoExecutor threads,
-      Set<String> apart,
-      Predicate<String> own,
+      OriginIoExecutor executor,
+      Set<String> excludedDirectories,
+      Predicate<String> isOwnUpload,
       BooleanSupplier writable,
       BooleanSupplier written) {
     this.env = env;
     this.originId = originId;
     this.driver = driver;
-    this.threads = threads;
-    this.apart = apart;
-    this.own = own;
+    this.executor = executor;
+    this.excludedDirectories = excludedDirectories;
+    this.isOwnUpload = isOwnUpload;
     this.writable = writable;
     this.written = written;
   }
 
-  public static TempFileSweeper ofShards(
-      RuntimeEnvironment env, ShardOrigin origin, OriginIoExecutor threads) {
+  public static TempFileSweeper forShardOrigin(
+      RuntimeEnvironment env, ShardOrigin origin, OriginIoExecutor executor) {
     return new TempFileSweeper(
         env,
         origin.id(),
         origin.driver(),
-        threads,
-        APART,
+        executor,
+        EXCLUDED_DIRECTORIES,
         path -> StoragePaths.parse(path).isPresent(),
         () -> origin.state().writable(),
         () -> true);
@@ -86,40 +86,40 @@ public final class TempFileSweeper {
 
   /// Sweeps only origins that Kintsugi has written to. Incomplete S3 uploads under user names are
   /// kept, since they may belong to other clients.
-  public static TempFileSweeper ofFiles(
-      RuntimeEnvironment env, FileOrigin place, OriginIoExecutor threads) {
+  public static TempFileSweeper forFileOrigin(
+      RuntimeEnvironment env, FileOrigin origin, OriginIoExecutor executor) {
     return new TempFileSweeper(
         env,
-        place.id(),
-        place.driver(),
-        threads,
+        origin.id(),
+        origin.driver(),
+        executor,
         Set.of(),
         _ -> false,
-        place::isWritable,
-        place::isWritten);
+        origin::isWritable,
+        origin::isWritten);
   }
 
   public void start() {
-    env.after(FIRST, this::sweep);
-    env.every(EVERY, this::sweep);
+    env.after(INITIAL_DELAY, this::sweep);
+    env.every(INTERVAL, this::sweep);
   }
 
   private void sweep() {
     if (!writable.getAsBoolean()) {
       return;
     }
-    boolean surely = written.getAsBoolean();
+    boolean knownWritten = written.getAsBoolean();
     var random = new SplittableRandom(env.random().nextLong());
-    threads
-        .run(LONGEST, () -> swept(surely, random), _ -> {})
-        .onSuccess(swept -> {
-          if (swept.count() > 0 || swept.unread() > 0 || !swept.whole()) {
+    executor
+        .run(TIMEOUT, () -> removeTempFiles(knownWritten, random), _ -> {})
+        .onSuccess(result -> {
+          if (result.removed() > 0 || result.unreadable() > 0 || !result.complete()) {
             LOG.info(
                 "Temporary files swept origin={} removed={} unreadable={} complete={}",
                 originId,
-                swept.count(),
-                swept.unread(),
-                swept.whole());
+                result.removed(),
+                result.unreadable(),
+                result.complete());
           }
         })
         .onFailure(cause ->
@@ -130,11 +130,13 @@ public final class TempFileSweeper {
   }
 
   /// @param knownWritten if false, sweeps only if a reserved directory shows earlier writes
-  private Swept swept(boolean surely, SplittableRandom random) throws DriverException {
-    if (!surely && driver.list("").stream().noneMatch(UserFilePaths::isOwn)) {
-      return new Swept(0, 0, true);
+  private SweepResult removeTempFiles(boolean knownWritten, SplittableRandom random)
+      throws DriverException {
+    if (!knownWritten && driver.list("").stream().noneMatch(UserFilePaths::isReserved)) {
+      return new SweepResult(0, 0, true);
     }
-    return new TempFileCleanup(driver, env.clock().instant().minus(GRACE), apart, own)
-        .sweep(LIMIT, random);
+    return new TempFileCleanup(
+            driver, env.clock().instant().minus(MIN_AGE), excludedDirectories, isOwnUpload)
+        .sweep(TIME_BUDGET, random);
   }
 }

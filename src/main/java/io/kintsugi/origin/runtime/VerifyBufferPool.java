@@ -7,25 +7,25 @@ import java.util.ArrayDeque;
 /// most [#MAX_POOLED] buffers per origin.
 public final class VerifyBufferPool {
   /// The header area plus a number of complete blocks.
-  public static final int BYTES = StripeLayout.FILE_HEADER_BYTES + (1 << 20);
+  public static final int BUFFER_BYTES = StripeLayout.FILE_HEADER_BYTES + (1 << 20);
 
-  private static final int KEPT_MAX = 8;
+  private static final int MAX_POOLED = 8;
 
-  private final ArrayDeque<byte[]> kept = new ArrayDeque<>();
+  private final ArrayDeque<byte[]> pooled = new ArrayDeque<>();
 
   /// Returns an array of at least this length with arbitrary contents.
-  public byte[] take(int length) {
-    if (length > BYTES) {
+  public byte[] acquire(int length) {
+    if (length > BUFFER_BYTES) {
       return new byte[length];
     }
-    var window = kept.pollLast();
-    return window == null ? new byte[BYTES] : window;
+    var buffer = pooled.pollLast();
+    return buffer == null ? new byte[BUFFER_BYTES] : buffer;
   }
 
   /// Must not be called while a read into the buffer may still be running.
-  public void giveBack(byte[] window) {
-    if (window.length == BYTES && kept.size() < KEPT_MAX) {
-      kept.addLast(window);
+  public void release(byte[] buffer) {
+    if (buffer.length == BUFFER_BYTES && pooled.size() < MAX_POOLED) {
+      pooled.addLast(buffer);
     }
   }
 }

@@ -15,15 +15,15 @@ import org.jspecify.annotations.Nullable;
 /// fsync share the next one, because the running one may have started before their file was
 /// created.
 public final class DirectorySyncBatcher {
-  private record Flight(@Nullable Promise<Void> next) {}
+  private record RunningSync(@Nullable Promise<Void> next) {}
 
   private final ShardOrigin origin;
   private final StorageDriver driver;
-  private final Map<String, Flight> flights = new HashMap<>();
+  private final Map<String, RunningSync> runningSyncs = new HashMap<>();
 
   /// Partitions whose own directory entry is durable. A crashed process may have created one
   /// without syncing its parent, so the first use also syncs the parent.
-  private final Set<String> settled = new HashSet<>();
+  private final Set<String> durablePartitions = new HashSet<>();
 
   public DirectorySyncBatcher(ShardOrigin origin, StorageDriver driver) {
     this.origin = origin;
@@ -31,10 +31,10 @@ public final class DirectorySyncBatcher {
   }
 
   /// Recreates the parent of all partitions after it was deleted.
-  public Future<Void> makeRoot() {
-    settled.clear();
+  public Future<Void> createObjectsDirectory() {
+    durablePartitions.clear();
     return origin
-        .open(
+        .runChecked(
             () -> {
               driver.createDirectory(StoragePaths.OBJECTS);
               driver.flushDirectory("");
@@ -46,42 +46,42 @@ public final class DirectorySyncBatcher {
 
   /// Completes when all files created in the partition so far have durable names. Fails if the disk
   /// was replaced.
-  public Future<Void> flush(String leaf) {
-    var flight = flights.get(leaf);
-    if (flight == null) {
-      return begin(leaf);
+  public Future<Void> sync(String partition) {
+    var running = runningSyncs.get(partition);
+    if (running == null) {
+      return startSync(partition);
     }
-    if (flight.next() != null) {
-      return flight.next().future();
+    if (running.next() != null) {
+      return running.next().future();
     }
     Promise<Void> next = Promise.promise();
-    flights.put(leaf, new Flight(next));
+    runningSyncs.put(partition, new RunningSync(next));
     return next.future();
   }
 
-  private Future<Void> begin(String leaf) {
-    flights.put(leaf, new Flight(null));
-    boolean known = settled.contains(leaf);
+  private Future<Void> startSync(String partition) {
+    runningSyncs.put(partition, new RunningSync(null));
+    boolean durable = durablePartitions.contains(partition);
     return origin
-        .open(
+        .runChecked(
             () -> {
-              driver.flushDirectory(StoragePaths.leafPath(leaf));
-              if (!known) {
+              driver.flushDirectory(StoragePaths.partitionPath(partition));
+              if (!durable) {
                 driver.flushDirectory(StoragePaths.OBJECTS);
               }
               return true;
             },
             _ -> {})
-        .onSuccess(_ -> settled.add(leaf))
-        .onFailure(origin::loseFlush)
-        .onComplete(_ -> proceed(leaf))
+        .onSuccess(_ -> durablePartitions.add(partition))
+        .onFailure(origin::onDirectorySyncFailed)
+        .onComplete(_ -> startNextSync(partition))
         .mapEmpty();
   }
 
-  private void proceed(String leaf) {
-    var flight = flights.remove(leaf);
-    if (flight != null && flight.next() != null) {
-      begin(leaf).onComplete(flight.next());
+  private void startNextSync(String partition) {
+    var running = runningSyncs.remove(partition);
+    if (running != null && running.next() != null) {
+      startSync(partition).onComplete(running.next());
     }
   }
 }

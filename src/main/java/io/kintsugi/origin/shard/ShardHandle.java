@@ -26,97 +26,104 @@ import org.jspecify.annotations.Nullable;
 /// @param prefetch data read by the task that opened the shard; may be empty
 /// @param release must be called once on the host's context, after the last read has ended
 public record ShardHandle(
-    StorageDriver.Reading file, long sizeBytes, List<Buffer> ahead, Runnable release) {
+    StorageDriver.ReadHandle file, long sizeBytes, List<Buffer> prefetch, Runnable release) {
   /// The size of the buffers that reads return.
-  static final int PIECE_BYTES = BlockBufferPool.BLOCK_BYTES;
+  static final int BUFFER_BYTES = BlockBufferPool.BLOCK_BYTES;
 
-  private record Found(
-      StorageDriver.Reading file, StorageDriver.Reading shard, long sizeBytes, List<Buffer> ahead) {
-    ShardHandle opened(Runnable release) {
-      return new ShardHandle(shard, sizeBytes, ahead, release);
+  private record OpenResult(
+      StorageDriver.ReadHandle file,
+      StorageDriver.ReadHandle shard,
+      long sizeBytes,
+      List<Buffer> prefetch) {
+    ShardHandle toHandle(Runnable release) {
+      return new ShardHandle(shard, sizeBytes, prefetch, release);
     }
   }
 
   /// Fails with INVALID_REQUEST if the pack name or range is malformed.
-  public static void requirePlace(PackLocation packed) {
-    if (PackName.parse(packed.pack()).isEmpty()
-        || !PackRecord.isPlace(packed.offset(), packed.sizeBytes())) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid pack location: " + packed);
+  public static void requireValidLocation(PackLocation packLocation) {
+    if (PackName.parse(packLocation.pack()).isEmpty()
+        || !PackRecord.isValidRange(packLocation.offset(), packLocation.sizeBytes())) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST, "Invalid pack location: " + packLocation);
     }
   }
 
   /// A range to read while opening, which saves a thread handoff.
-  record Ahead(long offset, int lengthBytes) {
-    static final Ahead NOTHING = new Ahead(0, 0);
+  record Prefetch(long offset, int lengthBytes) {
+    static final Prefetch NONE = new Prefetch(0, 0);
   }
 
-  static Future<ShardHandle> ofFile(ShardOrigin origin, String name) {
+  static Future<ShardHandle> openFile(ShardOrigin origin, String name) {
     return origin
-        .open(
-            () -> whole(origin.driver().openRead(name), Ahead.NOTHING),
-            late -> origin.release(late.file()))
-        .map(found -> found.opened(() -> origin.release(found.file())));
+        .runChecked(
+            () -> prepareFile(origin.driver().openRead(name), Prefetch.NONE),
+            lateResult -> origin.closeAsync(lateResult.file()))
+        .map(result -> result.toHandle(() -> origin.closeAsync(result.file())));
   }
 
   /// Opens a standalone file, bypassing the page cache. Prefetches only if the backend favors large
   /// reads.
-  static Future<ShardHandle> toReadOnce(ShardOrigin origin, String name, Ahead ahead) {
+  static Future<ShardHandle> openUncached(ShardOrigin origin, String name, Prefetch prefetch) {
     return origin
-        .open(
+        .runChecked(
             () -> {
               var file = origin.driver().openUncached(name);
-              return whole(file, file.favoursLargePieces() ? ahead : Ahead.NOTHING);
+              return prepareFile(file, file.prefersLargeReads() ? prefetch : Prefetch.NONE);
             },
-            late -> origin.release(late.file()))
-        .map(found -> found.opened(() -> origin.release(found.file())));
+            lateResult -> origin.closeAsync(lateResult.file()))
+        .map(result -> result.toHandle(() -> origin.closeAsync(result.file())));
   }
 
   /// Opens a shard, bypassing the page cache and the handle cache.
   ///
   /// @param packLocation null for a standalone file
-  public static Future<ShardHandle> toLookAt(
-      ShardOrigin origin, String name, @Nullable PackLocation packed) {
+  public static Future<ShardHandle> openForVerify(
+      ShardOrigin origin, String name, @Nullable PackLocation packLocation) {
     var driver = origin.driver();
     return origin
-        .open(
+        .runChecked(
             () ->
-                packed == null
-                    ? whole(driver.openUncached(name), Ahead.NOTHING)
-                    : part(driver.openUncached(packed.pack()), packed, Ahead.NOTHING),
-            late -> origin.release(late.file()))
-        .map(found -> found.opened(() -> origin.release(found.file())));
+                packLocation == null
+                    ? prepareFile(driver.openUncached(name), Prefetch.NONE)
+                    : prepareRecord(
+                        driver.openUncached(packLocation.pack()), packLocation, Prefetch.NONE),
+            lateResult -> origin.closeAsync(lateResult.file()))
+        .map(result -> result.toHandle(() -> origin.closeAsync(result.file())));
   }
 
   /// Opens a packed shard through the handle cache.
-  static Future<ShardHandle> lent(
-      ShardOrigin origin, PackHandleCache handles, PackLocation packed, Ahead ahead) {
-    var handle = handles.lend(packed.pack());
+  static Future<ShardHandle> openPacked(
+      ShardOrigin origin, PackHandleCache handles, PackLocation packLocation, Prefetch prefetch) {
+    var handle = handles.acquire(packLocation.pack());
     if (handle != null) {
       return origin
-          .open(() -> read(handle.file(), packed, ahead), _ -> {})
-          .map(found -> found.opened(() -> handles.giveBack(handle)))
+          .runChecked(() -> read(handle.file(), packLocation, prefetch), _ -> {})
+          .map(result -> result.toHandle(() -> handles.release(handle)))
           .recover(cause -> {
-            handles.forget(handle);
-            handles.giveBack(handle);
+            handles.invalidate(handle);
+            handles.release(handle);
             // The cached handle belongs to a closed connection, so reopen the pack.
-            return DriverErrorMapper.fault(cause) instanceof DriverError.Disconnected
-                ? opened(origin, handles, packed, ahead)
+            return DriverErrorMapper.driverError(cause) instanceof DriverError.Disconnected
+                ? openAndCachePack(origin, handles, packLocation, prefetch)
                 : Future.failedFuture(cause);
           });
     }
-    return opened(origin, handles, packed, ahead);
+    return openAndCachePack(origin, handles, packLocation, prefetch);
   }
 
-  private static Future<ShardHandle> opened(
-      ShardOrigin origin, PackHandleCache handles, PackLocation packed, Ahead ahead) {
-    int place = handles.place();
+  private static Future<ShardHandle> openAndCachePack(
+      ShardOrigin origin, PackHandleCache handles, PackLocation packLocation, Prefetch prefetch) {
+    int generation = handles.generation();
     return origin
-        .open(
-            () -> part(origin.driver().openRead(packed.pack()), packed, ahead),
-            late -> origin.release(late.file()))
-        .map(found -> {
-          var kept = handles.keep(packed.pack(), found.file(), place);
-          return found.opened(() -> handles.giveBack(kept));
+        .runChecked(
+            () ->
+                prepareRecord(
+                    origin.driver().openRead(packLocation.pack()), packLocation, prefetch),
+            lateResult -> origin.closeAsync(lateResult.file()))
+        .map(result -> {
+          var handle = handles.addAndAcquire(packLocation.pack(), result.file(), generation);
+          return result.toHandle(() -> handles.release(handle));
         });
   }
 
@@ -125,69 +132,78 @@ public record ShardHandle(
     return read(file, offset, lengthBytes);
   }
 
-  private static List<Buffer> read(StorageDriver.Reading file, long offset, int lengthBytes)
+  private static List<Buffer> read(StorageDriver.ReadHandle file, long offset, int lengthBytes)
       throws DriverException {
-    var lent = lengthBytes > PIECE_BYTES ? file.lend(offset, lengthBytes) : null;
-    if (lent != null) {
-      return pieces(lent);
+    var borrowed = lengthBytes > BUFFER_BYTES ? file.readPooled(offset, lengthBytes) : null;
+    if (borrowed != null) {
+      return split(borrowed);
     }
     var arrays = new ArrayList<byte[]>();
-    for (int at = 0; at < lengthBytes; at += PIECE_BYTES) {
-      arrays.add(BlockBufferPool.take(Math.min(PIECE_BYTES, lengthBytes - at)));
+    for (int position = 0; position < lengthBytes; position += BUFFER_BYTES) {
+      arrays.add(BlockBufferPool.acquire(Math.min(BUFFER_BYTES, lengthBytes - position)));
     }
-    long left = file.read(arrays.stream().map(ByteBuffer::wrap).toList(), offset);
-    var pieces = new ArrayList<Buffer>();
+    long remaining = file.read(arrays.stream().map(ByteBuffer::wrap).toList(), offset);
+    var buffers = new ArrayList<Buffer>();
     for (var array : arrays) {
-      int read = (int) Math.min(left, array.length);
-      pieces.add(BlockBufferPool.lend(array, 0, read));
-      left -= read;
+      int read = (int) Math.min(remaining, array.length);
+      buffers.add(BlockBufferPool.lease(array, 0, read));
+      remaining -= read;
       if (read < array.length) {
         break;
       }
     }
-    return pieces;
+    return buffers;
   }
 
   /// Returns one empty buffer at the end of the file.
-  private static List<Buffer> pieces(StorageDriver.Lent lent) {
-    int length = lent.bytes().remaining();
-    var pieces = new ArrayList<Buffer>();
-    try (var loan = new BufferLease(lent.giveBack())) {
-      for (int at = 0; at == 0 || at < length; at += PIECE_BYTES) {
-        pieces.add(loan.share(lent.bytes().slice(at, Math.min(PIECE_BYTES, length - at))));
+  private static List<Buffer> split(StorageDriver.BorrowedBuffer borrowed) {
+    int length = borrowed.bytes().remaining();
+    var buffers = new ArrayList<Buffer>();
+    try (var lease = new BufferLease(borrowed.release())) {
+      for (int position = 0; position == 0 || position < length; position += BUFFER_BYTES) {
+        buffers.add(
+            lease.share(
+                borrowed.bytes().slice(position, Math.min(BUFFER_BYTES, length - position))));
       }
     }
-    return pieces;
+    return buffers;
   }
 
-  private static Found whole(StorageDriver.Reading file, Ahead ahead) throws DriverException {
+  private static OpenResult prepareFile(StorageDriver.ReadHandle file, Prefetch prefetch)
+      throws DriverException {
     try {
-      return read(file, file, ahead);
+      return read(file, file, prefetch);
     } catch (DriverException e) {
       file.close();
       throw e;
     }
   }
 
-  private static Found part(StorageDriver.Reading pack, PackLocation packed, Ahead ahead)
+  private static OpenResult prepareRecord(
+      StorageDriver.ReadHandle pack, PackLocation packLocation, Prefetch prefetch)
       throws DriverException {
     try {
-      return read(pack, packed, ahead);
+      return read(pack, packLocation, prefetch);
     } catch (DriverException e) {
       pack.close();
       throw e;
     }
   }
 
-  private static Found read(StorageDriver.Reading pack, PackLocation packed, Ahead ahead)
+  private static OpenResult read(
+      StorageDriver.ReadHandle pack, PackLocation packLocation, Prefetch prefetch)
       throws DriverException {
-    return read(pack, PackedShardReader.of(pack, packed.offset(), packed.sizeBytes()), ahead);
+    return read(
+        pack,
+        PackedShardReader.of(pack, packLocation.offset(), packLocation.sizeBytes()),
+        prefetch);
   }
 
-  private static Found read(StorageDriver.Reading file, StorageDriver.Reading shard, Ahead ahead)
+  private static OpenResult read(
+      StorageDriver.ReadHandle file, StorageDriver.ReadHandle shard, Prefetch prefetch)
       throws DriverException {
     long size = shard.sizeBytes();
-    int length = (int) Math.clamp(size - ahead.offset(), 0, (long) ahead.lengthBytes());
-    return new Found(file, shard, size, read(shard, ahead.offset(), length));
+    int length = (int) Math.clamp(size - prefetch.offset(), 0, (long) prefetch.lengthBytes());
+    return new OpenResult(file, shard, size, read(shard, prefetch.offset(), length));
   }
 }

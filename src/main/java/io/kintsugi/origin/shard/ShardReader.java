@@ -10,7 +10,7 @@ import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.pack.PackHandleCache;
 import io.kintsugi.origin.runtime.ShardOrigin;
-import io.kintsugi.origin.shard.ShardHandle.Ahead;
+import io.kintsugi.origin.shard.ShardHandle.Prefetch;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.List;
@@ -18,21 +18,21 @@ import java.util.List;
 /// Streams a range of a shard with backpressure. Holds no thread while the receiver's queue is
 /// full.
 public final class ShardReader {
-  private static final int PIECE_BYTES = ShardHandle.PIECE_BYTES;
+  private static final int BUFFER_BYTES = ShardHandle.BUFFER_BYTES;
 
   /// Uncached reads get no kernel read-ahead, so they are larger: up to half the receiver's window.
-  private static final int UNCACHED_BYTES = 2 * PIECE_BYTES;
+  private static final int MIN_UNCACHED_READ_BYTES = 2 * BUFFER_BYTES;
 
-  private static final int AHEAD_BYTES = 64 * 1024;
+  private static final int MAX_PREFETCH_BYTES = 64 * 1024;
 
   private final ShardOrigin origin;
   private final ShardHandle shard;
   private final ByteStreamSink sink;
   private final long endOffset;
-  private final int atOnceBytes;
-  private final long beginNanos;
+  private final int readSizeBytes;
+  private final long startNanos;
   private long offset;
-  private boolean first = true;
+  private boolean firstRead = true;
   private boolean reading;
   private boolean ended;
 
@@ -41,19 +41,21 @@ public final class ShardReader {
       ReadShard request,
       ShardHandle shard,
       ByteStreamSink sink,
-      long beginNanos) {
+      long startNanos) {
     this.origin = origin;
     this.shard = shard;
     this.sink = sink;
-    this.beginNanos = beginNanos;
+    this.startNanos = startNanos;
     offset = Math.min(request.offset(), shard.sizeBytes());
     endOffset = offset + Math.min(request.lengthBytes(), shard.sizeBytes() - offset);
-    atOnceBytes = request.uncached() ? uncachedBytes(request, shard) : PIECE_BYTES;
+    readSizeBytes = request.uncached() ? uncachedReadBytes(request, shard) : BUFFER_BYTES;
   }
 
-  private static int uncachedBytes(ReadShard request, ShardHandle shard) {
-    int half = request.into().windowBytes() / 2 / PIECE_BYTES * PIECE_BYTES;
-    return shard.file().favoursLargePieces() ? Math.max(UNCACHED_BYTES, half) : UNCACHED_BYTES;
+  private static int uncachedReadBytes(ReadShard request, ShardHandle shard) {
+    int halfWindow = request.ticket().windowBytes() / 2 / BUFFER_BYTES * BUFFER_BYTES;
+    return shard.file().prefersLargeReads()
+        ? Math.max(MIN_UNCACHED_READ_BYTES, halfWindow)
+        : MIN_UNCACHED_READ_BYTES;
   }
 
   /// Opens the shard and starts the stream.
@@ -66,71 +68,72 @@ public final class ShardReader {
           KintsugiException.of(
               FailureCode.INVALID_REQUEST, "Invalid shard name or range: " + request.name()));
     }
-    var packed = request.packed();
-    if (packed != null) {
-      ShardHandle.requirePlace(packed);
+    var packLocation = request.packLocation();
+    if (packLocation != null) {
+      ShardHandle.requireValidLocation(packLocation);
     }
     origin.requireReadable(request.incarnation());
-    long begin = origin.env().nanos();
+    long startNanos = origin.env().nanos();
     return open(origin, handles, request)
         .transform(opened -> {
           if (opened.failed()) {
-            return refused(origin, request, opened.cause());
+            return onOpenFailed(origin, request, opened.cause());
           }
-          var sink = origin.env().streams().connect(request.into());
-          new ShardReader(origin, request, opened.result(), sink, begin).run();
+          var sink = origin.env().streams().connect(request.ticket());
+          new ShardReader(origin, request, opened.result(), sink, startNanos).run();
           return Future.succeededFuture(new ShardOpened(opened.result().sizeBytes()));
         });
   }
 
   private static Future<ShardHandle> open(
       ShardOrigin origin, PackHandleCache handles, ReadShard request) {
-    var packed = request.packed();
-    if (packed != null) {
-      return ShardHandle.lent(origin, handles, packed, ahead(request));
+    var packLocation = request.packLocation();
+    if (packLocation != null) {
+      return ShardHandle.openPacked(origin, handles, packLocation, prefetchRange(request));
     }
     if (!request.uncached()) {
-      return ShardHandle.ofFile(origin, request.name());
+      return ShardHandle.openFile(origin, request.name());
     }
-    long length = Math.min(request.lengthBytes(), request.into().windowBytes());
-    return ShardHandle.toReadOnce(
-        origin, request.name(), new Ahead(request.offset(), (int) length));
+    long length = Math.min(request.lengthBytes(), request.ticket().windowBytes());
+    return ShardHandle.openUncached(
+        origin, request.name(), new Prefetch(request.offset(), (int) length));
   }
 
   /// A short range is read by the task that opens the shard.
-  private static Ahead ahead(ReadShard request) {
-    return request.lengthBytes() <= AHEAD_BYTES
-        ? new Ahead(request.offset(), (int) request.lengthBytes())
-        : Ahead.NOTHING;
+  private static Prefetch prefetchRange(ReadShard request) {
+    return request.lengthBytes() <= MAX_PREFETCH_BYTES
+        ? new Prefetch(request.offset(), (int) request.lengthBytes())
+        : Prefetch.NONE;
   }
 
-  private static Future<ShardOpened> refused(
+  private static Future<ShardOpened> onOpenFailed(
       ShardOrigin origin, ReadShard request, Throwable cause) {
-    var failure = origin.fail(IoOperationType.READ, cause);
-    var packed = request.packed();
+    var failure = origin.recordFailure(IoOperationType.READ, cause);
+    var packLocation = request.packLocation();
     return failure.is(FailureCode.NOT_FOUND)
-        ? absent(origin, packed == null ? request.name() : packed.pack())
+        ? confirmMissing(origin, packLocation == null ? request.name() : packLocation.pack())
         : Future.failedFuture(failure);
   }
 
-  private static Future<ShardOpened> absent(ShardOrigin origin, String name) {
+  private static Future<ShardOpened> confirmMissing(ShardOrigin origin, String name) {
     return origin
-        .isStillOurs()
-        .compose(ours ->
+        .verifyOwnership()
+        .compose(markerVerified ->
             Future.failedFuture(
-                ours
+                markerVerified
                     ? KintsugiException.of(
                         FailureCode.NOT_FOUND,
                         "Origin " + origin.id() + " has no file " + name,
                         "what",
                         "shard")
-                    : origin.unavailable("cannot confirm that " + name + " is missing: the marker did not verify")));
+                    : origin.unavailable(
+                        "cannot confirm that " + name + " is missing: the marker did not verify")));
   }
 
   private void run() {
     sink.done().onComplete(_ -> end());
-    if (endOffset - offset > PIECE_BYTES) {
-      shard.file().expect(offset, endOffset);
+    if (endOffset - offset > BUFFER_BYTES) {
+      shard.file().adviseSequentialRead(offset, endOffset);
     }
     pump();
   }
@@ -147,46 +150,48 @@ public final class ShardReader {
       sink.drainHandler(_ -> pump());
       return;
     }
-    if (first && !shard.ahead().isEmpty()) {
-      send(shard.ahead());
+    if (firstRead && !shard.prefetch().isEmpty()) {
+      send(shard.prefetch());
       return;
     }
-    long from = offset;
+    long position = offset;
     reading = true;
     origin
-        .run(() -> shard.read(from, (int) Math.min(atOnceBytes, endOffset - from)))
+        .run(() -> shard.read(position, (int) Math.min(readSizeBytes, endOffset - position)))
         .onComplete(read -> {
           reading = false;
           if (ended) {
             if (read.succeeded()) {
-              read.result().forEach(BufferLease::giveBack);
+              read.result().forEach(BufferLease::release);
             }
             shard.release().run();
           } else if (read.succeeded()) {
             send(read.result());
           } else {
-            sink.abort(origin.fail(IoOperationType.READ, read.cause()));
+            sink.abort(origin.recordFailure(IoOperationType.READ, read.cause()));
           }
         });
   }
 
-  private void send(List<Buffer> bytes) {
-    if (first) {
+  private void send(List<Buffer> buffers) {
+    if (firstRead) {
       // Only the first read measures the origin; later ones also wait for the receiver.
-      first = false;
-      origin.took(IoOperationType.READ, origin.env().nanos() - beginNanos);
+      firstRead = false;
+      origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos);
     }
-    for (var piece : bytes) {
+    for (var buffer : buffers) {
       if (ended) {
         return;
       }
-      offset += piece.length();
-      boolean whole = piece.length() == PIECE_BYTES || offset == endOffset;
-      if (!whole) {
-        sink.abort(origin.unavailable("returned a short read: the file was truncated after it was opened"));
+      offset += buffer.length();
+      boolean complete = buffer.length() == BUFFER_BYTES || offset == endOffset;
+      if (!complete) {
+        sink.abort(
+            origin.unavailable(
+                "returned a short read: the file was truncated after it was opened"));
         return;
       }
-      sink.write(piece).onFailure(_ -> end());
+      sink.write(buffer).onFailure(_ -> end());
     }
     pump();
   }

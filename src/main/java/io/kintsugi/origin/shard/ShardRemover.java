@@ -1,10 +1,10 @@
 package io.kintsugi.origin.shard;
 
 import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
-import io.kintsugi.contract.origin.OriginGcContract.NameTreated;
-import io.kintsugi.contract.origin.OriginGcContract.NamesTreated;
-import io.kintsugi.contract.origin.OriginGcContract.Quarantine;
-import io.kintsugi.contract.origin.OriginGcContract.TreatNames;
+import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
+import io.kintsugi.contract.origin.OriginGcContract.PathResult;
+import io.kintsugi.contract.origin.OriginGcContract.PathResults;
+import io.kintsugi.contract.origin.OriginGcContract.QuarantinePage;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -39,138 +39,141 @@ public final class ShardRemover {
   public static final String QUARANTINE = "quarantine";
 
   private static final Logger LOG = LoggerFactory.getLogger(ShardRemover.class);
-  private static final int NAMES_MAX = 256;
-  private static final int PAGE_MAX = 1000;
+  private static final int MAX_NAMES = 256;
+  private static final int MAX_PAGE_SIZE = 1000;
 
   private final ShardOrigin origin;
-  private final Predicate<String> isOpen;
-  private final Consumer<String> closing;
+  private final Predicate<String> isActivePack;
+  private final Consumer<String> closeHandle;
 
   /// A blocking operation on one file.
-  private interface Treatment {
-    NameTreated of(StorageDriver driver, String name) throws DriverException;
+  private interface PathAction {
+    PathResult apply(StorageDriver driver, String name) throws DriverException;
   }
 
   /// @param closeHandle closes any cached handle of a quarantined file
-  public ShardRemover(ShardOrigin origin, Predicate<String> isOpen, Consumer<String> closing) {
+  public ShardRemover(
+      ShardOrigin origin, Predicate<String> isActivePack, Consumer<String> closeHandle) {
     this.origin = origin;
-    this.isOpen = isOpen;
-    this.closing = closing;
+    this.isActivePack = isActivePack;
+    this.closeHandle = closeHandle;
   }
 
-  public Future<NamesTreated> remove(TreatNames request) {
+  public Future<PathResults> remove(PathBatch request) {
     boolean quarantined = request.quarantined();
-    request.names().forEach(name -> requireName(name, quarantined));
+    request.names().forEach(name -> requireRemovable(name, quarantined));
     var directories = new TreeSet<String>();
-    request.names().forEach(name -> directories.add(quarantined ? QUARANTINE : directory(name)));
-    return treat(
+    request.names().forEach(name -> directories.add(quarantined ? QUARANTINE : parent(name)));
+    return applyToAll(
         request,
         directories,
         (driver, name) -> {
-          var path = quarantined ? inQuarantine(name) : name;
+          var path = quarantined ? quarantinePath(name) : name;
           long size = sizeOf(driver, path);
           boolean found = size >= 0;
           if (found) {
-            CrashPoint.CLEAR_REMOVE.pass();
+            CrashPoint.CLEAR_REMOVE.hit();
           }
           driver.remove(path);
           if (found) {
-            passRemoved(name);
+            passRemovalCrashPoints(name);
           }
-          return new NameTreated(name, true, found, Math.max(0, size), null);
+          return new PathResult(name, true, found, Math.max(0, size), null);
         });
   }
 
-  private static void passRemoved(String name) {
-    CrashPoint.CLEAR_REMOVED.pass();
+  private static void passRemovalCrashPoints(String name) {
+    CrashPoint.CLEAR_REMOVED.hit();
     if (PackName.parse(name).isPresent()) {
-      CrashPoint.PACK_REMOVED.pass();
+      CrashPoint.PACK_REMOVED.hit();
     }
   }
 
-  public Future<NamesTreated> quarantine(TreatNames request) {
-    request.names().forEach(ShardRemover::requireKnown);
-    var open = request.names().stream().filter(isOpen).collect(Collectors.toSet());
-    return treat(
+  public Future<PathResults> quarantine(PathBatch request) {
+    request.names().forEach(ShardRemover::requireShardOrPack);
+    var activePacks = request.names().stream().filter(isActivePack).collect(Collectors.toSet());
+    return applyToAll(
             request,
-            directories(request),
+            directoriesToSync(request),
             (driver, name) -> {
-              if (open.contains(name)) {
-                return new NameTreated(name, false, false, 0, "the pack is being written");
+              if (activePacks.contains(name)) {
+                return new PathResult(name, false, false, 0, "the pack is being written");
               }
-              var spare = spare(driver, name, inQuarantine(name), name);
-              return spare == null ? away(driver, name) : spare;
+              var duplicate = resolveDuplicate(driver, name, quarantinePath(name), name);
+              return duplicate == null ? moveToQuarantine(driver, name) : duplicate;
             })
-        .onComplete(_ -> request.names().forEach(closing));
+        .onComplete(_ -> request.names().forEach(closeHandle));
   }
 
-  public Future<NamesTreated> restore(TreatNames request) {
-    request.names().forEach(name -> requireName(name, true));
-    return treat(
+  public Future<PathResults> restore(PathBatch request) {
+    request.names().forEach(name -> requireRemovable(name, true));
+    return applyToAll(
         request,
-        directories(request),
+        directoriesToSync(request),
         (driver, name) -> {
-          var spare = spare(driver, name, name, inQuarantine(name));
-          return spare == null ? back(driver, name) : spare;
+          var duplicate = resolveDuplicate(driver, name, name, quarantinePath(name));
+          return duplicate == null ? moveFromQuarantine(driver, name) : duplicate;
         });
   }
 
   /// Handles a file that exists at both source and destination, which only external changes cause.
   /// Both come from one write, so the source is removed unless it is longer. Returns null if there
   /// is no duplicate.
-  private static @Nullable NameTreated spare(
-      StorageDriver driver, String name, String kept, String other) throws DriverException {
-    long keptBytes = sizeOf(driver, kept);
-    long otherBytes = keptBytes < 0 ? -1 : sizeOf(driver, other);
-    if (otherBytes < 0) {
+  private static @Nullable PathResult resolveDuplicate(
+      StorageDriver driver, String name, String destination, String source) throws DriverException {
+    long destinationBytes = sizeOf(driver, destination);
+    long sourceBytes = destinationBytes < 0 ? -1 : sizeOf(driver, source);
+    if (sourceBytes < 0) {
       return null;
     }
-    if (otherBytes <= keptBytes) {
-      driver.remove(other);
+    if (sourceBytes <= destinationBytes) {
+      driver.remove(source);
     } else {
       LOG.warn("File also exists in quarantine with a different size path={}", name);
     }
-    return new NameTreated(name, true, true, keptBytes, null);
+    return new PathResult(name, true, true, destinationBytes, null);
   }
 
   /// Returns the directories on both sides of the moves. Quarantine sorts last, so a restored name
   /// is durable before its quarantine entry is gone.
-  private static Set<String> directories(TreatNames request) {
+  private static Set<String> directoriesToSync(PathBatch request) {
     var directories = new TreeSet<String>();
-    request.names().forEach(name -> directories.add(directory(name)));
+    request.names().forEach(name -> directories.add(parent(name)));
     directories.add(QUARANTINE);
     return directories;
   }
 
-  private static NameTreated away(StorageDriver driver, String name) throws DriverException {
-    CrashPoint.CLEAR_MOVE.pass();
-    var moved = move(driver, name, name, inQuarantine(name));
+  private static PathResult moveToQuarantine(StorageDriver driver, String name)
+      throws DriverException {
+    CrashPoint.CLEAR_MOVE.hit();
+    var moved = move(driver, name, name, quarantinePath(name));
     if (moved.found()) {
-      CrashPoint.CLEAR_MOVED.pass();
+      CrashPoint.CLEAR_MOVED.hit();
       if (PackName.parse(name).isPresent()) {
-        CrashPoint.PACK_QUARANTINED.pass();
+        CrashPoint.PACK_QUARANTINED.hit();
       }
     }
     return moved;
   }
 
-  private static NameTreated back(StorageDriver driver, String name) throws DriverException {
-    var moved = move(driver, name, inQuarantine(name), name);
+  private static PathResult moveFromQuarantine(StorageDriver driver, String name)
+      throws DriverException {
+    var moved = move(driver, name, quarantinePath(name), name);
     if (moved.found()) {
-      CrashPoint.CLEAR_RESTORED.pass();
+      CrashPoint.CLEAR_RESTORED.hit();
     }
     return moved;
   }
 
-  private static NameTreated move(StorageDriver driver, String name, String from, String to)
+  private static PathResult move(StorageDriver driver, String name, String from, String to)
       throws DriverException {
     long size = sizeOf(driver, from);
     if (size >= 0) {
       driver.move(from, to);
-      return new NameTreated(name, true, true, size, null);
+      return new PathResult(name, true, true, size, null);
     }
-    long moved = sizeOf(driver, to);
-    return new NameTreated(name, true, moved >= 0, Math.max(0, moved), null);
+    long destinationBytes = sizeOf(driver, to);
+    return new PathResult(name, true, destinationBytes >= 0, Math.max(0, destinationBytes), null);
   }
 
   /// Returns -1 if the file does not exist.
@@ -178,93 +181,95 @@ public final class ShardRemover {
     try {
       return driver.sizeOf(path);
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return -1;
       }
       throw e;
     }
   }
 
-  private void requireName(String name, boolean packToo) {
-    boolean known =
-        StoragePaths.parse(name).isPresent() || (packToo && PackName.parse(name).isPresent());
-    if (!known || isOpen.test(name)) {
-      throw notToBeCleared(name);
+  private void requireRemovable(String name, boolean allowPacks) {
+    boolean valid =
+        StoragePaths.parse(name).isPresent() || (allowPacks && PackName.parse(name).isPresent());
+    if (!valid || isActivePack.test(name)) {
+      throw notRemovable(name);
     }
   }
 
-  private static void requireKnown(String name) {
+  private static void requireShardOrPack(String name) {
     if (StoragePaths.parse(name).isEmpty() && PackName.parse(name).isEmpty()) {
-      throw notToBeCleared(name);
+      throw notRemovable(name);
     }
   }
 
-  private static KintsugiException notToBeCleared(String name) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, "Not a removable shard or pack: " + name);
+  private static KintsugiException notRemovable(String name) {
+    return KintsugiException.of(
+        FailureCode.INVALID_REQUEST, "Not a removable shard or pack: " + name);
   }
 
-  private static String directory(String name) {
+  private static String parent(String name) {
     return name.substring(0, name.lastIndexOf('/'));
   }
 
-  private static String inQuarantine(String name) {
+  private static String quarantinePath(String name) {
     return QUARANTINE + name.substring(name.lastIndexOf('/'));
   }
 
-  private Future<NamesTreated> treat(
-      TreatNames request, Set<String> directories, Treatment treatment) {
-    if (request.names().size() > NAMES_MAX) {
+  private Future<PathResults> applyToAll(
+      PathBatch request, Set<String> directories, PathAction action) {
+    if (request.names().size() > MAX_NAMES) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "A request may contain at most " + NAMES_MAX + " paths");
+          FailureCode.INVALID_REQUEST, "A request may contain at most " + MAX_NAMES + " paths");
     }
-    origin.requireOurs(request.incarnation());
-    origin.requireUnbraked();
-    var treated = new ArrayList<NameTreated>();
+    origin.requireOwned(request.incarnation());
+    origin.requireNotInSafeMode();
+    var results = new ArrayList<PathResult>();
     Future<Void> done = Future.succeededFuture();
     for (var name : request.names()) {
       done =
-          done.compose(_ -> treat(name, treatment))
+          done.compose(_ -> applyToPath(name, action))
               .map(outcome -> {
-                treated.add(outcome);
+                results.add(outcome);
                 return null;
               });
     }
-    var unsafe = new HashSet<String>();
+    var unsynced = new HashSet<String>();
     for (var directory : directories) {
-      done = done.compose(_ -> flush(directory, unsafe));
+      done = done.compose(_ -> syncDirectory(directory, unsynced));
     }
     return done.compose(
             _ -> {
-              if (treated.stream().anyMatch(NameTreated::found)) {
-                CrashPoint.CLEAR_FLUSHED.pass();
+              if (results.stream().anyMatch(PathResult::found)) {
+                CrashPoint.CLEAR_FLUSHED.hit();
               }
-              return origin.isStillOurs();
+              return origin.verifyOwnership();
             })
-        .map(ours -> {
-          if (!ours) {
+        .map(markerVerified -> {
+          if (!markerVerified) {
             throw origin.unavailable("cannot confirm the results: the marker did not verify");
           }
-          origin.requireOurs(request.incarnation());
-          return new NamesTreated(treated.stream().map(name -> lasting(name, unsafe)).toList());
+          origin.requireOwned(request.incarnation());
+          return new PathResults(
+              results.stream().map(name -> failIfUnsynced(name, unsynced)).toList());
         });
   }
 
-  private Future<NameTreated> treat(String name, Treatment treatment) {
+  private Future<PathResult> applyToPath(String name, PathAction action) {
     return origin
-        .open(() -> treatment.of(origin.driver(), name), _ -> {})
+        .runChecked(() -> action.apply(origin.driver(), name), _ -> {})
         .recover(cause -> {
-          var failure = origin.fail(IoOperationType.WRITE, cause);
+          var failure = origin.recordFailure(IoOperationType.WRITE, cause);
           // A driver error fails only this path. A timeout or shutdown fails the batch.
-          return DriverErrorMapper.fault(cause) == null
+          return DriverErrorMapper.driverError(cause) == null
               ? Future.failedFuture(failure)
-              : Future.succeededFuture(new NameTreated(name, false, false, 0, failure.text()));
+              : Future.succeededFuture(new PathResult(name, false, false, 0, failure.text()));
         });
   }
 
   /// A missing directory needs no sync.
-  private Future<Void> flush(String directory, Set<String> unsafe) {
+  private Future<Void> syncDirectory(String directory, Set<String> unsynced) {
     return origin
-        .open(
+        .runChecked(
             () -> {
               try {
                 origin.driver().flushDirectory(directory);
@@ -272,7 +277,7 @@ public final class ShardRemover {
                   origin.driver().flushDirectory("");
                 }
               } catch (DriverException e) {
-                if (!(e.fault() instanceof DriverError.NotFound)) {
+                if (!(e.error() instanceof DriverError.NotFound)) {
                   throw e;
                 }
               }
@@ -281,29 +286,30 @@ public final class ShardRemover {
             _ -> {})
         .recover(cause -> {
           LOG.warn("Failed to sync directory origin={} directory={}", origin.id(), directory);
-          origin.loseFlush(cause);
-          origin.fail(IoOperationType.WRITE, cause);
-          unsafe.add(directory);
+          origin.onDirectorySyncFailed(cause);
+          origin.recordFailure(IoOperationType.WRITE, cause);
+          unsynced.add(directory);
           return Future.succeededFuture();
         })
         .mapEmpty();
   }
 
-  private static NameTreated lasting(NameTreated name, Set<String> unsafe) {
-    boolean lasts = !unsafe.contains(QUARANTINE) && !unsafe.contains(directory(name.name()));
-    return lasts || !name.done()
-        ? name
-        : new NameTreated(name.name(), false, name.found(), 0, "the directory could not be synced");
+  private static PathResult failIfUnsynced(PathResult result, Set<String> unsynced) {
+    boolean durable = !unsynced.contains(QUARANTINE) && !unsynced.contains(parent(result.name()));
+    return durable || !result.done()
+        ? result
+        : new PathResult(
+            result.name(), false, result.found(), 0, "the directory could not be synced");
   }
 
-  public Future<Quarantine> list(ListQuarantine request) {
-    if (request.max() < 1 || request.max() > PAGE_MAX) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "max must be 1 to " + PAGE_MAX);
+  public Future<QuarantinePage> list(ListQuarantine request) {
+    if (request.max() < 1 || request.max() > MAX_PAGE_SIZE) {
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "max must be 1 to " + MAX_PAGE_SIZE);
     }
-    origin.requireOurs(request.incarnation());
+    origin.requireOwned(request.incarnation());
     return origin
-        .open(() -> names(origin.driver()), _ -> {})
-        .recover(cause -> Future.failedFuture(origin.fail(IoOperationType.WRITE, cause)))
+        .runChecked(() -> listQuarantined(origin.driver()), _ -> {})
+        .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)))
         .map(all -> {
           var after = request.after();
           var page =
@@ -313,27 +319,27 @@ public final class ShardRemover {
                   .limit(request.max() + 1L)
                   .toList();
           return page.size() <= request.max()
-              ? new Quarantine(page, null)
-              : new Quarantine(page.subList(0, request.max()), page.get(request.max() - 1));
+              ? new QuarantinePage(page, null)
+              : new QuarantinePage(page.subList(0, request.max()), page.get(request.max() - 1));
         });
   }
 
   /// Ignores files that are neither shards nor packs.
-  private static List<String> names(StorageDriver driver) throws DriverException {
+  private static List<String> listQuarantined(StorageDriver driver) throws DriverException {
     try {
       return driver.list(QUARANTINE).stream()
-          .map(ShardRemover::before)
+          .map(ShardRemover::originalPath)
           .flatMap(Optional::stream)
           .toList();
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return List.of();
       }
       throw e;
     }
   }
 
-  private static Optional<String> before(String fileName) {
+  private static Optional<String> originalPath(String fileName) {
     var shard = StoragePaths.parseFileName(fileName).map(StoragePaths.ShardName::path);
     return shard.isPresent() ? shard : PackName.parseFileName(fileName).map(PackName::path);
   }

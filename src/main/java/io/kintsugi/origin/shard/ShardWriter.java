@@ -29,34 +29,34 @@ import java.util.List;
 /// A crash or a failed stream leaves only an orphan file.
 public final class ShardWriter {
   /// Writeback starts after this many bytes, which keeps the disk busy and the final flush short.
-  private static final long AHEAD_BYTES = 2L << 20;
+  private static final long WRITEBACK_BYTES = 2L << 20;
 
   private final ShardOrigin origin;
   private final WriteShard request;
   private final ShardName name;
-  private final StorageDriver.Writing file;
+  private final StorageDriver.WriteHandle file;
   private final ByteStreamSource source;
-  private final Promise<ShardWritten> written = Promise.promise();
-  private final int losses;
-  private final List<Buffer> waiting = new ArrayList<>();
+  private final Promise<ShardWritten> result = Promise.promise();
+  private final int syncEpoch;
+  private final List<Buffer> pending = new ArrayList<>();
   private long receivedBytes;
-  private long aheadBytes;
-  private Future<?> ahead = Future.succeededFuture();
-  private boolean taking;
-  private boolean complete;
+  private long writebackOffset;
+  private Future<?> writeback = Future.succeededFuture();
+  private boolean resuming;
+  private boolean streamEnded;
   private boolean ended;
 
   private ShardWriter(
       ShardOrigin origin,
       WriteShard request,
       ShardName name,
-      int losses,
-      StorageDriver.Writing file,
+      int syncEpoch,
+      StorageDriver.WriteHandle file,
       ByteStreamSource source) {
     this.origin = origin;
     this.request = request;
     this.name = name;
-    this.losses = losses;
+    this.syncEpoch = syncEpoch;
     this.file = file;
     this.source = source;
   }
@@ -70,37 +70,39 @@ public final class ShardWriter {
               FailureCode.INVALID_REQUEST, "Invalid shard name or size: " + request.name()));
     }
     origin.requireWritable(request.incarnation());
-    int losses = origin.losses();
-    return create(origin, request)
+    int syncEpoch = origin.syncEpoch();
+    return createWithRetry(origin, request)
         .compose(file ->
-            new ShardWriter(origin, request, name.get(), losses, file, accept(origin, request))
+            new ShardWriter(origin, request, name.get(), syncEpoch, file, accept(origin, request))
                 .run());
   }
 
   /// Only creation is retried, because no stream data has been consumed yet.
-  private static Future<StorageDriver.Writing> create(ShardOrigin origin, WriteShard request) {
+  private static Future<StorageDriver.WriteHandle> createWithRetry(
+      ShardOrigin origin, WriteShard request) {
     var failures = new ArrayDeque<KintsugiException>();
     return RetryPolicy.run(
             origin.env(),
             RetryPolicy.DELAYS,
             () -> {
-              origin.requireOurs(request.incarnation());
+              origin.requireOwned(request.incarnation());
               return origin
-                  .open(
+                  .runChecked(
                       () -> origin.driver().createNew(request.name(), request.sizeBytes()),
-                      origin::release)
+                      origin::closeAsync)
                   .recover(cause -> {
-                    var failure = refused(origin, cause);
+                    var failure = recordCreateFailure(origin, cause);
                     failures.add(failure);
                     return Future.failedFuture(failure);
                   });
             })
-        .recover(cause -> Future.failedFuture(known(KintsugiException.from(cause), failures)));
+        .recover(
+            cause -> Future.failedFuture(selectFailure(KintsugiException.from(cause), failures)));
   }
 
   /// A CONFLICT on a retry comes from the file of an earlier attempt, so the first failure is
   /// reported instead.
-  private static KintsugiException known(
+  private static KintsugiException selectFailure(
       KintsugiException last, ArrayDeque<KintsugiException> failures) {
     return last.is(FailureCode.CONFLICT) && failures.size() > 1 ? failures.getFirst() : last;
   }
@@ -110,8 +112,8 @@ public final class ShardWriter {
   }
 
   /// A missing parent directory suggests an unmounted disk.
-  private static KintsugiException refused(ShardOrigin origin, Throwable cause) {
-    var failure = origin.fail(IoOperationType.WRITE, cause);
+  private static KintsugiException recordCreateFailure(ShardOrigin origin, Throwable cause) {
+    var failure = origin.recordFailure(IoOperationType.WRITE, cause);
     if (failure.is(FailureCode.NOT_FOUND)) {
       origin.check();
       return KintsugiException.of(
@@ -124,36 +126,36 @@ public final class ShardWriter {
   }
 
   private Future<ShardWritten> run() {
-    source.exceptionHandler(cause -> giveUp(KintsugiException.from(cause)));
+    source.exceptionHandler(cause -> abort(KintsugiException.from(cause)));
     source.endHandler(_ -> {
-      complete = true;
-      proceed();
+      streamEnded = true;
+      writePending();
     });
-    source.handler(this::take);
-    return written.future();
+    source.handler(this::onData);
+    return result.future();
   }
 
-  private void take(Buffer bytes) {
+  private void onData(Buffer bytes) {
     if (ended) {
       return;
     }
     receivedBytes += bytes.length();
-    waiting.add(bytes);
+    pending.add(bytes);
     if (receivedBytes > request.sizeBytes()) {
-      giveUp(wrongSize());
+      abort(sizeMismatch());
       return;
     }
-    proceed();
+    writePending();
   }
 
-  private void proceed() {
-    if (ended || taking || (waiting.isEmpty() && !complete)) {
+  private void writePending() {
+    if (ended || resuming || (pending.isEmpty() && !streamEnded)) {
       return;
     }
     source.pause();
-    var bytes = List.copyOf(waiting);
-    waiting.clear();
-    if (complete) {
+    var bytes = List.copyOf(pending);
+    pending.clear();
+    if (streamEnded) {
       finish(bytes);
       return;
     }
@@ -163,59 +165,59 @@ public final class ShardWriter {
           return true;
         })
         .onSuccess(_ -> {
-          flushAhead();
-          takeAll();
-          proceed();
+          startWriteback();
+          resumeSource();
+          writePending();
         })
-        .onFailure(this::fail);
+        .onFailure(this::onIoFailure);
   }
 
-  private void takeAll() {
-    taking = true;
+  private void resumeSource() {
+    resuming = true;
     source.resume();
-    taking = false;
+    resuming = false;
   }
 
   private void write(List<Buffer> bytes) throws DriverException {
-    for (var some : bytes) {
-      file.write(ZeroCopyBuffers.view(some));
-      BufferLease.giveBack(some);
-      CrashPoint.SHARD_BEGUN.pass();
+    for (var buffer : bytes) {
+      file.write(ZeroCopyBuffers.view(buffer));
+      BufferLease.release(buffer);
+      CrashPoint.SHARD_BEGUN.hit();
     }
   }
 
-  private void flushAhead() {
-    if (!ended && ahead.isComplete() && receivedBytes - aheadBytes >= AHEAD_BYTES) {
-      aheadBytes = receivedBytes;
-      ahead =
+  private void startWriteback() {
+    if (!ended && writeback.isComplete() && receivedBytes - writebackOffset >= WRITEBACK_BYTES) {
+      writebackOffset = receivedBytes;
+      writeback =
           origin
               .run(() -> {
                 file.flushAhead();
                 return true;
               })
-              .onFailure(this::fail);
+              .onFailure(this::onIoFailure);
     }
   }
 
-  private void finish(List<Buffer> rest) {
+  private void finish(List<Buffer> remaining) {
     if (receivedBytes != request.sizeBytes()) {
-      giveUp(wrongSize());
+      abort(sizeMismatch());
       return;
     }
-    long begin = origin.env().nanos();
+    long startNanos = origin.env().nanos();
     // Only one of two concurrent flushes sees an error, so wait for the writeback's result.
-    ahead
+    writeback
         .compose(_ ->
             origin.run(() -> {
-              write(rest);
-              CrashPoint.SHARD_WRITTEN.pass();
+              write(remaining);
+              CrashPoint.SHARD_WRITTEN.hit();
               file.flush();
               return true;
             }))
-        .onSuccess(_ -> CrashPoint.SHARD_FLUSHED.pass())
-        .compose(_ -> origin.flushLeaf(name.leaf(), losses))
-        .onSuccess(_ -> succeed(origin.env().nanos() - begin))
-        .onFailure(this::fail);
+        .onSuccess(_ -> CrashPoint.SHARD_FLUSHED.hit())
+        .compose(_ -> origin.syncPartition(name.partition(), syncEpoch))
+        .onSuccess(_ -> succeed(origin.env().nanos() - startNanos))
+        .onFailure(this::onIoFailure);
   }
 
   private void succeed(long flushNanos) {
@@ -224,41 +226,45 @@ public final class ShardWriter {
     }
     try {
       // Never acknowledge a write to a disk that has been replaced.
-      origin.requireOurs(request.incarnation());
-    } catch (KintsugiException lost) {
-      giveUp(lost);
+      origin.requireOwned(request.incarnation());
+    } catch (KintsugiException e) {
+      abort(e);
       return;
     }
-    CrashPoint.SHARD_LANDED.pass();
+    CrashPoint.SHARD_LANDED.hit();
     end();
-    origin.took(IoOperationType.WRITE, flushNanos);
-    origin.wrote(receivedBytes);
-    written.complete(new ShardWritten(receivedBytes));
+    origin.recordSuccess(IoOperationType.WRITE, flushNanos);
+    origin.recordBytesWritten(receivedBytes);
+    result.complete(new ShardWritten(receivedBytes));
   }
 
-  private KintsugiException wrongSize() {
+  private KintsugiException sizeMismatch() {
     return KintsugiException.of(
         FailureCode.INVALID_REQUEST,
-        "Shard stream has " + receivedBytes + " bytes, but " + request.sizeBytes() + " were declared");
+        "Shard stream has "
+            + receivedBytes
+            + " bytes, but "
+            + request.sizeBytes()
+            + " were declared");
   }
 
-  private void fail(Throwable cause) {
+  private void onIoFailure(Throwable cause) {
     if (!ended) {
-      giveUp(origin.fail(IoOperationType.WRITE, cause));
+      abort(origin.recordFailure(IoOperationType.WRITE, cause));
     }
   }
 
-  private void giveUp(KintsugiException failure) {
+  private void abort(KintsugiException failure) {
     if (ended) {
       return;
     }
     end();
     source.cancel(failure);
-    written.fail(failure);
+    result.fail(failure);
   }
 
   private void end() {
     ended = true;
-    origin.release(file);
+    origin.closeAsync(file);
   }
 }

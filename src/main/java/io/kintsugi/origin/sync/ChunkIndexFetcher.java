@@ -3,8 +3,8 @@ package io.kintsugi.origin.sync;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.origin.OriginFileSyncContract;
-import io.kintsugi.contract.origin.OriginFileSyncContract.CutFile;
-import io.kintsugi.contract.origin.OriginFileSyncContract.FileCut;
+import io.kintsugi.contract.origin.OriginFileSyncContract.ChunkIndexStats;
+import io.kintsugi.contract.origin.OriginFileSyncContract.GetChunkIndex;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -20,47 +20,51 @@ import org.jspecify.annotations.Nullable;
 
 /// Requests the chunk index of a file from another origin and decodes the response stream.
 final class ChunkIndexFetcher {
-  private static final int BYTES_MAX = 64 << 20;
+  private static final int MAX_BYTES = 64 << 20;
 
-  record Told(ChunkIndexRecord record, FileCut told) {}
+  record FetchedIndex(ChunkIndexRecord record, ChunkIndexStats stats) {}
 
-  private final String from;
+  private final String sourceOriginId;
   private final ByteStreamSource source;
   private final Buffer bytes = Buffer.buffer();
-  private final Promise<Told> promise = Promise.promise();
+  private final Promise<FetchedIndex> promise = Promise.promise();
 
-  private ChunkIndexFetcher(String from, ByteStreamSource source) {
-    this.from = from;
+  private ChunkIndexFetcher(String sourceOriginId, ByteStreamSource source) {
+    this.sourceOriginId = sourceOriginId;
     this.source = source;
   }
 
-  static ChunkIndexFetcher at(
+  static ChunkIndexFetcher fetch(
       RuntimeEnvironment env,
-      String from,
+      String sourceOriginId,
       String path,
-      @Nullable Integer normalBytes,
-      boolean reread,
+      @Nullable Integer targetChunkBytes,
+      boolean ignoreCache,
       long bytesPerSecond) {
-    var asking =
-        new ChunkIndexFetcher(from, env.streams().await(StreamTransport.SHARD_WINDOW_BYTES));
-    asking.take();
+    var fetcher =
+        new ChunkIndexFetcher(
+            sourceOriginId, env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES));
+    fetcher.startReceiving();
     env.bus()
         .request(
-            OriginFileSyncContract.CUT_FILE.at(from),
-            new CutFile(path, normalBytes, reread, bytesPerSecond, asking.source.ticket()))
-        .onFailure(cause -> asking.fail(away(from, cause)));
-    return asking;
+            OriginFileSyncContract.GET_CHUNK_INDEX.at(sourceOriginId),
+            new GetChunkIndex(
+                path, targetChunkBytes, ignoreCache, bytesPerSecond, fetcher.source.ticket()))
+        .onFailure(cause -> fetcher.fail(toSourceFailure(sourceOriginId, cause)));
+    return fetcher;
   }
 
   /// Maps TIMEOUT to UNAVAILABLE, so that a slow source does not count against the target's health.
-  static KintsugiException away(String from, Throwable cause) {
+  static KintsugiException toSourceFailure(String sourceOriginId, Throwable cause) {
     var failure = KintsugiException.from(cause);
     return failure.is(FailureCode.TIMEOUT)
-        ? KintsugiException.of(FailureCode.UNAVAILABLE, "Source origin " + from + " failed: " + failure.text())
+        ? KintsugiException.of(
+            FailureCode.UNAVAILABLE,
+            "Source origin " + sourceOriginId + " failed: " + failure.text())
         : failure;
   }
 
-  Future<Told> told() {
+  Future<FetchedIndex> result() {
     return promise.future();
   }
 
@@ -68,12 +72,12 @@ final class ChunkIndexFetcher {
     fail(reason);
   }
 
-  private void take() {
-    source.exceptionHandler(cause -> promise.tryFail(away(from, cause)));
-    source.endHandler(_ -> end());
-    source.handler(piece -> {
-      bytes.appendBuffer(piece);
-      if (bytes.length() > BYTES_MAX) {
+  private void startReceiving() {
+    source.exceptionHandler(cause -> promise.tryFail(toSourceFailure(sourceOriginId, cause)));
+    source.endHandler(_ -> decode());
+    source.handler(buffer -> {
+      bytes.appendBuffer(buffer);
+      if (bytes.length() > MAX_BYTES) {
         fail(unreadable("it exceeds 64 MiB"));
       }
     });
@@ -84,23 +88,24 @@ final class ChunkIndexFetcher {
     promise.tryFail(failure);
   }
 
-  private void end() {
-    int line = 0;
-    while (line < bytes.length() && bytes.getByte(line) != '\n') {
-      line++;
+  private void decode() {
+    int lineEnd = 0;
+    while (lineEnd < bytes.length() && bytes.getByte(lineEnd) != '\n') {
+      lineEnd++;
     }
-    if (line == bytes.length()) {
+    if (lineEnd == bytes.length()) {
       promise.tryFail(unreadable("the header line is missing"));
       return;
     }
-    var head = JsonCodec.decode(bytes.getString(0, line, UTF_8.name()), FileCut.class);
-    switch (ChunkIndexRecord.decode(bytes.getBytes(line + 1, bytes.length()))) {
-      case Decoded.Sound(var record) -> promise.tryComplete(new Told(record, head));
-      case Decoded.Unreadable(var why) -> promise.tryFail(unreadable(why));
+    var stats = JsonCodec.decode(bytes.getString(0, lineEnd, UTF_8.name()), ChunkIndexStats.class);
+    switch (ChunkIndexRecord.decode(bytes.getBytes(lineEnd + 1, bytes.length()))) {
+      case Decoded.Ok(var record) -> promise.tryComplete(new FetchedIndex(record, stats));
+      case Decoded.Unreadable(var reason) -> promise.tryFail(unreadable(reason));
     }
   }
 
-  private static KintsugiException unreadable(String why) {
-    return KintsugiException.of(FailureCode.INTERNAL_ERROR, "Cannot decode the chunk index: " + why);
+  private static KintsugiException unreadable(String reason) {
+    return KintsugiException.of(
+        FailureCode.INTERNAL_ERROR, "Cannot decode the chunk index: " + reason);
   }
 }

@@ -31,158 +31,172 @@ public final class ChunkIndexLoader {
   ///
   /// @param sizes the preferred chunk sizes, or null for any that suit the file
   /// @param bytesPerSecond the read rate limit, or 0 for none
-  record Wish(String path, @Nullable ChunkSizes sizes, boolean reread, long bytesPerSecond) {}
+  record LoadRequest(
+      String path, @Nullable ChunkSizes sizes, boolean ignoreCache, long bytesPerSecond) {}
 
   /// An index and the I/O needed to obtain it.
   ///
   /// @param readBytes file data read; 0 if the index was cached
   /// @param indexBytes index data read and written
-  record Cut(ChunkIndexRecord record, long readBytes, long recipeBytes) {}
+  record LoadedIndex(ChunkIndexRecord record, long readBytes, long indexBytes) {}
 
   /// Receives the number of processed bytes and signals cancellation.
-  record Ear(LongConsumer progress, BooleanSupplier gone) {}
+  record ProgressObserver(LongConsumer progress, BooleanSupplier cancelled) {}
 
-  private final FileOrigin place;
-  private final Wish request;
-  private final Ear ear;
-  private final ByteRateLimiter pace;
+  private final FileOrigin origin;
+  private final LoadRequest request;
+  private final ProgressObserver observer;
+  private final ByteRateLimiter rateLimiter;
 
-  private ChunkIndexLoader(FileOrigin place, Wish request, Ear ear) {
-    this.place = place;
+  private ChunkIndexLoader(FileOrigin origin, LoadRequest request, ProgressObserver observer) {
+    this.origin = origin;
     this.request = request;
-    this.ear = ear;
-    pace = new ByteRateLimiter(request.bytesPerSecond(), place.env().nanos());
+    this.observer = observer;
+    rateLimiter = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
   }
 
   /// Fails with NOT_FOUND only if the file is missing from the registered root.
-  static Future<Cut> of(FileOrigin place, Wish request, Ear ear) {
-    return new ChunkIndexLoader(place, request, ear).cut();
+  static Future<LoadedIndex> load(
+      FileOrigin origin, LoadRequest request, ProgressObserver observer) {
+    return new ChunkIndexLoader(origin, request, observer).loadOrBuild();
   }
 
-  private Future<Cut> cut() {
-    return place
-        .open(this::look, _ -> {})
-        .recover(cause -> place.failed(IoOperationType.READ, cause))
-        .compose(seen -> {
-          var kept = seen.found().recipe();
-          return kept != null && fits(kept)
-              ? Future.succeededFuture(new Cut(kept, 0, seen.found().readBytes()))
-              : read(seen.stamp(), seen.found().readBytes());
+  private Future<LoadedIndex> loadOrBuild() {
+    return origin
+        .runChecked(this::lookUpCache, _ -> {})
+        .recover(cause -> origin.confirmFailure(IoOperationType.READ, cause))
+        .compose(state -> {
+          var cached = state.lookup().record();
+          return cached != null && hasUsableChunkSizes(cached)
+              ? Future.succeededFuture(new LoadedIndex(cached, 0, state.lookup().readBytes()))
+              : buildIndex(state.fingerprint(), state.lookup().readBytes());
         });
   }
 
-  private boolean fits(ChunkIndexRecord kept) {
+  private boolean hasUsableChunkSizes(ChunkIndexRecord cached) {
     var sizes = request.sizes();
     return sizes == null
-        ? kept.recipe().sizes().suit(kept.recipe().sizeBytes())
-        : sizes.equals(kept.recipe().sizes());
+        ? cached.index().sizes().isSuitableFor(cached.index().sizeBytes())
+        : sizes.equals(cached.index().sizes());
   }
 
-  private record Seen(FileFingerprint stamp, ChunkIndexStore.Found found) {}
+  private record FileState(FileFingerprint fingerprint, ChunkIndexStore.Lookup lookup) {}
 
-  private Seen look() throws DriverException {
-    var stamp = stampOf(place, request.path());
-    return new Seen(
-        stamp,
-        request.reread()
-            ? ChunkIndexStore.Found.NOTHING
-            : ChunkIndexStore.find(place.driver(), request.path(), stamp));
+  private FileState lookUpCache() throws DriverException {
+    var fingerprint = fingerprintOf(origin, request.path());
+    return new FileState(
+        fingerprint,
+        request.ignoreCache()
+            ? ChunkIndexStore.Lookup.MISS
+            : ChunkIndexStore.find(origin.driver(), request.path(), fingerprint));
   }
 
   /// Fails with [io.kintsugi.driver.DriverError.NotFound] unless the path is a user file.
-  public static FileFingerprint stampOf(FileOrigin place, String path) throws DriverException {
-    return UserFilePaths.stamp(FileStat.of(place, path));
+  public static FileFingerprint fingerprintOf(FileOrigin origin, String path)
+      throws DriverException {
+    return UserFilePaths.toFileFingerprint(FileStat.fingerprint(origin, path));
   }
 
-  private Future<Cut> read(FileFingerprint stamp, long recipeBytes) {
+  private Future<LoadedIndex> buildIndex(FileFingerprint fingerprint, long indexBytes) {
     var sizes = request.sizes();
-    var best =
-        sizes == null || !sizes.suit(stamp.sizeBytes()) ? ChunkSizes.of(stamp.sizeBytes()) : sizes;
-    var maker = new ChunkIndexBuilder(best);
-    return settled(place, stamp)
-        .compose(_ -> place.open(() -> place.driver().openRead(request.path()), place::release))
-        .compose(file -> readAll(file, stamp, maker).onComplete(_ -> place.release(file)))
-        .compose(_ -> place.run(() -> finish(stamp, maker, recipeBytes)))
-        .recover(cause -> place.failed(IoOperationType.READ, cause));
+    var chunkSizes =
+        sizes == null || !sizes.isSuitableFor(fingerprint.sizeBytes())
+            ? ChunkSizes.forFileSize(fingerprint.sizeBytes())
+            : sizes;
+    var builder = new ChunkIndexBuilder(chunkSizes);
+    return awaitStableFingerprint(origin, fingerprint)
+        .compose(_ ->
+            origin.runChecked(() -> origin.driver().openRead(request.path()), origin::closeAsync))
+        .compose(
+            file -> readAll(file, fingerprint, builder).onComplete(_ -> origin.closeAsync(file)))
+        .compose(_ -> origin.run(() -> finish(fingerprint, builder, indexBytes)))
+        .recover(cause -> origin.confirmFailure(IoOperationType.READ, cause));
   }
 
   /// If the fingerprint has no tag, waits one tick of the backend's clock, so that any later write
   /// changes the modification time.
-  public static Future<Void> settled(FileOrigin place, FileFingerprint stamp) {
-    var grain = stamp.tag() == null ? place.driver().timeGrain() : Duration.ZERO;
-    Promise<Void> passed = Promise.promise();
-    if (grain.isZero()) {
-      passed.complete();
+  public static Future<Void> awaitStableFingerprint(
+      FileOrigin origin, FileFingerprint fingerprint) {
+    var granularity =
+        fingerprint.tag() == null ? origin.driver().timestampGranularity() : Duration.ZERO;
+    Promise<Void> elapsed = Promise.promise();
+    if (granularity.isZero()) {
+      elapsed.complete();
     } else {
-      place.env().after(grain, passed::complete);
+      origin.env().after(granularity, elapsed::complete);
     }
-    return passed.future();
+    return elapsed.future();
   }
 
   private Future<Void> readAll(
-      StorageDriver.Reading file, FileFingerprint stamp, ChunkIndexBuilder maker) {
+      StorageDriver.ReadHandle file, FileFingerprint fingerprint, ChunkIndexBuilder builder) {
     Promise<Void> done = Promise.promise();
-    file.expect(0, stamp.sizeBytes());
-    readOn(file, stamp, maker, ByteBuffer.allocate(READ_BYTES), 0, done);
+    file.adviseSequentialRead(0, fingerprint.sizeBytes());
+    readFrom(file, fingerprint, builder, ByteBuffer.allocate(READ_BYTES), 0, done);
     return done.future();
   }
 
-  private void readOn(
-      StorageDriver.Reading file,
-      FileFingerprint stamp,
-      ChunkIndexBuilder maker,
+  private void readFrom(
+      StorageDriver.ReadHandle file,
+      FileFingerprint fingerprint,
+      ChunkIndexBuilder builder,
       ByteBuffer buffer,
-      long at,
+      long offset,
       Promise<Void> done) {
-    if (ear.gone().getAsBoolean()) {
-      done.fail(KintsugiException.of(FailureCode.CANCELLED, "Indexing of " + request.path() + " was cancelled"));
+    if (observer.cancelled().getAsBoolean()) {
+      done.fail(
+          KintsugiException.of(
+              FailureCode.CANCELLED, "Indexing of " + request.path() + " was cancelled"));
       return;
     }
-    ear.progress().accept(at);
-    if (at >= stamp.sizeBytes()) {
+    observer.progress().accept(offset);
+    if (offset >= fingerprint.sizeBytes()) {
       done.complete();
       return;
     }
-    place
+    origin
         .run(() -> {
-          int read = file.read(buffer.clear(), at);
-          maker.take(buffer.flip());
+          int read = file.read(buffer.clear(), offset);
+          builder.update(buffer.flip());
           return read;
         })
         .onSuccess(read -> {
           if (read == 0) {
-            done.fail(changed());
+            done.fail(fileChanged());
           } else {
-            pace(read, () -> readOn(file, stamp, maker, buffer, at + read, done));
+            throttle(read, () -> readFrom(file, fingerprint, builder, buffer, offset + read, done));
           }
         })
         .onFailure(done::fail);
   }
 
-  private void pace(int readBytes, Runnable next) {
-    long delayMillis = pace.delayMillis(readBytes, place.env().nanos());
+  private void throttle(int readBytes, Runnable next) {
+    long delayMillis = rateLimiter.delayMillis(readBytes, origin.env().nanos());
     if (delayMillis <= 0) {
       next.run();
     } else {
-      place.env().after(Duration.ofMillis(delayMillis), next);
+      origin.env().after(Duration.ofMillis(delayMillis), next);
     }
   }
 
-  private Cut finish(FileFingerprint stamp, ChunkIndexBuilder maker, long recipeBytes)
+  private LoadedIndex finish(
+      FileFingerprint fingerprint, ChunkIndexBuilder builder, long indexBytes)
       throws DriverException {
-    var recipe = maker.end();
-    if (!stampOf(place, request.path()).equals(stamp) || recipe.sizeBytes() != stamp.sizeBytes()) {
-      throw changed();
+    var chunkIndex = builder.build();
+    if (!fingerprintOf(origin, request.path()).equals(fingerprint)
+        || chunkIndex.sizeBytes() != fingerprint.sizeBytes()) {
+      throw fileChanged();
     }
-    var record = new ChunkIndexRecord(request.path(), stamp, recipe);
-    long kept =
-        stamp.sizeBytes() < DeltaPlan.SHORT_BYTES || !place.isWritable()
+    var record = new ChunkIndexRecord(request.path(), fingerprint, chunkIndex);
+    long savedBytes =
+        fingerprint.sizeBytes() < DeltaPlan.MIN_FILE_BYTES || !origin.isWritable()
             ? 0
-            : ChunkIndexStore.keep(place.driver(), record);
-    return new Cut(record, stamp.sizeBytes(), recipeBytes + kept);
+            : ChunkIndexStore.save(origin.driver(), record);
+    return new LoadedIndex(record, fingerprint.sizeBytes(), indexBytes + savedBytes);
   }
 
-  private KintsugiException changed() {
-    return place.unavailable("cannot index " + request.path() + ": the file changed while it was read");
+  private KintsugiException fileChanged() {
+    return origin.unavailable(
+        "cannot index " + request.path() + ": the file changed while it was read");
   }
 }

@@ -3,8 +3,8 @@ package io.kintsugi.origin.sync;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.origin.OriginFileSyncContract.CutFile;
-import io.kintsugi.contract.origin.OriginFileSyncContract.FileCut;
+import io.kintsugi.contract.origin.OriginFileSyncContract.ChunkIndexStats;
+import io.kintsugi.contract.origin.OriginFileSyncContract.GetChunkIndex;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -21,70 +21,73 @@ import org.jspecify.annotations.Nullable;
 /// Loads the chunk index of a file and streams it to the caller, sending keepalives while it is
 /// built.
 final class ChunkIndexSender {
-  private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(5);
-  private static final int PIECE_BYTES = 64 << 10;
+  private static final Duration KEEPALIVE_INTERVAL = Duration.ofSeconds(5);
+  private static final int WRITE_BYTES = 64 << 10;
 
   private final ByteStreamSink sink;
-  private boolean gone;
-  private RuntimeEnvironment.Timer life = () -> false;
+  private boolean cancelled;
+  private RuntimeEnvironment.Timer keepaliveTimer = () -> false;
 
   private ChunkIndexSender(ByteStreamSink sink) {
     this.sink = sink;
   }
 
-  static Future<EmptyResponse> start(FileOrigin place, CutFile request) {
-    UserFilePaths.require(request.path());
-    var normal = request.normalBytes();
-    var sizes = normal == null ? null : sizes(normal);
-    place.requireReadable();
+  static Future<EmptyResponse> start(FileOrigin origin, GetChunkIndex request) {
+    UserFilePaths.requireValid(request.path());
+    var targetChunkBytes = request.targetChunkBytes();
+    var sizes = targetChunkBytes == null ? null : chunkSizes(targetChunkBytes);
+    origin.requireReadable();
     UserFilePaths.requireRate(request.bytesPerSecond());
-    var wish =
-        new ChunkIndexLoader.Wish(
-            request.path(), sizes, request.reread(), request.bytesPerSecond());
-    var telling = new ChunkIndexSender(place.env().streams().connect(request.into()));
-    telling.begin(place, wish);
+    var loadRequest =
+        new ChunkIndexLoader.LoadRequest(
+            request.path(), sizes, request.ignoreCache(), request.bytesPerSecond());
+    var sender = new ChunkIndexSender(origin.env().streams().connect(request.ticket()));
+    sender.loadAndSend(origin, loadRequest);
     return Future.succeededFuture(new EmptyResponse());
   }
 
   /// Returns null for an unsupported chunk size.
-  private static @Nullable ChunkSizes sizes(int normalBytes) {
+  private static @Nullable ChunkSizes chunkSizes(int targetChunkBytes) {
     try {
-      return ChunkSizes.around(normalBytes);
+      return ChunkSizes.around(targetChunkBytes);
     } catch (IllegalArgumentException e) {
       return null;
     }
   }
 
-  private void begin(FileOrigin place, ChunkIndexLoader.Wish request) {
+  private void loadAndSend(FileOrigin origin, ChunkIndexLoader.LoadRequest request) {
     sink.done()
         .onComplete(_ -> {
-          gone = true;
-          life.cancel();
+          cancelled = true;
+          keepaliveTimer.cancel();
         });
-    life = place.env().every(SIGN_OF_LIFE, this::sign);
-    ChunkIndexLoader.of(place, request, new ChunkIndexLoader.Ear(_ -> {}, () -> gone))
-        .onSuccess(this::tell)
+    keepaliveTimer = origin.env().every(KEEPALIVE_INTERVAL, this::sendKeepalive);
+    ChunkIndexLoader.load(
+            origin, request, new ChunkIndexLoader.ProgressObserver(_ -> {}, () -> cancelled))
+        .onSuccess(this::send)
         .onFailure(cause -> sink.abort(KintsugiException.from(cause)));
   }
 
-  private void sign() {
-    if (!gone && !sink.writeQueueFull()) {
+  private void sendKeepalive() {
+    if (!cancelled && !sink.writeQueueFull()) {
       write(Buffer.buffer(" "));
     }
   }
 
-  private void tell(ChunkIndexLoader.Cut cut) {
-    life.cancel();
-    var head = JsonCodec.text(new FileCut(cut.readBytes(), cut.recipeBytes())) + "\n";
-    write(Buffer.buffer(head.getBytes(UTF_8)));
-    var bytes = cut.record().encode();
-    for (int at = 0; at < bytes.length && !gone; at += PIECE_BYTES) {
-      write(ZeroCopyBuffers.of(bytes, at, Math.min(PIECE_BYTES, bytes.length - at)));
+  private void send(ChunkIndexLoader.LoadedIndex loaded) {
+    keepaliveTimer.cancel();
+    var header =
+        JsonCodec.encodeToString(new ChunkIndexStats(loaded.readBytes(), loaded.indexBytes()))
+            + "\n";
+    write(Buffer.buffer(header.getBytes(UTF_8)));
+    var bytes = loaded.record().encode();
+    for (int offset = 0; offset < bytes.length && !cancelled; offset += WRITE_BYTES) {
+      write(ZeroCopyBuffers.wrap(bytes, offset, Math.min(WRITE_BYTES, bytes.length - offset)));
     }
     sink.end();
   }
 
   private void write(Buffer bytes) {
-    sink.write(bytes).onFailure(_ -> gone = true);
+    sink.write(bytes).onFailure(_ -> cancelled = true);
   }
 }

@@ -20,23 +20,23 @@ import org.slf4j.LoggerFactory;
 /// Caches chunk indexes on the origin of their files, named by the SHA-256 of the path. An entry is
 /// valid only while its fingerprint matches the file, and is safe to lose. All I/O blocks.
 public final class ChunkIndexStore {
-  static final String DIRECTORY = UserFilePaths.OWN + "-recipes";
+  static final String DIRECTORY = UserFilePaths.RESERVED_PREFIX + "-recipes";
   private static final Logger LOG = LoggerFactory.getLogger(ChunkIndexStore.class);
 
   /// The result of a cache lookup.
   ///
   /// @param record null if there is no valid entry
-  record Found(@Nullable ChunkIndexRecord recipe, long readBytes) {
-    static final Found NOTHING = new Found(null, 0);
+  record Lookup(@Nullable ChunkIndexRecord record, long readBytes) {
+    static final Lookup MISS = new Lookup(null, 0);
   }
 
   private ChunkIndexStore() {}
 
-  static String name(String path) {
-    return DIRECTORY + "/" + digest(path);
+  static String cachePath(String path) {
+    return DIRECTORY + "/" + sha256Hex(path);
   }
 
-  public static String digest(String text) {
+  public static String sha256Hex(String text) {
     try {
       var digest = MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8));
       return HexFormat.of().formatHex(digest);
@@ -45,47 +45,50 @@ public final class ChunkIndexStore {
     }
   }
 
-  static Found find(StorageDriver driver, String path, FileFingerprint stamp)
+  static Lookup find(StorageDriver driver, String path, FileFingerprint fingerprint)
       throws DriverException {
     byte[] bytes;
     try {
-      long size = driver.sizeOf(name(path));
-      if (size <= 0 || size > ChunkIndexRecord.bytesMax(stamp.sizeBytes())) {
-        return Found.NOTHING;
+      long size = driver.sizeOf(cachePath(path));
+      if (size <= 0 || size > ChunkIndexRecord.maxEncodedBytes(fingerprint.sizeBytes())) {
+        return Lookup.MISS;
       }
-      bytes = driver.readSmall(name(path), Math.toIntExact(size));
+      bytes = driver.readSmall(cachePath(path), Math.toIntExact(size));
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
-        return Found.NOTHING;
+      if (e.error() instanceof DriverError.NotFound) {
+        return Lookup.MISS;
       }
       throw e;
     }
     return switch (ChunkIndexRecord.decode(bytes)) {
-      case Decoded.Sound(var kept) ->
-          new Found(
-              kept.path().equals(path) && kept.stamp().equals(stamp) ? kept : null, bytes.length);
-      case Decoded.Unreadable(var why) -> {
-        LOG.warn("Ignoring unreadable chunk index path={} error={}", path, why);
-        yield new Found(null, bytes.length);
+      case Decoded.Ok(var cached) ->
+          new Lookup(
+              cached.path().equals(path) && cached.fingerprint().equals(fingerprint)
+                  ? cached
+                  : null,
+              bytes.length);
+      case Decoded.Unreadable(var reason) -> {
+        LOG.warn("Ignoring unreadable chunk index path={} error={}", path, reason);
+        yield new Lookup(null, bytes.length);
       }
     };
   }
 
   /// Stores an index and returns the bytes written. A failure is only logged, since the index can
   /// be rebuilt.
-  static long keep(StorageDriver driver, ChunkIndexRecord recipe) {
-    var bytes = recipe.encode();
-    try (var file = driver.createReplacing(name(recipe.path()), bytes.length)) {
+  static long save(StorageDriver driver, ChunkIndexRecord record) {
+    var bytes = record.encode();
+    try (var file = driver.createReplacing(cachePath(record.path()), bytes.length)) {
       file.write(ByteBuffer.wrap(bytes));
       file.publish();
       return bytes.length;
     } catch (DriverException e) {
-      LOG.info("Failed to cache chunk index path={} error={}", recipe.path(), e.fault().text());
+      LOG.info("Failed to cache chunk index path={} error={}", record.path(), e.error().describe());
       return 0;
     }
   }
 
-  static void forget(StorageDriver driver, String path) throws DriverException {
-    driver.remove(name(path));
+  static void delete(StorageDriver driver, String path) throws DriverException {
+    driver.remove(cachePath(path));
   }
 }

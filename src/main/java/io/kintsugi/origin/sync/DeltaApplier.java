@@ -32,10 +32,10 @@ final class DeltaApplier {
   private static final long COPY_BYTES = 64L << 20;
 
   /// Very large files use larger steps, which bounds the number of S3 parts.
-  private static final long TURNS_MAX = 1_500;
+  private static final long MAX_COPY_STEPS = 1_500;
 
   /// Writeback starts after this many bytes, which keeps the final flush short.
-  private static final long AHEAD_BYTES = 64L << 20;
+  private static final long WRITEBACK_BYTES = 64L << 20;
 
   /// The file to copy from.
   ///
@@ -43,30 +43,34 @@ final class DeltaApplier {
   record Source(String originId, ChunkIndexRecord record, long bytesPerSecond) {}
 
   /// Receives the number of processed bytes and signals cancellation.
-  record Ear(LongConsumer progress, BooleanSupplier gone) {}
+  record ProgressObserver(LongConsumer progress, BooleanSupplier cancelled) {}
 
-  private final FileOrigin place;
-  private final StorageDriver.Assembling file;
+  private final FileOrigin origin;
+  private final StorageDriver.AssembleHandle file;
   private final Source source;
   private final List<Piece> pieces;
-  private final Ear ear;
-  private final ByteRateLimiter pace;
+  private final ProgressObserver observer;
+  private final ByteRateLimiter rateLimiter;
   private final Promise<Void> promise = Promise.promise();
   private long sentBytes;
   private long copiedBytes;
-  private long aheadBytes;
+  private long writebackOffset;
   private @Nullable ByteStreamSource stream;
-  private @Nullable Promise<Void> bringing;
+  private @Nullable Promise<Void> pendingFetch;
   private boolean writing;
 
   DeltaApplier(
-      FileOrigin place, StorageDriver.Assembling file, Source source, List<Piece> pieces, Ear ear) {
-    this.place = place;
+      FileOrigin origin,
+      StorageDriver.AssembleHandle file,
+      Source source,
+      List<Piece> pieces,
+      ProgressObserver observer) {
+    this.origin = origin;
     this.file = file;
     this.source = source;
     this.pieces = pieces;
-    this.ear = ear;
-    pace = new ByteRateLimiter(source.bytesPerSecond(), place.env().nanos());
+    this.observer = observer;
+    rateLimiter = new ByteRateLimiter(source.bytesPerSecond(), origin.env().nanos());
   }
 
   long sentBytes() {
@@ -78,69 +82,70 @@ final class DeltaApplier {
   }
 
   /// Writes all pieces. The caller must flush the file.
-  Future<Void> write() {
-    piece(0);
+  Future<Void> apply() {
+    applyPiece(0);
     return promise.future();
   }
 
   /// Cancels the current fetch. A running write finishes first.
   void cancel(KintsugiException reason) {
-    var waiting = bringing;
-    if (stream != null && waiting != null && !writing) {
-      fail(stream, waiting, reason);
+    var fetch = pendingFetch;
+    if (stream != null && fetch != null && !writing) {
+      fail(stream, fetch, reason);
     }
   }
 
-  private void piece(int number) {
-    if (ear.gone().getAsBoolean()) {
-      promise.tryFail(unwanted());
+  private void applyPiece(int index) {
+    if (observer.cancelled().getAsBoolean()) {
+      promise.tryFail(cancellation());
       return;
     }
-    ear.progress().accept(sentBytes + copiedBytes);
-    if (number == pieces.size()) {
+    observer.progress().accept(sentBytes + copiedBytes);
+    if (index == pieces.size()) {
       promise.tryComplete();
       return;
     }
     var written =
-        switch (pieces.get(number)) {
-          case Piece.Old old -> copy(old, 0);
-          case Piece.Fresh fresh -> bring(fresh);
+        switch (pieces.get(index)) {
+          case Piece.Reused range -> copy(range, 0);
+          case Piece.Literal range -> fetch(range);
         };
     written
-        .compose(_ -> flushAhead())
-        .onSuccess(_ -> piece(number + 1))
+        .compose(_ -> writeBackIfDue())
+        .onSuccess(_ -> applyPiece(index + 1))
         .onFailure(promise::tryFail);
   }
 
-  private Future<Void> copy(Piece.Old old, long doneBytes) {
-    if (doneBytes == old.lengthBytes()) {
+  private Future<Void> copy(Piece.Reused range, long doneBytes) {
+    if (doneBytes == range.lengthBytes()) {
       return Future.succeededFuture();
     }
-    if (ear.gone().getAsBoolean()) {
-      return Future.failedFuture(unwanted());
+    if (observer.cancelled().getAsBoolean()) {
+      return Future.failedFuture(cancellation());
     }
-    long usual = Math.max(COPY_BYTES, source.record().recipe().sizeBytes() / TURNS_MAX);
-    long turns = Math.ceilDiv(old.lengthBytes(), usual);
-    long length = Math.min(Math.ceilDiv(old.lengthBytes(), turns), old.lengthBytes() - doneBytes);
-    return place
+    long maxStepBytes = Math.max(COPY_BYTES, source.record().index().sizeBytes() / MAX_COPY_STEPS);
+    long steps = Math.ceilDiv(range.lengthBytes(), maxStepBytes);
+    long length =
+        Math.min(Math.ceilDiv(range.lengthBytes(), steps), range.lengthBytes() - doneBytes);
+    return origin
         .run(() -> {
-          file.copy(old.oldPosition() + doneBytes, length);
+          file.copy(range.basePosition() + doneBytes, length);
           return true;
         })
         .compose(_ -> {
           copiedBytes += length;
-          ear.progress().accept(sentBytes + copiedBytes);
-          return flushAhead();
+          observer.progress().accept(sentBytes + copiedBytes);
+          return writeBackIfDue();
         })
-        .compose(_ -> copy(old, doneBytes + length));
+        .compose(_ -> copy(range, doneBytes + length));
   }
 
-  private Future<Void> flushAhead() {
-    if (sentBytes + copiedBytes - aheadBytes < AHEAD_BYTES) {
+  private Future<Void> writeBackIfDue() {
+    if (sentBytes + copiedBytes - writebackOffset < WRITEBACK_BYTES) {
       return Future.succeededFuture();
     }
-    aheadBytes = sentBytes + copiedBytes;
-    return place
+    writebackOffset = sentBytes + copiedBytes;
+    return origin
         .run(() -> {
           file.flushAhead();
           return true;
@@ -148,110 +153,116 @@ final class DeltaApplier {
         .mapEmpty();
   }
 
-  private Future<Void> bring(Piece.Fresh fresh) {
-    Promise<Void> brought = Promise.promise();
-    var taking = place.env().streams().await(StreamTransport.SHARD_WINDOW_BYTES);
-    stream = taking;
-    bringing = brought;
-    var check = new ChunkVerifier(source.record().recipe(), fresh.firstChunk());
-    taking.exceptionHandler(
-        cause -> brought.tryFail(ChunkIndexFetcher.away(source.originId(), cause)));
-    taking.endHandler(_ -> {
-      if (check.isBetweenChunks() && ends(check, fresh)) {
-        brought.tryComplete();
+  private Future<Void> fetch(Piece.Literal range) {
+    Promise<Void> fetched = Promise.promise();
+    var input = origin.env().streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
+    stream = input;
+    pendingFetch = fetched;
+    var verifier = new ChunkVerifier(source.record().index(), range.firstChunk());
+    input.exceptionHandler(
+        cause -> fetched.tryFail(ChunkIndexFetcher.toSourceFailure(source.originId(), cause)));
+    input.endHandler(_ -> {
+      if (verifier.isAtBoundary() && isRangeComplete(verifier, range)) {
+        fetched.tryComplete();
       } else {
-        brought.tryFail(wrong());
+        fetched.tryFail(sourceCorrupt());
       }
     });
-    taking.handler(bytes -> take(taking, bytes, check, brought));
-    ask(fresh, taking, brought);
-    return brought.future();
+    input.handler(bytes -> onData(input, bytes, verifier, fetched));
+    requestRange(range, input, fetched);
+    return fetched.future();
   }
 
-  private boolean ends(ChunkVerifier check, Piece.Fresh fresh) {
-    var recipe = source.record().recipe();
-    long end = fresh.position() + fresh.lengthBytes();
-    return check.chunk() == recipe.count()
-        ? end == recipe.sizeBytes()
-        : end == recipe.offset(check.chunk());
+  private boolean isRangeComplete(ChunkVerifier verifier, Piece.Literal range) {
+    var chunkIndex = source.record().index();
+    long end = range.position() + range.lengthBytes();
+    return verifier.currentChunk() == chunkIndex.count()
+        ? end == chunkIndex.sizeBytes()
+        : end == chunkIndex.offset(verifier.currentChunk());
   }
 
-  private void ask(Piece.Fresh fresh, ByteStreamSource taking, Promise<Void> brought) {
+  private void requestRange(Piece.Literal range, ByteStreamSource input, Promise<Void> fetched) {
     var record = source.record();
-    place
+    origin
         .env()
         .bus()
         .request(
             OriginFileReadContract.READ_FILE.at(source.originId()),
             new ReadFile(
                 record.path(),
-                UserFilePaths.told(record.stamp()),
-                fresh.position(),
-                fresh.lengthBytes(),
-                taking.ticket()))
+                UserFilePaths.toContract(record.fingerprint()),
+                range.position(),
+                range.lengthBytes(),
+                input.ticket()))
         .onFailure(cause -> {
-          var failure = ChunkIndexFetcher.away(source.originId(), cause);
-          taking.cancel(failure);
-          brought.tryFail(failure);
+          var failure = ChunkIndexFetcher.toSourceFailure(source.originId(), cause);
+          input.cancel(failure);
+          fetched.tryFail(failure);
         });
   }
 
-  private void take(
-      ByteStreamSource taking, Buffer bytes, ChunkVerifier check, Promise<Void> brought) {
-    if (brought.future().isComplete()) {
+  private void onData(
+      ByteStreamSource input, Buffer bytes, ChunkVerifier verifier, Promise<Void> fetched) {
+    if (fetched.future().isComplete()) {
       return;
     }
-    taking.pause();
+    input.pause();
     writing = true;
-    place
-        .run(() -> write(bytes, check))
+    origin
+        .run(() -> verifyAndWrite(bytes, verifier))
         .compose(_ -> {
           sentBytes += bytes.length();
-          ear.progress().accept(sentBytes + copiedBytes);
-          return flushAhead();
+          observer.progress().accept(sentBytes + copiedBytes);
+          return writeBackIfDue();
         })
         .onComplete(_ -> writing = false)
-        .compose(_ -> wanted())
-        .onSuccess(_ -> resume(taking, bytes.length()))
-        .onFailure(cause -> fail(taking, brought, cause));
+        .compose(_ -> failIfCancelled())
+        .onSuccess(_ -> resume(input, bytes.length()))
+        .onFailure(cause -> fail(input, fetched, cause));
   }
 
   /// Resumes the stream after the rate limiter's delay.
-  private void resume(ByteStreamSource taking, int tookBytes) {
-    long delayMillis = pace.delayMillis(tookBytes, place.env().nanos());
+  private void resume(ByteStreamSource input, int receivedBytes) {
+    long delayMillis = rateLimiter.delayMillis(receivedBytes, origin.env().nanos());
     if (delayMillis <= 0) {
-      taking.resume();
+      input.resume();
     } else {
-      place.env().after(Duration.ofMillis(delayMillis), taking::resume);
+      origin.env().after(Duration.ofMillis(delayMillis), input::resume);
     }
   }
 
-  private Future<Void> wanted() {
-    return ear.gone().getAsBoolean() ? Future.failedFuture(unwanted()) : Future.succeededFuture();
+  private Future<Void> failIfCancelled() {
+    return observer.cancelled().getAsBoolean()
+        ? Future.failedFuture(cancellation())
+        : Future.succeededFuture();
   }
 
-  private static KintsugiException unwanted() {
+  private static KintsugiException cancellation() {
     return KintsugiException.of(FailureCode.CANCELLED, "File sync was cancelled");
   }
 
-  private boolean write(Buffer bytes, ChunkVerifier check) throws DriverException {
-    if (!check.take(ZeroCopyBuffers.view(bytes))) {
-      throw wrong();
+  private boolean verifyAndWrite(Buffer bytes, ChunkVerifier verifier) throws DriverException {
+    if (!verifier.update(ZeroCopyBuffers.view(bytes))) {
+      throw sourceCorrupt();
     }
     file.write(ZeroCopyBuffers.view(bytes));
     return true;
   }
 
-  private static void fail(ByteStreamSource taking, Promise<Void> brought, Throwable cause) {
-    taking.cancel(KintsugiException.from(cause));
-    brought.tryFail(cause);
+  private static void fail(ByteStreamSource input, Promise<Void> fetched, Throwable cause) {
+    input.cancel(KintsugiException.from(cause));
+    fetched.tryFail(cause);
   }
 
   /// The fingerprint matched, so different content means corruption and not an edit.
-  private KintsugiException wrong() {
+  private KintsugiException sourceCorrupt() {
     return KintsugiException.of(
         FailureCode.CORRUPT,
-        "File " + source.record().path() + " on origin " + source.originId() + " does not match its chunk index",
+        "File "
+            + source.record().path()
+            + " on origin "
+            + source.originId()
+            + " does not match its chunk index",
         "what",
         "source");
   }

@@ -15,88 +15,95 @@ import java.util.List;
 /// Reads selected chunks of a newly written file and verifies them against its chunk index.
 final class FileReadBackVerifier {
   /// The `what` detail of a read-back mismatch.
-  static final String WHAT = "read-back";
+  static final String FAILURE_DETAIL = "read-back";
 
-  private static final int AT_ONCE = 8;
+  private static final int RANGES_PER_TASK = 8;
 
   private static final int READ_BYTES = 1 << 20;
 
   /// Adjacent chunks that are fetched in one read. Two sequential reads would trigger the S3
   /// driver's read-ahead.
-  private record Run(int first, int count, long position, long lengthBytes) {
-    boolean goesOnWith(int chunk, int chunkBytes) {
+  private record ChunkRange(int first, int count, long position, long lengthBytes) {
+    boolean canExtend(int chunk, int chunkBytes) {
       return chunk == first + count && lengthBytes + chunkBytes <= READ_BYTES;
     }
   }
 
-  private final FileOrigin place;
-  private final StorageDriver.Reading file;
-  private final ChunkIndex recipe;
-  private final List<Run> runs = new ArrayList<>();
+  private final FileOrigin origin;
+  private final StorageDriver.ReadHandle file;
+  private final ChunkIndex chunkIndex;
+  private final List<ChunkRange> ranges = new ArrayList<>();
 
   /// @param chunks chunk numbers in ascending order
   FileReadBackVerifier(
-      FileOrigin place, StorageDriver.Reading file, ChunkIndex recipe, List<Integer> chunks) {
-    this.place = place;
+      FileOrigin origin,
+      StorageDriver.ReadHandle file,
+      ChunkIndex chunkIndex,
+      List<Integer> chunks) {
+    this.origin = origin;
     this.file = file;
-    this.recipe = recipe;
+    this.chunkIndex = chunkIndex;
     for (int chunk : chunks) {
-      int length = recipe.lengthBytes(chunk);
-      var last = runs.isEmpty() ? null : runs.getLast();
-      if (last != null && last.goesOnWith(chunk, length)) {
-        runs.removeLast();
-        runs.add(
-            new Run(last.first(), last.count() + 1, last.position(), last.lengthBytes() + length));
+      int length = chunkIndex.lengthBytes(chunk);
+      var last = ranges.isEmpty() ? null : ranges.getLast();
+      if (last != null && last.canExtend(chunk, length)) {
+        ranges.removeLast();
+        ranges.add(
+            new ChunkRange(
+                last.first(), last.count() + 1, last.position(), last.lengthBytes() + length));
       } else {
-        runs.add(new Run(chunk, 1, recipe.offset(chunk), length));
+        ranges.add(new ChunkRange(chunk, 1, chunkIndex.offset(chunk), length));
       }
     }
   }
 
   /// Returns the number of bytes verified, or fails with CORRUPT.
-  Future<Long> check() {
-    return check(0, 0);
+  Future<Long> verify() {
+    return verifyFrom(0, 0);
   }
 
-  private Future<Long> check(int first, long readBytes) {
-    int end = Math.min(runs.size(), first + AT_ONCE);
+  private Future<Long> verifyFrom(int first, long readBytes) {
+    int end = Math.min(ranges.size(), first + RANGES_PER_TASK);
     if (first == end) {
       return Future.succeededFuture(readBytes);
     }
-    return place
+    return origin
         .run(() -> {
-          long bytes = first == 0 ? size() : 0;
-          for (var run : runs.subList(first, end)) {
-            bytes += read(run);
+          long bytes = first == 0 ? verifySize() : 0;
+          for (var range : ranges.subList(first, end)) {
+            bytes += verifyRange(range);
           }
           return bytes;
         })
-        .compose(bytes -> check(end, readBytes + bytes));
+        .compose(bytes -> verifyFrom(end, readBytes + bytes));
   }
 
   /// Returns 0, because the check reads no data.
-  private long size() throws DriverException {
-    if (file.sizeBytes() != recipe.sizeBytes()) {
-      throw wrong("unexpected size " + file.sizeBytes());
+  private long verifySize() throws DriverException {
+    if (file.sizeBytes() != chunkIndex.sizeBytes()) {
+      throw mismatch("unexpected size " + file.sizeBytes());
     }
     return 0;
   }
 
-  private long read(Run run) throws DriverException {
-    long length = run.lengthBytes();
-    var check = new ChunkVerifier(recipe, run.first());
-    for (long done = 0; done < length; done += READ_BYTES) {
-      var buffer = ByteBuffer.allocate((int) Math.min(READ_BYTES, length - done));
-      int read = file.read(buffer, run.position() + done);
-      if (read != buffer.capacity() || !check.take(buffer.flip())) {
-        throw wrong("content differs at offset " + run.position());
+  private long verifyRange(ChunkRange range) throws DriverException {
+    long length = range.lengthBytes();
+    var verifier = new ChunkVerifier(chunkIndex, range.first());
+    for (long offset = 0; offset < length; offset += READ_BYTES) {
+      var buffer = ByteBuffer.allocate((int) Math.min(READ_BYTES, length - offset));
+      int read = file.read(buffer, range.position() + offset);
+      if (read != buffer.capacity() || !verifier.update(buffer.flip())) {
+        throw mismatch("content differs at offset " + range.position());
       }
     }
     return length;
   }
 
-  private KintsugiException wrong(String why) {
+  private KintsugiException mismatch(String reason) {
     return KintsugiException.of(
-        FailureCode.CORRUPT, "Read-back verification failed on origin " + place.id() + ": " + why, "what", WHAT);
+        FailureCode.CORRUPT,
+        "Read-back verification failed on origin " + origin.id() + ": " + reason,
+        "what",
+        FAILURE_DETAIL);
   }
 }

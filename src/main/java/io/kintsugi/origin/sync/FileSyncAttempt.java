@@ -1,6 +1,6 @@
 package io.kintsugi.origin.sync;
 
-import io.kintsugi.contract.origin.OriginFileSyncContract.RefreshFile;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncFile;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.delta.ChunkIndex;
 import io.kintsugi.delta.ChunkIndexRecord;
@@ -31,191 +31,197 @@ final class FileSyncAttempt {
   ///
   /// @param fingerprint null if the file did not exist
   /// @param reused whether ranges are copied from it
-  record Base(@Nullable FileFingerprint stamp, boolean used) {}
+  record BaseFile(@Nullable FileFingerprint fingerprint, boolean reused) {}
 
-  private final FileOrigin place;
-  private final RefreshFile request;
+  private final FileOrigin origin;
+  private final SyncFile request;
   private final DeltaApplier.Source source;
-  private final Base base;
-  private final FileSyncStats bill;
-  private @Nullable DeltaApplier assembly;
+  private final BaseFile base;
+  private final FileSyncStats stats;
+  private @Nullable DeltaApplier applier;
 
   FileSyncAttempt(
-      FileOrigin place,
-      RefreshFile request,
+      FileOrigin origin,
+      SyncFile request,
       DeltaApplier.Source source,
-      Base base,
-      FileSyncStats bill) {
-    this.place = place;
+      BaseFile base,
+      FileSyncStats stats) {
+    this.origin = origin;
     this.request = request;
     this.source = source;
     this.base = base;
-    this.bill = bill;
+    this.stats = stats;
   }
 
   void cancel(KintsugiException reason) {
-    if (assembly != null) {
-      assembly.cancel(reason);
+    if (applier != null) {
+      applier.cancel(reason);
     }
   }
 
-  private ChunkIndex recipe() {
-    return source.record().recipe();
+  private ChunkIndex chunkIndex() {
+    return source.record().index();
   }
 
-  Future<Void> make(List<Piece> pieces, DeltaApplier.Ear ear) {
+  Future<Void> run(List<Piece> pieces, DeltaApplier.ProgressObserver observer) {
     var path = request.path();
-    var from = base.used() ? path : null;
-    return place
-        .open(
+    var basePath = base.reused() ? path : null;
+    return origin
+        .runChecked(
             () -> {
-              makeDirectories();
-              return place.driver().createAssembling(path, from, recipe().sizeBytes());
+              createDirectories();
+              return origin.driver().createAssembling(path, basePath, chunkIndex().sizeBytes());
             },
-            place::release)
+            origin::closeAsync)
         .compose(file ->
-            fill(file, pieces, ear)
-                .compose(_ -> land(file, pieces))
-                .onComplete(_ -> place.release(file)));
+            applyDelta(file, pieces, observer)
+                .compose(_ -> verifyAndPublish(file, pieces))
+                .onComplete(_ -> origin.closeAsync(file)));
   }
 
-  private void makeDirectories() throws DriverException {
+  private void createDirectories() throws DriverException {
     // This directory also signals to the temporary file sweeper that the origin was written to.
-    place.driver().createDirectory(ChunkIndexStore.DIRECTORY);
-    var judged = request.replaced();
-    if (base.stamp() == null && judged != null) {
-      FileStat.makeDirectories(place, judged.within(), request.path());
+    origin.driver().createDirectory(ChunkIndexStore.DIRECTORY);
+    var expectedTarget = request.expectedTarget();
+    if (base.fingerprint() == null && expectedTarget != null) {
+      FileStat.createParentDirectories(origin, expectedTarget.requiredDirectory(), request.path());
     }
   }
 
-  private Future<Void> fill(
-      StorageDriver.Assembling file, List<Piece> pieces, DeltaApplier.Ear ear) {
-    var writing = new DeltaApplier(place, file, source, pieces, ear);
-    assembly = writing;
-    return writing
-        .write()
+  private Future<Void> applyDelta(
+      StorageDriver.AssembleHandle file,
+      List<Piece> pieces,
+      DeltaApplier.ProgressObserver observer) {
+    var newApplier = new DeltaApplier(origin, file, source, pieces, observer);
+    applier = newApplier;
+    return newApplier
+        .apply()
         .onComplete(_ -> {
-          bill.sentBytes += writing.sentBytes();
-          bill.copiedBytes += writing.copiedBytes();
-          bill.sourceReadBytes += writing.sentBytes();
+          stats.sentBytes += newApplier.sentBytes();
+          stats.copiedBytes += newApplier.copiedBytes();
+          stats.sourceReadBytes += newApplier.sentBytes();
         });
   }
 
-  private Future<Void> land(StorageDriver.Assembling file, List<Piece> pieces) {
-    return place
+  private Future<Void> verifyAndPublish(StorageDriver.AssembleHandle file, List<Piece> pieces) {
+    return origin
         .run(() -> {
           file.flush();
-          return Shown.of(file.written());
+          return StagedContent.of(file.openStaged());
         })
-        .compose(shown ->
-            settled()
-                .compose(_ -> shown.reading() == null ? done() : check(shown.reading(), pieces))
+        .compose(staged ->
+            awaitClockTick()
+                .compose(
+                    _ -> staged.reader() == null ? completed() : verify(staged.reader(), pieces))
                 .compose(_ -> publish(file))
-                .compose(_ -> shown.reading() == null ? checkPublished(pieces) : done()))
-        .compose(_ -> place.run(() -> keep(file)))
-        .onSuccess(bytes -> bill.recipeBytes += bytes)
+                .compose(_ -> staged.reader() == null ? verifyPublished(pieces) : completed()))
+        .compose(_ -> origin.run(() -> cacheIndex(file)))
+        .onSuccess(bytes -> stats.indexBytes += bytes)
         .mapEmpty();
   }
 
   /// A reader for the unpublished file, or null if the backend has none.
-  private record Shown(StorageDriver.@Nullable Reading reading) {
-    static Shown of(StorageDriver.@Nullable Reading reading) {
-      return new Shown(reading);
+  private record StagedContent(StorageDriver.@Nullable ReadHandle reader) {
+    static StagedContent of(StorageDriver.@Nullable ReadHandle reader) {
+      return new StagedContent(reader);
     }
   }
 
-  private static Future<Void> done() {
+  private static Future<Void> completed() {
     return Future.succeededFuture();
   }
 
-  private boolean isShort() {
-    return recipe().sizeBytes() < DeltaPlan.SHORT_BYTES;
+  private boolean isSmallFile() {
+    return chunkIndex().sizeBytes() < DeltaPlan.MIN_FILE_BYTES;
   }
 
   /// Ensures that a later external write gets a different modification time. Small files have no
   /// cached index and skip the wait.
-  private Future<Void> settled() {
-    var grain = isShort() ? Duration.ZERO : place.driver().timeGrain();
-    Promise<Void> passed = Promise.promise();
-    if (grain.isZero()) {
-      passed.complete();
+  private Future<Void> awaitClockTick() {
+    var granularity = isSmallFile() ? Duration.ZERO : origin.driver().timestampGranularity();
+    Promise<Void> elapsed = Promise.promise();
+    if (granularity.isZero()) {
+      elapsed.complete();
     } else {
-      place.env().after(grain, passed::complete);
+      origin.env().after(granularity, elapsed::complete);
     }
-    return passed.future();
+    return elapsed.future();
   }
 
-  private Future<Void> check(StorageDriver.Reading reading, List<Piece> pieces) {
-    var chunks = ChunkSampler.of(recipe(), pieces, place.env().random());
-    return new FileReadBackVerifier(place, reading, recipe(), chunks)
-        .check()
+  private Future<Void> verify(StorageDriver.ReadHandle reader, List<Piece> pieces) {
+    var chunks = ChunkSampler.sample(chunkIndex(), pieces, origin.env().random());
+    return new FileReadBackVerifier(origin, reader, chunkIndex(), chunks)
+        .verify()
         .onSuccess(bytes -> {
-          bill.checkedBytes += bytes;
-          bill.checkedWhole = chunks.size() == recipe().count();
+          stats.verifiedBytes += bytes;
+          stats.fullyVerified = chunks.size() == chunkIndex().count();
         })
         .eventually(() ->
-            place.run(() -> {
-              reading.close();
+            origin.run(() -> {
+              reader.close();
               return true;
             }))
         .mapEmpty();
   }
 
-  private Future<Void> checkPublished(List<Piece> pieces) {
-    return place
-        .open(() -> place.driver().openRead(request.path()), place::release)
-        .compose(reading -> check(reading, pieces));
+  private Future<Void> verifyPublished(List<Piece> pieces) {
+    return origin
+        .runChecked(() -> origin.driver().openRead(request.path()), origin::closeAsync)
+        .compose(reader -> verify(reader, pieces));
   }
 
-  private Future<Void> publish(StorageDriver.Assembling file) {
-    place.requireWritable();
-    return place
-        .alone(
+  private Future<Void> publish(StorageDriver.AssembleHandle file) {
+    origin.requireWritable();
+    return origin
+        .withPathLock(
             request.path(),
             () ->
-                place.open(
+                origin.runChecked(
                     () -> {
-                      requireBase();
-                      if (place.hasDirectories()) {
-                        place.directories().settle(request.path());
+                      requireBaseUnchanged();
+                      if (origin.hasDirectories()) {
+                        origin.directories().syncParents(request.path());
                       }
-                      date(file);
+                      setModifiedTime(file);
                       file.publish();
-                      place.driver().flushDirectory(UserFilePaths.directory(request.path()));
+                      origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
                       return true;
                     },
                     _ -> {}))
         .mapEmpty();
   }
 
-  private void date(StorageDriver.Assembling file) throws DriverException {
-    var time = request.modified();
-    if (time == null) {
+  private void setModifiedTime(StorageDriver.AssembleHandle file) throws DriverException {
+    var modified = request.modified();
+    if (modified == null) {
       return;
     }
-    var old = base.stamp();
-    if (old != null && old.modified().equals(time) && old.sizeBytes() == recipe().sizeBytes()) {
+    var previous = base.fingerprint();
+    if (previous != null
+        && previous.modified().equals(modified)
+        && previous.sizeBytes() == chunkIndex().sizeBytes()) {
       // After a crash, the old index would otherwise match the new version's fingerprint.
-      ChunkIndexStore.forget(place.driver(), request.path());
+      ChunkIndexStore.delete(origin.driver(), request.path());
     }
-    FileStat.date(place, request.path(), file, time);
+    FileStat.trySetModifiedTime(origin, request.path(), file, modified);
   }
 
   /// Confirms that the file being replaced, and copied from, is still the version that was indexed.
-  private void requireBase() throws DriverException {
-    if (!Objects.equals(stampNow(), base.stamp())) {
-      throw place.unavailable("cannot replace " + request.path() + ": the file changed during the sync");
+  private void requireBaseUnchanged() throws DriverException {
+    if (!Objects.equals(currentFingerprint(), base.fingerprint())) {
+      throw origin.unavailable(
+          "cannot replace " + request.path() + ": the file changed during the sync");
     }
-    if (base.stamp() != null) {
-      FileStat.requireIdle(place, request.path());
+    if (base.fingerprint() != null) {
+      FileStat.requireNotOpenForWriting(origin, request.path());
     }
   }
 
-  private @Nullable FileFingerprint stampNow() throws DriverException {
+  private @Nullable FileFingerprint currentFingerprint() throws DriverException {
     try {
-      return ChunkIndexLoader.stampOf(place, request.path());
+      return ChunkIndexLoader.fingerprintOf(origin, request.path());
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return null;
       }
       throw e;
@@ -223,14 +229,16 @@ final class FileSyncAttempt {
   }
 
   /// Caches the index only if the published fingerprint is certain. Returns the bytes written.
-  private long keep(StorageDriver.Assembling file) throws DriverException {
-    var told = isShort() ? null : file.published();
-    if (told == null) {
-      ChunkIndexStore.forget(place.driver(), request.path());
+  private long cacheIndex(StorageDriver.AssembleHandle file) throws DriverException {
+    var published = isSmallFile() ? null : file.publishedEntry();
+    if (published == null) {
+      ChunkIndexStore.delete(origin.driver(), request.path());
       return 0;
     }
-    bill.made = UserFilePaths.stamp(told);
-    return ChunkIndexStore.keep(
-        place.driver(), new ChunkIndexRecord(request.path(), UserFilePaths.stamp(told), recipe()));
+    stats.newFingerprint = UserFilePaths.toFileFingerprint(published);
+    return ChunkIndexStore.save(
+        origin.driver(),
+        new ChunkIndexRecord(
+            request.path(), UserFilePaths.toFileFingerprint(published), chunkIndex()));
   }
 }

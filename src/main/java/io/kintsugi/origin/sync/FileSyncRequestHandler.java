@@ -2,7 +2,7 @@ package io.kintsugi.origin.sync;
 
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileSyncContract;
-import io.kintsugi.contract.origin.OriginFileSyncContract.RefreshFile;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncFile;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.origin.file.UserFilePaths;
@@ -14,46 +14,50 @@ import java.util.Set;
 /// Handles [OriginFileSyncContract] for one origin and limits concurrent syncs.
 public final class FileSyncRequestHandler {
   /// Bounds memory: each sync needs a stream window and, on S3, a part buffer.
-  private static final int AT_ONCE = 4;
+  private static final int MAX_CONCURRENT_SYNCS = 4;
 
-  private final FileOrigin place;
-  private final Set<String> busy = new HashSet<>();
+  private final FileOrigin origin;
+  private final Set<String> activePaths = new HashSet<>();
 
-  public FileSyncRequestHandler(FileOrigin place) {
-    this.place = place;
+  public FileSyncRequestHandler(FileOrigin origin) {
+    this.origin = origin;
   }
 
-  public void open() {
-    var bus = place.env().bus();
+  public void registerHandlers() {
+    var bus = origin.env().bus();
     bus.handle(
-        OriginFileSyncContract.CUT_FILE.at(place.id()),
-        request -> ChunkIndexSender.start(place, request));
-    bus.handle(OriginFileSyncContract.REFRESH_FILE.at(place.id()), this::refresh);
+        OriginFileSyncContract.GET_CHUNK_INDEX.at(origin.id()),
+        request -> ChunkIndexSender.start(origin, request));
+    bus.handle(OriginFileSyncContract.SYNC_FILE.at(origin.id()), this::sync);
   }
 
-  private Future<EmptyResponse> refresh(RefreshFile request) {
-    var path = UserFilePaths.require(request.path());
-    if (request.fromPath() != null) {
-      UserFilePaths.require(request.fromPath());
+  private Future<EmptyResponse> sync(SyncFile request) {
+    var path = UserFilePaths.requireValid(request.path());
+    if (request.sourcePath() != null) {
+      UserFilePaths.requireValid(request.sourcePath());
     }
-    if (request.fromOriginId().equals(place.id())) {
+    if (request.sourceOriginId().equals(origin.id())) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Cannot sync: source and target are both on origin " + place.id());
+          FailureCode.INVALID_REQUEST,
+          "Cannot sync: source and target are both on origin " + origin.id());
     }
     UserFilePaths.requireRate(request.bytesPerSecond());
-    place.requireWritable();
-    if (busy.contains(path)) {
-      throw KintsugiException.of(
-          FailureCode.CONFLICT, "A sync is already running for " + path);
+    origin.requireWritable();
+    if (activePaths.contains(path)) {
+      throw KintsugiException.of(FailureCode.CONFLICT, "A sync is already running for " + path);
     }
-    if (busy.size() >= AT_ONCE) {
+    if (activePaths.size() >= MAX_CONCURRENT_SYNCS) {
       throw KintsugiException.of(
           FailureCode.QUEUE_FULL,
-          "Origin " + place.id() + " is already running " + AT_ONCE + " syncs; retry later");
+          "Origin "
+              + origin.id()
+              + " is already running "
+              + MAX_CONCURRENT_SYNCS
+              + " syncs; retry later");
     }
-    busy.add(path);
-    var sink = place.env().streams().connect(request.into());
-    new FileSyncTask(place, request, sink).run().onComplete(_ -> busy.remove(path));
+    activePaths.add(path);
+    var sink = origin.env().streams().connect(request.ticket());
+    new FileSyncTask(origin, request, sink).run().onComplete(_ -> activePaths.remove(path));
     return Future.succeededFuture(new EmptyResponse());
   }
 }

@@ -1,7 +1,7 @@
 package io.kintsugi.origin.sync;
 
-import io.kintsugi.contract.origin.OriginFileSyncContract.FileRefreshed;
-import io.kintsugi.contract.origin.OriginFileSyncContract.Outcome;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.delta.ChunkIndexRecord;
 import io.kintsugi.delta.FileFingerprint;
 import io.kintsugi.origin.file.UserFilePaths;
@@ -13,31 +13,31 @@ final class FileSyncStats {
   long targetReadBytes;
   long sentBytes;
   long copiedBytes;
-  long checkedBytes;
-  long recipeBytes;
-  boolean checkedWhole;
-  boolean sourceKnown;
-  boolean targetKnown;
-  @Nullable String keptAs;
-  @Nullable FileFingerprint made;
+  long verifiedBytes;
+  long indexBytes;
+  boolean fullyVerified;
+  boolean sourceIndexCached;
+  boolean targetIndexCached;
+  @Nullable String quarantinePath;
+  @Nullable FileFingerprint newFingerprint;
 
-  FileRefreshed result(
-      Outcome outcome, @Nullable String reason, ChunkIndexRecord wanted, int pieces) {
-    return new FileRefreshed(
+  SyncResult toResult(
+      SyncOutcome outcome, @Nullable String reason, ChunkIndexRecord source, int pieces) {
+    return new SyncResult(
         outcome,
         reason,
-        wanted.recipe().sizeBytes(),
+        source.index().sizeBytes(),
         pieces,
         sourceReadBytes,
         targetReadBytes,
         sentBytes,
         copiedBytes,
-        checkedBytes,
-        checkedWhole,
-        recipeBytes,
-        sourceKnown,
-        targetKnown,
-        keptAs,
-        made == null ? null : UserFilePaths.told(made));
+        verifiedBytes,
+        fullyVerified,
+        indexBytes,
+        sourceIndexCached,
+        targetIndexCached,
+        quarantinePath,
+        newFingerprint == null ? null : UserFilePaths.toContract(newFingerprint));
   }
 }

@@ -2,11 +2,11 @@ package io.kintsugi.origin.sync;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kintsugi.contract.origin.OriginFileSyncContract.FileRefreshed;
-import io.kintsugi.contract.origin.OriginFileSyncContract.Outcome;
-import io.kintsugi.contract.origin.OriginFileSyncContract.RefreshFile;
-import io.kintsugi.contract.origin.OriginFileSyncContract.RefreshLine;
-import io.kintsugi.contract.origin.OriginFileSyncContract.Trust;
+import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncFile;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncProgress;
+import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -15,8 +15,8 @@ import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.delta.ChunkIndex;
 import io.kintsugi.delta.ChunkIndexRecord;
 import io.kintsugi.delta.DeltaPlan;
+import io.kintsugi.delta.DeltaPlan.FullCopyReason;
 import io.kintsugi.delta.DeltaPlan.Piece;
-import io.kintsugi.delta.DeltaPlan.Why;
 import io.kintsugi.delta.FileFingerprint;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
@@ -43,24 +43,24 @@ import org.slf4j.LoggerFactory;
 /// After a crash, either the old or the new version is complete.
 final class FileSyncTask {
   private static final Logger LOG = LoggerFactory.getLogger(FileSyncTask.class);
-  private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(2);
+  private static final Duration KEEPALIVE_INTERVAL = Duration.ofSeconds(2);
 
   /// A target that is this many times larger than the source is not worth indexing.
-  private static final int LONGER_BY = 2;
+  private static final int MAX_TARGET_SIZE_RATIO = 2;
 
-  private final FileOrigin place;
-  private final RefreshFile request;
+  private final FileOrigin origin;
+  private final SyncFile request;
   private final ByteStreamSink sink;
-  private final FileSyncStats bill = new FileSyncStats();
-  private RefreshLine line = new RefreshLine("looking", 0, 0, null);
-  private RuntimeEnvironment.Timer life = () -> false;
-  private boolean gone;
-  private @Nullable FileFingerprint old;
-  private @Nullable ChunkIndexFetcher asking;
-  private @Nullable FileSyncAttempt making;
+  private final FileSyncStats stats = new FileSyncStats();
+  private SyncProgress progress = new SyncProgress("looking", 0, 0, null);
+  private RuntimeEnvironment.Timer keepaliveTimer = () -> false;
+  private boolean cancelled;
+  private @Nullable FileFingerprint targetFingerprint;
+  private @Nullable ChunkIndexFetcher activeFetcher;
+  private @Nullable FileSyncAttempt activeAttempt;
 
-  FileSyncTask(FileOrigin place, RefreshFile request, ByteStreamSink sink) {
-    this.place = place;
+  FileSyncTask(FileOrigin origin, SyncFile request, ByteStreamSink sink) {
+    this.origin = origin;
     this.request = request;
     this.sink = sink;
   }
@@ -69,260 +69,287 @@ final class FileSyncTask {
   Future<Void> run() {
     sink.done()
         .onComplete(done -> stop(done.failed() ? KintsugiException.from(done.cause()) : null));
-    life = place.env().every(SIGN_OF_LIFE, this::tell);
-    tell();
-    return work()
+    keepaliveTimer = origin.env().every(KEEPALIVE_INTERVAL, this::sendProgress);
+    sendProgress();
+    return sync()
         .onSuccess(result -> {
-          line = new RefreshLine("done", result.sizeBytes(), result.sizeBytes(), result);
-          tell();
+          progress = new SyncProgress("done", result.sizeBytes(), result.sizeBytes(), result);
+          sendProgress();
           sink.end();
           LOG.info(
-              "File synced origin={} path={} source={} outcome={} reason={} sizeBytes={} transferredBytes={}",
-              place.id(),
+              "File synced origin={} path={} source={} outcome={} reason={} sizeBytes={}"
+                  + " transferredBytes={}",
+              origin.id(),
               request.path(),
-              request.fromOriginId(),
+              request.sourceOriginId(),
               result.outcome(),
               result.reason(),
               result.sizeBytes(),
-              result.movedBytes());
+              result.transferredBytes());
         })
-        .onFailure(cause -> sink.abort(place.fail(IoOperationType.WRITE, cause)))
+        .onFailure(cause -> sink.abort(origin.recordFailure(IoOperationType.WRITE, cause)))
         .transform(_ -> {
-          life.cancel();
+          keepaliveTimer.cancel();
           return Future.succeededFuture();
         });
   }
 
   private void stop(@Nullable KintsugiException reason) {
-    gone = true;
-    life.cancel();
-    if (reason != null && asking != null) {
-      asking.cancel(reason);
+    cancelled = true;
+    keepaliveTimer.cancel();
+    if (reason != null && activeFetcher != null) {
+      activeFetcher.cancel(reason);
     }
-    if (reason != null && making != null) {
-      making.cancel(reason);
-    }
-  }
-
-  private void tell() {
-    if (!gone && !sink.writeQueueFull()) {
-      sink.write(Buffer.buffer((JsonCodec.text(line) + "\n").getBytes(UTF_8)))
-          .onFailure(_ -> gone = true);
+    if (reason != null && activeAttempt != null) {
+      activeAttempt.cancel(reason);
     }
   }
 
-  private void at(String phase, long doneBytes, long totalBytes) {
-    boolean next = !phase.equals(line.phase());
-    line = new RefreshLine(phase, doneBytes, totalBytes, null);
-    if (next) {
-      tell();
+  private void sendProgress() {
+    if (!cancelled && !sink.writeQueueFull()) {
+      sink.write(Buffer.buffer((JsonCodec.encodeToString(progress) + "\n").getBytes(UTF_8)))
+          .onFailure(_ -> cancelled = true);
     }
   }
 
-  private Future<FileRefreshed> work() {
-    return place
-        .open(this::look, _ -> {})
-        .compose(this::askSource)
-        .compose(told ->
-            place
-                .run(() -> place.driver().copying())
-                .compose(copying -> decide(told, copying))
-                .compose(plan -> make(told, plan)));
+  private void updateProgress(String phase, long doneBytes, long totalBytes) {
+    boolean phaseChanged = !phase.equals(progress.phase());
+    progress = new SyncProgress(phase, doneBytes, totalBytes, null);
+    if (phaseChanged) {
+      sendProgress();
+    }
+  }
+
+  private Future<SyncResult> sync() {
+    return origin
+        .runChecked(this::inspectTarget, _ -> {})
+        .compose(this::fetchSourceIndex)
+        .compose(indexes ->
+            origin
+                .run(() -> origin.driver().rangeCopySupport())
+                .compose(copySupport -> plan(indexes, copySupport))
+                .compose(plan -> execute(indexes, plan)));
   }
 
   /// Checks the target's precondition and looks up its cached index. Blocks.
-  private ChunkIndexStore.Found look() throws DriverException {
+  private ChunkIndexStore.Lookup inspectTarget() throws DriverException {
     try {
-      var stamp = ChunkIndexLoader.stampOf(place, request.path());
-      require(stamp);
-      FileStat.requireIdle(place, request.path());
-      return request.trust() == Trust.RECIPES
-          ? ChunkIndexStore.find(place.driver(), request.path(), stamp)
-          : ChunkIndexStore.Found.NOTHING;
+      var fingerprint = ChunkIndexLoader.fingerprintOf(origin, request.path());
+      acceptTarget(fingerprint);
+      FileStat.requireNotOpenForWriting(origin, request.path());
+      return request.trust() == IndexTrust.BOTH
+          ? ChunkIndexStore.find(origin.driver(), request.path(), fingerprint)
+          : ChunkIndexStore.Lookup.MISS;
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
-        require(null);
-        return ChunkIndexStore.Found.NOTHING;
+      if (e.error() instanceof DriverError.NotFound) {
+        acceptTarget(null);
+        return ChunkIndexStore.Lookup.MISS;
       }
       throw e;
     }
   }
 
   /// Records the target's fingerprint. Fails with CONFLICT if the request expects another.
-  private void require(@Nullable FileFingerprint stamp) {
-    var judged = request.replaced();
-    if (judged != null) {
-      var meant = judged.stamp();
-      if (!Objects.equals(meant == null ? null : UserFilePaths.stamp(meant), stamp)) {
-        throw FileStat.changed(place, request.path());
+  private void acceptTarget(@Nullable FileFingerprint fingerprint) {
+    var expectedTarget = request.expectedTarget();
+    if (expectedTarget != null) {
+      var expected = expectedTarget.fingerprint();
+      if (!Objects.equals(
+          expected == null ? null : UserFilePaths.toFileFingerprint(expected), fingerprint)) {
+        throw FileStat.fileChanged(origin, request.path());
       }
     }
-    old = stamp;
+    targetFingerprint = fingerprint;
   }
 
-  private record Told(ChunkIndexRecord wanted, @Nullable ChunkIndex kept) {}
+  private record Indexes(ChunkIndexRecord source, @Nullable ChunkIndex cachedTarget) {}
 
-  private Future<Told> askSource(ChunkIndexStore.Found found) {
-    at("reading the source", 0, 0);
-    bill.recipeBytes += found.readBytes();
-    var kept = found.recipe() == null ? null : found.recipe().recipe();
-    var path = request.fromPath() == null ? request.path() : request.fromPath();
-    var cut =
-        ChunkIndexFetcher.at(
-            place.env(),
-            request.fromOriginId(),
+  private Future<Indexes> fetchSourceIndex(ChunkIndexStore.Lookup lookup) {
+    updateProgress("reading the source", 0, 0);
+    stats.indexBytes += lookup.readBytes();
+    var cachedTarget = lookup.record() == null ? null : lookup.record().index();
+    var path = request.sourcePath() == null ? request.path() : request.sourcePath();
+    var fetcher =
+        ChunkIndexFetcher.fetch(
+            origin.env(),
+            request.sourceOriginId(),
             path,
-            kept == null ? null : kept.sizes().normalBytes(),
-            request.trust() == Trust.NOTHING,
+            cachedTarget == null ? null : cachedTarget.sizes().normalBytes(),
+            request.trust() == IndexTrust.NONE,
             request.bytesPerSecond());
-    asking = cut;
-    return cut.told()
-        .map(told -> {
-          var meant = request.fromStamp();
-          if (meant != null && !UserFilePaths.stamp(meant).equals(told.record().stamp())) {
+    activeFetcher = fetcher;
+    return fetcher
+        .result()
+        .map(fetched -> {
+          var expected = request.sourceFingerprint();
+          if (expected != null
+              && !UserFilePaths.toFileFingerprint(expected)
+                  .equals(fetched.record().fingerprint())) {
             throw KintsugiException.of(
                 FailureCode.CONFLICT,
-                "File " + path + " on source origin " + request.fromOriginId() + " was changed concurrently",
+                "File "
+                    + path
+                    + " on source origin "
+                    + request.sourceOriginId()
+                    + " was changed concurrently",
                 "what",
                 "file-changed");
           }
-          bill.sourceReadBytes += told.told().readBytes();
-          bill.sourceKnown = told.told().readBytes() == 0;
-          bill.recipeBytes += told.told().recipeBytes();
-          return new Told(told.record(), kept);
+          stats.sourceReadBytes += fetched.stats().readBytes();
+          stats.sourceIndexCached = fetched.stats().readBytes() == 0;
+          stats.indexBytes += fetched.stats().indexBytes();
+          return new Indexes(fetched.record(), cachedTarget);
         });
   }
 
-  private Future<DeltaPlan> decide(Told told, StorageDriver.Copying copying) {
+  private Future<DeltaPlan> plan(Indexes indexes, StorageDriver.RangeCopySupport copySupport) {
     var limits =
-        copying instanceof StorageDriver.Copying.Within(var least, var most)
-            ? new DeltaPlan.Limits(least, most)
+        copySupport instanceof StorageDriver.RangeCopySupport.ServerSide(var min, var max)
+            ? new DeltaPlan.Limits(min, max)
             : null;
-    var wanted = told.wanted().recipe();
-    var kept = told.kept();
-    var there = old;
-    if (there == null) {
-      return Future.succeededFuture(new DeltaPlan.Whole(Why.NOTHING_THERE));
+    var source = indexes.source().index();
+    var cachedTarget = indexes.cachedTarget();
+    var target = targetFingerprint;
+    if (target == null) {
+      return Future.succeededFuture(new DeltaPlan.FullCopy(FullCopyReason.NOTHING_THERE));
     }
-    if (kept != null && kept.sizes().equals(wanted.sizes())) {
-      bill.targetKnown = true;
-      return place.env().compute(() -> DeltaPlan.of(wanted, kept, limits));
+    if (cachedTarget != null && cachedTarget.sizes().equals(source.sizes())) {
+      stats.targetIndexCached = true;
+      return origin.env().compute(() -> DeltaPlan.compute(source, cachedTarget, limits));
     }
-    var pointless = pointless(there, wanted, limits);
-    if (pointless != null) {
-      return Future.succeededFuture(new DeltaPlan.Whole(pointless));
+    var fullCopyReason = fullCopyReason(target, source, limits);
+    if (fullCopyReason != null) {
+      return Future.succeededFuture(new DeltaPlan.FullCopy(fullCopyReason));
     }
-    return cutOld(wanted)
-        .compose(recipe -> place.env().compute(() -> DeltaPlan.of(wanted, recipe, limits)));
+    return indexTarget(source)
+        .compose(chunkIndex ->
+            origin.env().compute(() -> DeltaPlan.compute(source, chunkIndex, limits)));
   }
 
   /// Returns why indexing the target is not worthwhile, or null. A target of equal size is always
   /// indexed, since it may be identical.
-  private static @Nullable Why pointless(
-      FileFingerprint there, ChunkIndex wanted, DeltaPlan.@Nullable Limits limits) {
-    if (there.sizeBytes() == wanted.sizeBytes()) {
+  private static @Nullable FullCopyReason fullCopyReason(
+      FileFingerprint target, ChunkIndex source, DeltaPlan.@Nullable Limits limits) {
+    if (target.sizeBytes() == source.sizeBytes()) {
       return null;
     }
-    if (wanted.sizeBytes() < DeltaPlan.SHORT_BYTES) {
-      return Why.SHORT;
+    if (source.sizeBytes() < DeltaPlan.MIN_FILE_BYTES) {
+      return FullCopyReason.SHORT;
     }
     if (limits == null) {
-      return Why.NO_COPYING;
+      return FullCopyReason.NO_COPYING;
     }
-    return there.sizeBytes() / LONGER_BY > wanted.sizeBytes() ? Why.LITTLE_IN_COMMON : null;
+    return target.sizeBytes() / MAX_TARGET_SIZE_RATIO > source.sizeBytes()
+        ? FullCopyReason.LITTLE_IN_COMMON
+        : null;
   }
 
-  private Future<ChunkIndex> cutOld(ChunkIndex wanted) {
-    long size = old == null ? 0 : old.sizeBytes();
-    var wish =
-        new ChunkIndexLoader.Wish(request.path(), wanted.sizes(), true, request.bytesPerSecond());
-    var ear = new ChunkIndexLoader.Ear(done -> at("reading the old copy", done, size), () -> gone);
-    return ChunkIndexLoader.of(place, wish, ear)
-        .map(cut -> {
-          bill.targetReadBytes += cut.readBytes();
-          bill.recipeBytes += cut.recipeBytes();
-          require(cut.record().stamp());
-          return cut.record().recipe();
+  private Future<ChunkIndex> indexTarget(ChunkIndex source) {
+    long size = targetFingerprint == null ? 0 : targetFingerprint.sizeBytes();
+    var loadRequest =
+        new ChunkIndexLoader.LoadRequest(
+            request.path(), source.sizes(), true, request.bytesPerSecond());
+    var observer =
+        new ChunkIndexLoader.ProgressObserver(
+            done -> updateProgress("reading the old copy", done, size), () -> cancelled);
+    return ChunkIndexLoader.load(origin, loadRequest, observer)
+        .map(loaded -> {
+          stats.targetReadBytes += loaded.readBytes();
+          stats.indexBytes += loaded.indexBytes();
+          acceptTarget(loaded.record().fingerprint());
+          return loaded.record().index();
         });
   }
 
-  private Future<FileRefreshed> make(Told told, DeltaPlan plan) {
+  private Future<SyncResult> execute(Indexes indexes, DeltaPlan plan) {
     return switch (plan) {
-      case DeltaPlan.Same _ ->
-          Future.succeededFuture(bill.result(Outcome.SAME, null, told.wanted(), 0));
-      case DeltaPlan.Whole(var why) -> keepOld().compose(_ -> whole(told, why));
-      case DeltaPlan.Pieced pieced ->
-          keepOld()
-              .compose(_ -> attempt(told, pieced.pieces(), true))
-              .map(_ -> bill.result(Outcome.PIECED, null, told.wanted(), pieced.pieces().size()))
+      case DeltaPlan.Unchanged _ ->
+          Future.succeededFuture(stats.toResult(SyncOutcome.SAME, null, indexes.source(), 0));
+      case DeltaPlan.FullCopy(var reason) ->
+          quarantineTarget().compose(_ -> copyFully(indexes, reason));
+      case DeltaPlan.Patch delta ->
+          quarantineTarget()
+              .compose(_ -> runAttempt(indexes, delta.pieces(), true))
+              .map(_ ->
+                  stats.toResult(SyncOutcome.PIECED, null, indexes.source(), delta.pieces().size()))
               .recover(cause -> {
-                var why = another(cause);
-                return why == null ? Future.failedFuture(cause) : again(told, why);
+                var reason = fallbackReason(cause);
+                return reason == null
+                    ? Future.failedFuture(cause)
+                    : retryAsFullCopy(indexes, reason);
               });
     };
   }
 
-  private Future<Void> keepOld() {
-    var judged = request.replaced();
-    var stamp = old;
-    if (judged == null || !judged.keep() || stamp == null) {
+  private Future<Void> quarantineTarget() {
+    var expectedTarget = request.expectedTarget();
+    var fingerprint = targetFingerprint;
+    if (expectedTarget == null || !expectedTarget.quarantine() || fingerprint == null) {
       return Future.succeededFuture();
     }
-    at("quarantining the old copy", 0, stamp.sizeBytes());
-    return new FileQuarantine(place, request.path(), stamp, () -> gone)
-        .keep()
-        .onSuccess(name -> bill.keptAs = name)
+    updateProgress("quarantining the old copy", 0, fingerprint.sizeBytes());
+    return new FileQuarantine(origin, request.path(), fingerprint, () -> cancelled)
+        .save()
+        .onSuccess(name -> stats.quarantinePath = name)
         .mapEmpty();
   }
 
   /// Returns why a failed delta should be retried as a full copy, or null if that would not help.
-  private static @Nullable Why another(Throwable cause) {
-    if (DriverErrorMapper.fault(cause) instanceof DriverError.Io) {
-      return Why.NO_COPYING;
+  private static @Nullable FullCopyReason fallbackReason(Throwable cause) {
+    if (DriverErrorMapper.driverError(cause) instanceof DriverError.Io) {
+      return FullCopyReason.NO_COPYING;
     }
     var failure = KintsugiException.from(cause);
-    boolean read = FileReadBackVerifier.WHAT.equals(failure.detail("what"));
-    return read && failure.is(FailureCode.CORRUPT) ? Why.WRONG_WHEN_READ : null;
+    boolean readBackFailed = FileReadBackVerifier.FAILURE_DETAIL.equals(failure.detail("what"));
+    return readBackFailed && failure.is(FailureCode.CORRUPT)
+        ? FullCopyReason.WRONG_WHEN_READ
+        : null;
   }
 
-  private Future<FileRefreshed> again(Told told, Why why) {
-    LOG.warn("Delta sync failed, copying the full file origin={} path={} reason={}", place.id(), request.path(), why);
-    return place
+  private Future<SyncResult> retryAsFullCopy(Indexes indexes, FullCopyReason reason) {
+    LOG.warn(
+        "Delta sync failed, copying the full file origin={} path={} reason={}",
+        origin.id(),
+        request.path(),
+        reason);
+    return origin
         .run(() -> {
-          ChunkIndexStore.forget(place.driver(), request.path());
+          ChunkIndexStore.delete(origin.driver(), request.path());
           return true;
         })
-        .compose(_ -> whole(told, why));
+        .compose(_ -> copyFully(indexes, reason));
   }
 
-  private Future<FileRefreshed> whole(Told told, Why why) {
-    long size = told.wanted().recipe().sizeBytes();
-    List<Piece> pieces = size == 0 ? List.of() : List.of(new Piece.Fresh(0, 0, size));
-    return attempt(told, pieces, false)
+  private Future<SyncResult> copyFully(Indexes indexes, FullCopyReason reason) {
+    long size = indexes.source().index().sizeBytes();
+    List<Piece> pieces = size == 0 ? List.of() : List.of(new Piece.Literal(0, 0, size));
+    return runAttempt(indexes, pieces, false)
         .map(_ ->
-            bill.result(
-                Outcome.WHOLE,
-                why.name().toLowerCase(Locale.ROOT).replace('_', '-'),
-                told.wanted(),
+            stats.toResult(
+                SyncOutcome.WHOLE,
+                reason.name().toLowerCase(Locale.ROOT).replace('_', '-'),
+                indexes.source(),
                 pieces.size()));
   }
 
-  private Future<Void> attempt(Told told, List<Piece> pieces, boolean fromOld) {
-    if (gone) {
+  private Future<Void> runAttempt(Indexes indexes, List<Piece> pieces, boolean reuseTarget) {
+    if (cancelled) {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CANCELLED, "File sync was cancelled"));
     }
-    long size = told.wanted().recipe().sizeBytes();
-    var ear = new DeltaApplier.Ear(done -> at("writing", done, size), () -> gone);
-    var copy =
+    long size = indexes.source().index().sizeBytes();
+    var observer =
+        new DeltaApplier.ProgressObserver(
+            done -> updateProgress("writing", done, size), () -> cancelled);
+    var attempt =
         new FileSyncAttempt(
-            place,
+            origin,
             request,
             new DeltaApplier.Source(
-                request.fromOriginId(), told.wanted(), request.bytesPerSecond()),
-            new FileSyncAttempt.Base(old, fromOld),
-            bill);
-    making = copy;
-    return copy.make(pieces, ear);
+                request.sourceOriginId(), indexes.source(), request.bytesPerSecond()),
+            new FileSyncAttempt.BaseFile(targetFingerprint, reuseTarget),
+            stats);
+    activeAttempt = attempt;
+    return attempt.run(pieces, observer);
   }
 }

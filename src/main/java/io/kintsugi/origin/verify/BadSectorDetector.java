@@ -25,51 +25,60 @@ import org.slf4j.LoggerFactory;
 /// which checks it again before treating it as lost.
 final class BadSectorDetector {
   private static final Logger LOG = LoggerFactory.getLogger(BadSectorDetector.class);
-  private static final int PROOF_BYTES = 512;
+  private static final int PROBE_BYTES = 512;
 
   private BadSectorDetector() {}
 
   /// Runs a verification and retries it once after an I/O error. Fails with the error unless it is
   /// confined to this shard.
-  static Future<ShardFinding> look(
-      ShardOrigin origin, ShardName name, Supplier<Future<ShardFinding>> look) {
-    return look.get()
-        .recover(first ->
-            ifOfItAlone(origin, first)
-                .compose(_ -> look.get().recover(second -> tell(origin, name, second))));
+  static Future<ShardFinding> verifyWithRetry(
+      ShardOrigin origin, ShardName name, Supplier<Future<ShardFinding>> verification) {
+    return verification
+        .get()
+        .recover(firstFailure ->
+            requireIsolatedError(origin, firstFailure)
+                .compose(_ ->
+                    verification
+                        .get()
+                        .recover(secondFailure -> onRepeatedFailure(origin, name, secondFailure))));
   }
 
-  private static Future<ShardFinding> tell(ShardOrigin origin, ShardName name, Throwable cause) {
-    return ifOfItAlone(origin, cause)
+  private static Future<ShardFinding> onRepeatedFailure(
+      ShardOrigin origin, ShardName name, Throwable cause) {
+    return requireIsolatedError(origin, cause)
         .map(_ -> {
-          var why = "suspected bad sector: " + origin.doubt(IoOperationType.READ, cause).text();
-          report(origin, name, why);
-          return ShardFindingMapper.unreachable(name.path(), why);
+          var reason =
+              "suspected bad sector: "
+                  + origin.recordIsolatedFailure(IoOperationType.READ, cause).text();
+          reportDamage(origin, name, reason);
+          return ShardFindingMapper.unreachable(name.path(), reason);
         });
   }
 
   /// Fails with `cause` unless it is an I/O error and the marker still reads and verifies.
-  private static Future<Boolean> ifOfItAlone(ShardOrigin origin, Throwable cause) {
-    return !(DriverErrorMapper.fault(cause) instanceof DriverError.Io)
+  private static Future<Boolean> requireIsolatedError(ShardOrigin origin, Throwable cause) {
+    return !(DriverErrorMapper.driverError(cause) instanceof DriverError.Io)
         ? Future.failedFuture(cause)
         : origin
-            .open(() -> givesBytes(origin), _ -> {})
-            .compose(gives -> gives ? origin.isStillOurs() : Future.succeededFuture(false))
+            .runChecked(() -> canReadMarker(origin), _ -> {})
+            .compose(
+                readable -> readable ? origin.verifyOwnership() : Future.succeededFuture(false))
             .otherwise(false)
-            .compose(well -> well ? Future.succeededFuture(true) : Future.failedFuture(cause));
+            .compose(originHealthy ->
+                originHealthy ? Future.succeededFuture(true) : Future.failedFuture(cause));
   }
 
   /// Bypasses the page cache to test the disk itself.
-  private static boolean givesBytes(ShardOrigin origin) throws DriverException {
+  private static boolean canReadMarker(ShardOrigin origin) throws DriverException {
     var marker = origin.driver().openUncached(OriginMarker.FILE_NAME);
     try {
-      return marker.read(ByteBuffer.allocate(PROOF_BYTES), 0) > 0;
+      return marker.read(ByteBuffer.allocate(PROBE_BYTES), 0) > 0;
     } finally {
       marker.close();
     }
   }
 
-  private static void report(ShardOrigin origin, ShardName name, String why) {
+  private static void reportDamage(ShardOrigin origin, ShardName name, String reason) {
     var damage =
         new Damage(
             name.writeId().toString(),
@@ -78,7 +87,7 @@ final class BadSectorDetector {
             origin.id(),
             ShardStatus.UNREACHABLE,
             false,
-            why);
+            reason);
     origin
         .env()
         .bus()
@@ -87,7 +96,8 @@ final class BadSectorDetector {
             new ReportDamage(List.of(damage), "read", null, null))
         .onFailure(cause ->
             LOG.warn(
-                "Failed to report unreadable shard, the next verification will retry shard={} origin={} error={}",
+                "Failed to report unreadable shard, the next verification will retry shard={}"
+                    + " origin={} error={}",
                 name.path(),
                 origin.id(),
                 KintsugiException.from(cause).text()));

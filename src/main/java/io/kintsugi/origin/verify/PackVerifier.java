@@ -2,10 +2,10 @@ package io.kintsugi.origin.verify;
 
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.RecordFindings;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyRecords;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -28,155 +28,165 @@ import java.util.function.IntFunction;
 /// then verified individually to produce findings.
 public final class PackVerifier {
   /// The remaining suspects are skipped after this many consecutive read failures.
-  private static final int UNREAD_MAX = 4;
+  private static final int MAX_UNREADABLE = 4;
 
-  record Expected(ShardName name, PackLocation place, String footerSha256) {}
+  record ExpectedShard(ShardName name, PackLocation location, String footerSha256) {}
 
   private final ShardOrigin origin;
-  private final Depth depth;
-  private final List<Expected> records;
-  private final ByteRateLimiter pace;
+  private final VerifyDepth depth;
+  private final List<ExpectedShard> records;
+  private final ByteRateLimiter rateLimiter;
   private final List<ShardFinding> findings = new ArrayList<>();
   private long readBytes;
-  private int unread;
+  private int consecutiveUnreadable;
 
-  private PackVerifier(ShardOrigin origin, VerifyRecords request, List<Expected> records) {
+  private PackVerifier(ShardOrigin origin, VerifyRecords request, List<ExpectedShard> records) {
     this.origin = origin;
     this.depth = request.depth();
     this.records = records;
-    pace = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
+    rateLimiter = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
   }
 
-  public static Future<RecordFindings> at(ShardOrigin origin, VerifyRecords request) {
+  public static Future<RecordFindings> verify(ShardOrigin origin, VerifyRecords request) {
     if (request.bytesPerSecond() < 0) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "Rate limit must not be negative: " + request.bytesPerSecond());
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST,
+          "Rate limit must not be negative: " + request.bytesPerSecond());
     }
     var records =
-        request.records().stream().map(record -> expected(request.pack(), record)).toList();
-    origin.requireOurs(request.incarnation());
+        request.records().stream().map(record -> toExpectedShard(request.pack(), record)).toList();
+    origin.requireOwned(request.incarnation());
     return new PackVerifier(origin, request, records).run(request.pack());
   }
 
-  private static Expected expected(String pack, ExpectedRecord record) {
-    var place = new PackLocation(pack, record.offset(), record.sizeBytes());
-    ShardHandle.requirePlace(place);
-    return new Expected(ShardVerifier.parse(record.name()), place, record.footerSha256());
+  private static ExpectedShard toExpectedShard(String pack, ExpectedRecord record) {
+    var location = new PackLocation(pack, record.offset(), record.sizeBytes());
+    ShardHandle.requireValidLocation(location);
+    return new ExpectedShard(
+        ShardVerifier.parseName(record.name()), location, record.footerSha256());
   }
 
   private Future<RecordFindings> run(String pack) {
     if (records.isEmpty()) {
-      return end();
+      return finish();
     }
-    return (depth == Depth.QUICK ? bySize(pack) : byReading(pack))
-        .recover(cause -> unread(pack, cause))
-        .compose(_ -> end());
+    return (depth == VerifyDepth.QUICK ? verifySizes(pack) : verifyContents(pack))
+        .recover(cause -> onPackUnreadable(pack, cause))
+        .compose(_ -> finish());
   }
 
-  private Future<RecordFindings> end() {
-    return origin.isStillOurs().map(ours -> new RecordFindings(findings, ours, readBytes));
-  }
-
-  private Future<Void> bySize(String pack) {
+  private Future<RecordFindings> finish() {
     return origin
-        .open(() -> origin.driver().sizeOf(pack), _ -> {})
+        .verifyOwnership()
+        .map(markerVerified -> new RecordFindings(findings, markerVerified, readBytes));
+  }
+
+  private Future<Void> verifySizes(String pack) {
+    return origin
+        .runChecked(() -> origin.driver().sizeOf(pack), _ -> {})
         .map(packBytes -> {
           for (var record : records) {
-            tell(ShardFindingMapper.ofSize(record.name().path(), record.place(), packBytes));
+            addIfUnhealthy(
+                ShardFindingMapper.fromSize(record.name().path(), record.location(), packBytes));
           }
           return null;
         });
   }
 
-  private Future<Void> byReading(String pack) {
+  private Future<Void> verifyContents(String pack) {
     return origin
-        .open(() -> openPack(pack), late -> origin.release(late.file()))
+        .runChecked(() -> openPack(pack), lateResult -> origin.closeAsync(lateResult.file()))
         .compose(open -> {
-          var sweep =
+          var checker =
               new SequentialPackChecker(
-                  origin, open.file(), open.sizeBytes(), records, depth, pace);
-          return sweep
+                  origin, open.file(), open.sizeBytes(), records, depth, rateLimiter);
+          return checker
               .run()
               .onComplete(_ -> {
-                readBytes += sweep.readBytes();
-                origin.release(open.file());
+                readBytes += checker.readBytes();
+                origin.closeAsync(open.file());
               });
         })
-        .compose(doubtful -> inTurn(doubtful.size(), at -> lookAlone(doubtful.get(at))));
+        .compose(suspects ->
+            sequentially(suspects.size(), index -> verifyIndividually(suspects.get(index))));
   }
 
-  private record Open(StorageDriver.Reading file, long sizeBytes) {}
+  private record OpenPack(StorageDriver.ReadHandle file, long sizeBytes) {}
 
-  private Open openPack(String pack) throws DriverException {
+  private OpenPack openPack(String pack) throws DriverException {
     var file = origin.driver().openUncached(pack);
     try {
-      return new Open(file, file.sizeBytes());
+      return new OpenPack(file, file.sizeBytes());
     } catch (DriverException e) {
       file.close();
       throw e;
     }
   }
 
-  private Future<Void> lookAlone(Expected record) {
-    if (unread >= UNREAD_MAX) {
-      tell(
+  private Future<Void> verifyIndividually(ExpectedShard record) {
+    if (consecutiveUnreadable >= MAX_UNREADABLE) {
+      addIfUnhealthy(
           ShardFindingMapper.unreachable(
               record.name().path(), "skipped after repeated read failures"));
       return Future.succeededFuture();
     }
-    return ShardVerifier.at(origin, record.name(), record.place(), depth, pace)
+    return ShardVerifier.verify(origin, record.name(), record.location(), depth, rateLimiter)
         .map(finding -> {
           readBytes += finding.readBytes();
-          unread = finding.evidence() == ShardStatus.UNREACHABLE ? unread + 1 : 0;
-          tell(
+          consecutiveUnreadable =
+              finding.status() == ShardStatus.UNREACHABLE ? consecutiveUnreadable + 1 : 0;
+          addIfUnhealthy(
               record.footerSha256().equals(finding.footerSha256())
-                      || finding.evidence() != ShardStatus.HEALTHY
+                      || finding.status() != ShardStatus.HEALTHY
                   ? finding
-                  : ShardFindingMapper.otherFooter(finding, record.place(), depth));
+                  : ShardFindingMapper.footerMismatch(finding, record.location(), depth));
           return null;
         });
   }
 
-  private void tell(ShardFinding finding) {
-    if (finding.evidence() != ShardStatus.HEALTHY) {
+  private void addIfUnhealthy(ShardFinding finding) {
+    if (finding.status() != ShardStatus.HEALTHY) {
       findings.add(finding);
     }
   }
 
   /// Reports all records as missing or unreachable.
-  private Future<Void> unread(String pack, Throwable cause) {
-    var failure = origin.fail(IoOperationType.READ, cause);
+  private Future<Void> onPackUnreadable(String pack, Throwable cause) {
+    var failure = origin.recordFailure(IoOperationType.READ, cause);
     if (failure.is(FailureCode.INTERNAL_ERROR)) {
       return Future.failedFuture(cause);
     }
     findings.clear();
-    if (!(DriverErrorMapper.fault(cause) instanceof DriverError.NotFound)) {
-      records.forEach(
-          record -> tell(ShardFindingMapper.unreachable(record.name().path(), failure.text())));
+    if (!(DriverErrorMapper.driverError(cause) instanceof DriverError.NotFound)) {
+      records.forEach(record ->
+          addIfUnhealthy(ShardFindingMapper.unreachable(record.name().path(), failure.text())));
       return Future.succeededFuture();
     }
     return origin
-        .isStillOurs()
-        .map(ours -> {
+        .verifyOwnership()
+        .map(markerVerified -> {
           records.forEach(record ->
-              tell(ShardFindingMapper.absent(record.name().path(), "pack not found: " + pack, ours)));
+              addIfUnhealthy(
+                  ShardFindingMapper.notFound(
+                      record.name().path(), "pack not found: " + pack, markerVerified)));
           return null;
         });
   }
 
   /// Runs tasks in order. Loops over tasks that complete immediately, to keep the stack shallow.
-  private static Future<Void> inTurn(int count, IntFunction<Future<Void>> work) {
+  private static Future<Void> sequentially(int count, IntFunction<Future<Void>> task) {
     Promise<Void> done = Promise.promise();
-    proceed(0, count, work, done);
+    continueFrom(0, count, task, done);
     return done.future();
   }
 
-  private static void proceed(
-      int first, int count, IntFunction<Future<Void>> work, Promise<Void> done) {
-    for (int at = first; at < count; at++) {
-      var step = work.apply(at);
+  private static void continueFrom(
+      int first, int count, IntFunction<Future<Void>> task, Promise<Void> done) {
+    for (int index = first; index < count; index++) {
+      var step = task.apply(index);
       if (!step.isComplete()) {
-        int next = at + 1;
-        step.onSuccess(_ -> proceed(next, count, work, done)).onFailure(done::fail);
+        int next = index + 1;
+        step.onSuccess(_ -> continueFrom(next, count, task, done)).onFailure(done::fail);
         return;
       }
       if (step.failed()) {

@@ -2,10 +2,10 @@ package io.kintsugi.origin.verify;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.kintsugi.contract.origin.OriginContract.Depth;
-import io.kintsugi.contract.origin.OriginContract.ExtentEnd;
+import io.kintsugi.contract.origin.OriginContract.PartitionSummary;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
-import io.kintsugi.contract.origin.OriginContract.VerifyExtent;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
@@ -33,71 +33,73 @@ import org.slf4j.LoggerFactory;
 public final class PartitionVerifier {
   private static final Logger LOG = LoggerFactory.getLogger(PartitionVerifier.class);
 
-  private static final int SIZES_AT_ONCE = 128;
+  private static final int STAT_BATCH_SIZE = 128;
 
   /// Findings of a QUICK verification are buffered up to this size.
   private static final int FLUSH_BYTES = 16 * 1024;
 
   /// An idle stream receives a space, which JSON parsers ignore.
-  private static final Duration SIGN_OF_LIFE = Duration.ofSeconds(5);
+  private static final Duration KEEPALIVE_INTERVAL = Duration.ofSeconds(5);
 
   private final ShardOrigin origin;
-  private final VerifyExtent request;
+  private final VerifyPartition request;
   private final ByteStreamSink sink;
-  private final ByteRateLimiter pace;
+  private final ByteRateLimiter rateLimiter;
   private Buffer lines = Buffer.buffer();
-  private RuntimeEnvironment.Timer life = () -> false;
-  private boolean silent;
-  private boolean gone;
+  private RuntimeEnvironment.Timer keepaliveTimer = () -> false;
+  private boolean idle;
+  private boolean cancelled;
   private long readBytes;
 
-  public PartitionVerifier(ShardOrigin origin, VerifyExtent request, ByteStreamSink sink) {
+  public PartitionVerifier(ShardOrigin origin, VerifyPartition request, ByteStreamSink sink) {
     this.origin = origin;
     this.request = request;
     this.sink = sink;
-    pace = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
+    rateLimiter = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
   }
 
   /// Starts the verification. Results and errors are reported on the stream.
   public void start() {
     sink.done()
         .onComplete(_ -> {
-          gone = true;
-          life.cancel();
+          cancelled = true;
+          keepaliveTimer.cancel();
         });
-    life = origin.env().every(SIGN_OF_LIFE, this::sign);
-    names()
+    keepaliveTimer = origin.env().every(KEEPALIVE_INTERVAL, this::sendKeepalive);
+    listShards()
         .compose(names ->
-            (request.depth() == Depth.QUICK ? sizes(names) : shards(names)).map(_ -> names.size()))
-        .compose(count -> origin.isStillOurs().map(ours -> end(count, ours)))
-        .onSuccess(last -> {
-          line(JsonCodec.text(last));
-          send();
+            (request.depth() == VerifyDepth.QUICK ? verifySizes(names) : verifyContents(names))
+                .map(_ -> names.size()))
+        .compose(count ->
+            origin.verifyOwnership().map(markerVerified -> summarize(count, markerVerified)))
+        .onSuccess(summary -> {
+          appendLine(JsonCodec.encodeToString(summary));
+          flush();
           sink.end();
         })
-        .onFailure(cause -> sink.abort(origin.fail(IoOperationType.LIST, cause)));
+        .onFailure(cause -> sink.abort(origin.recordFailure(IoOperationType.LIST, cause)));
   }
 
-  private ExtentEnd end(long names, boolean ours) {
-    return new ExtentEnd(true, ours, names, readBytes);
+  private PartitionSummary summarize(long names, boolean markerVerified) {
+    return new PartitionSummary(true, markerVerified, names, readBytes);
   }
 
-  private Future<List<ShardName>> names() {
-    return origin.open(
+  private Future<List<ShardName>> listShards() {
+    return origin.runChecked(
         () -> {
-          var found = list();
+          var found = listFileNames();
           var names =
               found.stream()
                   .map(StoragePaths::parseFileName)
                   .flatMap(Optional::stream)
-                  .filter(name -> name.leaf().equals(request.leaf()))
+                  .filter(name -> name.partition().equals(request.partition()))
                   .sorted(Comparator.comparing(ShardName::fileName))
                   .toList();
           if (names.size() < found.size()) {
             LOG.debug(
                 "Ignoring unrecognized files origin={} partition={} count={}",
                 origin.id(),
-                request.leaf(),
+                request.partition(),
                 found.size() - names.size());
           }
           return names;
@@ -105,50 +107,53 @@ public final class PartitionVerifier {
         _ -> {});
   }
 
-  private List<String> list() throws DriverException {
+  private List<String> listFileNames() throws DriverException {
     try {
-      return origin.driver().list(StoragePaths.leafPath(request.leaf()));
+      return origin.driver().list(StoragePaths.partitionPath(request.partition()));
     } catch (DriverException e) {
-      if (e.fault() instanceof DriverError.NotFound) {
+      if (e.error() instanceof DriverError.NotFound) {
         return List.of();
       }
       throw e;
     }
   }
 
-  private Future<Void> shards(List<ShardName> names) {
-    return inTurn(
+  private Future<Void> verifyContents(List<ShardName> names) {
+    return sequentially(
         names.size(),
-        at -> ShardVerifier.at(origin, names.get(at), request.depth(), pace).compose(this::tell));
+        index ->
+            ShardVerifier.verify(origin, names.get(index), request.depth(), rateLimiter)
+                .compose(this::emit));
   }
 
-  private Future<Void> sizes(List<ShardName> names) {
-    int chunks = Math.ceilDiv(names.size(), SIZES_AT_ONCE);
-    return inTurn(
-        chunks,
-        chunk -> {
-          int from = chunk * SIZES_AT_ONCE;
-          int to = Math.min(names.size(), from + SIZES_AT_ONCE);
+  private Future<Void> verifySizes(List<ShardName> names) {
+    int batches = Math.ceilDiv(names.size(), STAT_BATCH_SIZE);
+    return sequentially(
+        batches,
+        batch -> {
+          int from = batch * STAT_BATCH_SIZE;
+          int to = Math.min(names.size(), from + STAT_BATCH_SIZE);
           return origin
-              .open(() -> sizesOf(names.subList(from, to)), _ -> {})
-              .compose(found -> inTurn(found.size(), at -> tell(found.get(at))));
+              .runChecked(() -> checkSizes(names.subList(from, to)), _ -> {})
+              .compose(found -> sequentially(found.size(), index -> emit(found.get(index))));
         });
   }
 
   /// Runs tasks in order until the stream is cancelled.
-  private Future<Void> inTurn(int count, IntFunction<Future<Void>> work) {
+  private Future<Void> sequentially(int count, IntFunction<Future<Void>> task) {
     Promise<Void> done = Promise.promise();
-    proceed(0, count, work, done);
+    continueFrom(0, count, task, done);
     return done.future();
   }
 
   /// Loops over tasks that complete immediately, to keep the stack shallow.
-  private void proceed(int first, int count, IntFunction<Future<Void>> work, Promise<Void> done) {
-    for (int at = first; at < count && !gone; at++) {
-      var step = work.apply(at);
+  private void continueFrom(
+      int first, int count, IntFunction<Future<Void>> task, Promise<Void> done) {
+    for (int index = first; index < count && !cancelled; index++) {
+      var step = task.apply(index);
       if (!step.isComplete()) {
-        int next = at + 1;
-        step.onSuccess(_ -> proceed(next, count, work, done)).onFailure(done::fail);
+        int next = index + 1;
+        step.onSuccess(_ -> continueFrom(next, count, task, done)).onFailure(done::fail);
         return;
       }
       if (step.failed()) {
@@ -159,26 +164,26 @@ public final class PartitionVerifier {
     done.complete();
   }
 
-  private List<ShardFinding> sizesOf(List<ShardName> names) {
+  private List<ShardFinding> checkSizes(List<ShardName> names) {
     var found = new ArrayList<ShardFinding>(names.size());
     for (var name : names) {
       try {
-        found.add(ShardFindingMapper.ofSize(name.path(), origin.driver().sizeOf(name.path())));
+        found.add(ShardFindingMapper.fromSize(name.path(), origin.driver().sizeOf(name.path())));
       } catch (DriverException e) {
         // A file that disappeared after the listing is inconclusive until the next scan.
-        found.add(ShardFindingMapper.unreachable(name.path(), e.fault()));
+        found.add(ShardFindingMapper.unreachable(name.path(), e.error()));
       }
     }
     return found;
   }
 
-  private Future<Void> tell(ShardFinding finding) {
+  private Future<Void> emit(ShardFinding finding) {
     readBytes += finding.readBytes();
-    line(JsonCodec.text(finding));
-    if (request.depth() != Depth.QUICK || lines.length() >= FLUSH_BYTES) {
-      send();
+    appendLine(JsonCodec.encodeToString(finding));
+    if (request.depth() != VerifyDepth.QUICK || lines.length() >= FLUSH_BYTES) {
+      flush();
     }
-    if (gone || !sink.writeQueueFull()) {
+    if (cancelled || !sink.writeQueueFull()) {
       return Future.succeededFuture();
     }
     Promise<Void> drained = Promise.promise();
@@ -187,23 +192,23 @@ public final class PartitionVerifier {
     return drained.future();
   }
 
-  private void line(String json) {
+  private void appendLine(String json) {
     lines.appendBytes(json.getBytes(UTF_8)).appendByte((byte) '\n');
   }
 
-  private void send() {
-    if (lines.length() > 0 && !gone) {
-      silent = false;
+  private void flush() {
+    if (lines.length() > 0 && !cancelled) {
+      idle = false;
       var ready = lines;
       lines = Buffer.buffer();
-      sink.write(ready).onFailure(_ -> gone = true);
+      sink.write(ready).onFailure(_ -> cancelled = true);
     }
   }
 
-  private void sign() {
-    if (silent && !gone && !sink.writeQueueFull()) {
-      sink.write(Buffer.buffer(" ")).onFailure(_ -> gone = true);
+  private void sendKeepalive() {
+    if (idle && !cancelled && !sink.writeQueueFull()) {
+      sink.write(Buffer.buffer(" ")).onFailure(_ -> cancelled = true);
     }
-    silent = true;
+    idle = true;
   }
 }

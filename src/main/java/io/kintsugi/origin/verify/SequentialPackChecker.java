@@ -1,6 +1,6 @@
 package io.kintsugi.origin.verify;
 
-import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.PackRecord;
 import io.kintsugi.format.ShardCheckStatus;
@@ -11,7 +11,7 @@ import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
-import io.kintsugi.origin.verify.PackVerifier.Expected;
+import io.kintsugi.origin.verify.PackVerifier.ExpectedShard;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
@@ -23,41 +23,41 @@ import org.jspecify.annotations.Nullable;
 /// Checks the expected shards of a pack in large sequential reads and returns those that did not
 /// verify. Uses one buffer, and holds no thread while throttled.
 final class SequentialPackChecker {
-  private static final int PIECE_BYTES = 1 << 20;
+  private static final int READ_BYTES = 1 << 20;
 
   /// Reading through a gap up to this size is faster than a separate read.
-  private static final int BRIDGE_BYTES = 32 * 1024;
+  private static final int MAX_GAP_BYTES = 32 * 1024;
 
   private final ShardOrigin origin;
-  private final StorageDriver.Reading pack;
-  private final List<Expected> records;
-  private final Depth depth;
-  private final ByteRateLimiter pace;
-  private final List<Expected> doubtful = new ArrayList<>();
-  private final byte[] head = new byte[StripeLayout.FILE_HEADER_BYTES];
+  private final StorageDriver.ReadHandle pack;
+  private final List<ExpectedShard> records;
+  private final VerifyDepth depth;
+  private final ByteRateLimiter rateLimiter;
+  private final List<ExpectedShard> suspects = new ArrayList<>();
+  private final byte[] headerArea = new byte[StripeLayout.FILE_HEADER_BYTES];
   private long packBytes;
-  private int at;
+  private int recordIndex;
   private @Nullable ShardChecker checker;
-  private byte[] piece = new byte[0];
-  private long pieceOffset;
-  private int pieceBytes;
-  private long wantedOffset;
-  private int wantedBytes;
+  private byte[] buffer = new byte[0];
+  private long bufferOffset;
+  private int bufferedBytes;
+  private long neededOffset;
+  private int neededBytes;
   private long readBytes;
 
   SequentialPackChecker(
       ShardOrigin origin,
-      StorageDriver.Reading pack,
+      StorageDriver.ReadHandle pack,
       long packBytes,
-      List<Expected> records,
-      Depth depth,
-      ByteRateLimiter pace) {
+      List<ExpectedShard> records,
+      VerifyDepth depth,
+      ByteRateLimiter rateLimiter) {
     this.origin = origin;
     this.pack = pack;
     this.packBytes = packBytes;
     this.records = records;
     this.depth = depth;
-    this.pace = pace;
+    this.rateLimiter = rateLimiter;
   }
 
   long readBytes() {
@@ -66,59 +66,59 @@ final class SequentialPackChecker {
 
   /// Returns the suspects in offset order. Driver errors produce suspects; a timeout fails the
   /// future.
-  Future<List<Expected>> run() {
+  Future<List<ExpectedShard>> run() {
     Promise<Boolean> done = Promise.promise();
-    judge(done);
-    return done.future().map(_ -> doubtful);
+    checkAndContinue(done);
+    return done.future().map(_ -> suspects);
   }
 
-  private void judge(Promise<Boolean> done) {
+  private void checkAndContinue(Promise<Boolean> done) {
     origin
         .env()
-        .compute(this::judgePiece)
+        .compute(this::checkBuffered)
         .onFailure(done::fail)
-        .onSuccess(more -> {
-          if (more) {
-            read(done);
+        .onSuccess(needsData -> {
+          if (needsData) {
+            fillBuffer(done);
           } else {
             done.complete(true);
           }
         });
   }
 
-  private void read(Promise<Boolean> done) {
-    int length = pieceLength();
-    if (piece.length < length) {
-      piece = new byte[length];
+  private void fillBuffer(Promise<Boolean> done) {
+    int length = nextReadLength();
+    if (buffer.length < length) {
+      buffer = new byte[length];
     }
-    var target = piece;
-    long offset = wantedOffset;
+    var target = buffer;
+    long offset = neededOffset;
     origin
         .run(() -> pack.read(ByteBuffer.wrap(target, 0, length), offset))
         .onSuccess(read -> {
-          pieceOffset = offset;
-          pieceBytes = read;
+          bufferOffset = offset;
+          bufferedBytes = read;
           readBytes += read;
           if (read < length) {
             // The pack was truncated after it was opened.
             packBytes = offset + read;
           }
-          rest(read, () -> judge(done));
+          throttle(read, () -> checkAndContinue(done));
         })
         .onFailure(cause -> {
-          if (DriverErrorMapper.fault(cause) == null) {
+          if (DriverErrorMapper.driverError(cause) == null) {
             done.fail(cause);
           } else {
             // A bad sector must neither hide neighboring records nor make the origin unhealthy.
-            origin.doubt(IoOperationType.READ, cause);
-            skip(offset + length);
-            judge(done);
+            origin.recordIsolatedFailure(IoOperationType.READ, cause);
+            markSuspectsUpTo(offset + length);
+            checkAndContinue(done);
           }
         });
   }
 
-  private void rest(int bytes, Runnable next) {
-    long delay = pace.delayMillis(bytes, origin.env().nanos());
+  private void throttle(int bytes, Runnable next) {
+    long delay = rateLimiter.delayMillis(bytes, origin.env().nanos());
     if (delay <= 0) {
       next.run();
     } else {
@@ -127,88 +127,89 @@ final class SequentialPackChecker {
   }
 
   /// Marks every record that overlaps a failed read for individual verification.
-  private void skip(long end) {
-    pieceBytes = 0;
+  private void markSuspectsUpTo(long end) {
+    bufferedBytes = 0;
     checker = null;
     do {
-      doubtful.add(records.get(at++));
-    } while (at < records.size() && records.get(at).place().offset() < end);
+      suspects.add(records.get(recordIndex++));
+    } while (recordIndex < records.size() && records.get(recordIndex).location().offset() < end);
   }
 
   /// Extends the needed range over adjacent records.
-  private int pieceLength() {
-    long end = wantedOffset + wantedBytes;
-    long limit = Math.min(packBytes, wantedOffset + PIECE_BYTES);
-    for (int i = at; i < records.size() && end < limit; i++) {
-      var place = records.get(i).place();
-      if (place.offset() - end > BRIDGE_BYTES || !isReadWhole(place.sizeBytes())) {
+  private int nextReadLength() {
+    long end = neededOffset + neededBytes;
+    long limit = Math.min(packBytes, neededOffset + READ_BYTES);
+    for (int i = recordIndex; i < records.size() && end < limit; i++) {
+      var location = records.get(i).location();
+      if (location.offset() - end > MAX_GAP_BYTES || !readsEntireRecord(location.sizeBytes())) {
         break;
       }
-      end = Math.max(end, place.offset() + place.sizeBytes());
+      end = Math.max(end, location.offset() + location.sizeBytes());
     }
-    return (int) (Math.max(wantedOffset + wantedBytes, Math.min(end, limit)) - wantedOffset);
+    return (int) (Math.max(neededOffset + neededBytes, Math.min(end, limit)) - neededOffset);
   }
 
-  private boolean isReadWhole(long recordBytes) {
-    return depth != Depth.NORMAL || recordBytes <= BRIDGE_BYTES;
+  private boolean readsEntireRecord(long recordBytes) {
+    return depth != VerifyDepth.NORMAL || recordBytes <= MAX_GAP_BYTES;
   }
 
   /// Checks the buffered data and returns whether more is needed. Runs off the event loop.
-  private boolean judgePiece() {
-    while (at < records.size()) {
-      var record = records.get(at);
-      var place = record.place();
-      long present = Math.clamp(packBytes - place.offset(), 0, place.sizeBytes());
-      var check = checker;
-      if (check == null) {
-        check = checker(record, present);
-        checker = check;
+  private boolean checkBuffered() {
+    while (recordIndex < records.size()) {
+      var record = records.get(recordIndex);
+      var location = record.location();
+      long present = Math.clamp(packBytes - location.offset(), 0, location.sizeBytes());
+      var current = checker;
+      if (current == null) {
+        current = newChecker(record, present);
+        checker = current;
       }
-      var want = check.next();
-      if (want == null) {
-        var report = check.report();
-        boolean sound =
-            report.verdict() == ShardCheckStatus.HEALTHY
+      var range = current.nextRange();
+      if (range == null) {
+        var report = current.result();
+        boolean intact =
+            report.status() == ShardCheckStatus.HEALTHY
                 && record.footerSha256().equals(report.footerSha256());
-        if (!sound) {
-          doubtful.add(record);
+        if (!intact) {
+          suspects.add(record);
         }
         checker = null;
-        at++;
-      } else if (!accept(check, want, place.offset(), present)) {
+        recordIndex++;
+      } else if (!feed(current, range, location.offset(), present)) {
         return true;
       }
     }
     return false;
   }
 
-  private ShardChecker checker(Expected record, long presentBytes) {
+  private ShardChecker newChecker(ExpectedShard record, long presentBytes) {
     return new ShardChecker(
-        ShardFindingMapper.reading(depth),
-        ShardChecker.Expected.of(record.name()),
+        ShardFindingMapper.checkerDepth(depth),
+        ShardChecker.ExpectedShard.of(record.name()),
         origin.keys(),
         PackRecord.fileBytes(presentBytes));
   }
 
   /// Passes a range to the checker, or returns false if it is not buffered.
-  private boolean accept(ShardChecker check, ShardChecker.Want want, long place, long present) {
-    boolean isHead = want.offset() == 0;
-    long from = PackRecord.offset(want.offset());
-    int length = isHead ? ShardHeader.BYTES : want.length();
-    int there = Math.clamp(present - from, 0, length);
-    long start = place + from - pieceOffset;
-    if (there > 0 && (start < 0 || start + there > pieceBytes)) {
-      wantedOffset = place + from;
-      wantedBytes = there;
+  private boolean feed(
+      ShardChecker current, ShardChecker.ReadRange range, long recordOffset, long present) {
+    boolean isHeader = range.offset() == 0;
+    long from = PackRecord.toRecordOffset(range.offset());
+    int length = isHeader ? ShardHeader.BYTES : range.length();
+    int available = Math.clamp(present - from, 0, length);
+    long start = recordOffset + from - bufferOffset;
+    if (available > 0 && (start < 0 || start + available > bufferedBytes)) {
+      neededOffset = recordOffset + from;
+      neededBytes = available;
       return false;
     }
-    int begin = there == 0 ? 0 : (int) start;
-    if (!isHead) {
-      check.accept(piece, begin, there);
+    int begin = available == 0 ? 0 : (int) start;
+    if (!isHeader) {
+      current.accept(buffer, begin, available);
       return true;
     }
-    System.arraycopy(piece, begin, head, 0, there);
-    check.accept(head, 0, there == ShardHeader.BYTES ? head.length : there);
+    System.arraycopy(buffer, begin, headerArea, 0, available);
+    current.accept(headerArea, 0, available == ShardHeader.BYTES ? headerArea.length : available);
     return true;
   }
 }

@@ -2,8 +2,8 @@ package io.kintsugi.origin.verify;
 
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.Pure;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.format.PackRecord;
@@ -20,137 +20,142 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public final class ShardFindingMapper {
   /// The header area plus the smallest possible footer.
-  static final long LEAST_BYTES = StripeLayout.FILE_HEADER_BYTES + ShardFooter.TRAILER_BYTES + 1L;
+  static final long MIN_SHARD_BYTES =
+      StripeLayout.FILE_HEADER_BYTES + ShardFooter.TRAILER_BYTES + 1L;
 
-  private static final int FAULTS_TOLD = 4;
+  private static final int MAX_REPORTED_DEFECTS = 4;
 
   private ShardFindingMapper() {}
 
   /// Classifies a standalone shard by its size.
-  static ShardFinding ofSize(String name, long sizeBytes) {
-    boolean possible = sizeBytes >= LEAST_BYTES;
+  static ShardFinding fromSize(String name, long sizeBytes) {
+    boolean plausible = sizeBytes >= MIN_SHARD_BYTES;
     return new ShardFinding(
         name,
         sizeBytes,
-        possible ? ShardStatus.HEALTHY : ShardStatus.CORRUPT,
-        possible ? null : "smaller than the minimum shard size",
+        plausible ? ShardStatus.HEALTHY : ShardStatus.CORRUPT,
+        plausible ? null : "smaller than the minimum shard size",
         false,
-        !possible,
+        !plausible,
         null,
         0);
   }
 
   /// Classifies a packed shard by the size of its pack.
-  static ShardFinding ofSize(String name, PackLocation packed, long packBytes) {
-    long present = Math.clamp(packBytes - packed.offset(), 0, packed.sizeBytes());
+  static ShardFinding fromSize(String name, PackLocation packLocation, long packBytes) {
+    long present = Math.clamp(packBytes - packLocation.offset(), 0, packLocation.sizeBytes());
     long sizeBytes = PackRecord.fileBytes(present);
-    var why =
-        present < packed.sizeBytes()
+    var reason =
+        present < packLocation.sizeBytes()
             ? "the pack is truncated"
-            : sizeBytes < LEAST_BYTES ? "smaller than the minimum shard size" : null;
+            : sizeBytes < MIN_SHARD_BYTES ? "smaller than the minimum shard size" : null;
     return new ShardFinding(
         name,
         sizeBytes,
-        why == null ? ShardStatus.HEALTHY : ShardStatus.CORRUPT,
-        why == null ? null : why + place(packed),
+        reason == null ? ShardStatus.HEALTHY : ShardStatus.CORRUPT,
+        reason == null ? null : reason + locationSuffix(packLocation),
         false,
-        sizeBytes < LEAST_BYTES,
+        sizeBytes < MIN_SHARD_BYTES,
         null,
         0);
   }
 
-  private static String place(PackLocation packed) {
-    return ", at " + packed.offset() + " of " + packed.pack();
+  private static String locationSuffix(PackLocation packLocation) {
+    return ", at " + packLocation.offset() + " of " + packLocation.pack();
   }
 
   /// Converts the result of reading a shard.
   ///
   /// @param packLocation null for a standalone file
   /// @param layout the header used to locate the blocks, or null if none could be determined
-  public static ShardFinding of(
+  public static ShardFinding fromCheckResult(
       String name,
-      @Nullable PackLocation packed,
+      @Nullable PackLocation packLocation,
       long sizeBytes,
       ShardCheckResult report,
       @Nullable ShardHeader layout,
       long readBytes) {
-    var evidence = ShardStatus.valueOf(report.verdict().name());
-    boolean blocksSound =
-        evidence == ShardStatus.CORRUPT
+    var status = ShardStatus.valueOf(report.status().name());
+    boolean blocksIntact =
+        status == ShardStatus.CORRUPT
             && report.depth().readsBlocks()
             && layout != null
-            && report.faultCount() == report.faults().size()
-            && report.faults().stream().allMatch(fault -> sparesBlocks(fault, layout));
+            && report.defectCount() == report.defects().size()
+            && report.defects().stream().allMatch(defect -> leavesBlocksIntact(defect, layout));
     return new ShardFinding(
         name,
         sizeBytes,
-        evidence,
-        packed == null || report.faults().isEmpty()
-            ? detail(report)
-            : report.detail() + place(packed),
-        blocksSound,
-        layout == null ? sizeBytes < LEAST_BYTES : sizeBytes <= layout.striping().footerOffset(),
+        status,
+        packLocation == null || report.defects().isEmpty()
+            ? describeDefects(report)
+            : report.detail() + locationSuffix(packLocation),
+        blocksIntact,
+        layout == null ? sizeBytes < MIN_SHARD_BYTES : sizeBytes <= layout.layout().footerOffset(),
         report.manifest() == null ? null : report.footerSha256(),
         readBytes);
   }
 
-  private static boolean sparesBlocks(ShardDefect fault, ShardHeader layout) {
-    return switch (fault.reason()) {
+  private static boolean leavesBlocksIntact(ShardDefect defect, ShardHeader layout) {
+    return switch (defect.reason()) {
       case HEADER_MAGIC, HEADER_CHECKSUM, HEADER_FIELDS, HEADER_PADDING, HEADER_MISMATCH -> true;
       case FOOTER_CHECKSUM, FOOTER_MAC, FOOTER_MALFORMED, FOOTER_MISMATCH -> true;
-      case TRUNCATED, WRONG_SIZE -> fault.offset() >= layout.striping().footerOffset();
+      case TRUNCATED, WRONG_SIZE -> defect.offset() >= layout.layout().footerOffset();
       case BLOCK_MAGIC, BLOCK_CHECKSUM, BLOCK_MISPLACED, BLOCK_FIELDS, DIGEST_MISMATCH -> false;
       case HEADER_FORMAT_UNKNOWN, FOOTER_FORMAT_UNKNOWN, FOOTER_KEY_UNKNOWN -> false;
       case OTHER_WRITE, OTHER_INDEX -> false;
     };
   }
 
-  private static @Nullable String detail(ShardCheckResult report) {
-    if (report.faults().isEmpty()) {
+  private static @Nullable String describeDefects(ShardCheckResult report) {
+    if (report.defects().isEmpty()) {
       return null;
     }
-    var told =
-        report.faults().stream()
-            .limit(FAULTS_TOLD)
-            .map(fault -> fault.reason() + "@" + fault.offset())
+    var summary =
+        report.defects().stream()
+            .limit(MAX_REPORTED_DEFECTS)
+            .map(defect -> defect.reason() + "@" + defect.offset())
             .collect(Collectors.joining(" "));
-    return report.faultCount() > FAULTS_TOLD ? told + " of " + report.faultCount() : told;
+    return report.defectCount() > MAX_REPORTED_DEFECTS
+        ? summary + " of " + report.defectCount()
+        : summary;
   }
 
   /// Reports MISSING only if the marker verified afterwards, and otherwise UNREACHABLE.
-  static ShardFinding absent(String name, String why, boolean markerVerifiedAfterwards) {
+  static ShardFinding notFound(String name, String reason, boolean markerVerifiedAfterwards) {
     return markerVerifiedAfterwards
-        ? nothingRead(name, ShardStatus.MISSING, why)
-        : nothingRead(name, ShardStatus.UNREACHABLE, why + ", and the origin's marker did not verify");
+        ? withoutData(name, ShardStatus.MISSING, reason)
+        : withoutData(
+            name, ShardStatus.UNREACHABLE, reason + ", and the origin's marker did not verify");
   }
 
   /// Reports a read failure, which is not evidence of damage.
-  static ShardFinding unreachable(String name, String why) {
-    return nothingRead(name, ShardStatus.UNREACHABLE, why);
+  static ShardFinding unreachable(String name, String reason) {
+    return withoutData(name, ShardStatus.UNREACHABLE, reason);
   }
 
-  static ShardFinding unreachable(String name, DriverError fault) {
-    return unreachable(name, fault.text());
+  static ShardFinding unreachable(String name, DriverError defect) {
+    return unreachable(name, defect.describe());
   }
 
-  private static ShardFinding nothingRead(String name, ShardStatus evidence, String why) {
-    return new ShardFinding(name, 0, evidence, why, false, false, null, 0);
+  private static ShardFinding withoutData(String name, ShardStatus status, String reason) {
+    return new ShardFinding(name, 0, status, reason, false, false, null, 0);
   }
 
   /// Reports a self-consistent shard whose footer differs from the one in the catalog.
-  public static ShardFinding otherFooter(ShardFinding sound, PackLocation packed, Depth depth) {
+  public static ShardFinding footerMismatch(
+      ShardFinding intact, PackLocation packLocation, VerifyDepth depth) {
     return new ShardFinding(
-        sound.name(),
-        sound.sizeBytes(),
+        intact.name(),
+        intact.sizeBytes(),
         ShardStatus.CORRUPT,
-        "the footer differs from the committed one" + place(packed),
-        reading(depth).readsBlocks(),
+        "the footer differs from the committed one" + locationSuffix(packLocation),
+        checkerDepth(depth).readsBlocks(),
         false,
-        sound.footerSha256(),
-        sound.readBytes());
+        intact.footerSha256(),
+        intact.readBytes());
   }
 
-  public static ShardChecker.Depth reading(Depth depth) {
+  public static ShardChecker.Depth checkerDepth(VerifyDepth depth) {
     return switch (depth) {
       case QUICK, NORMAL -> ShardChecker.Depth.NORMAL;
       case DEEP -> ShardChecker.Depth.DEEP;

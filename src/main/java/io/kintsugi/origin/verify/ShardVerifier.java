@@ -1,8 +1,8 @@
 package io.kintsugi.origin.verify;
 
 import io.kintsugi.contract.model.PackLocation;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
@@ -32,237 +32,246 @@ import org.jspecify.annotations.Nullable;
 /// Verifies one shard on its origin to a given depth. Buffers one window at a time, and holds no
 /// thread while throttled.
 public final class ShardVerifier {
-  private static final byte[] NOTHING = new byte[0];
+  private static final byte[] EMPTY = new byte[0];
 
   /// The read size for backends that favor large reads.
-  private static final int LARGE_BYTES = 2 << 20;
+  private static final int LARGE_READ_BYTES = 2 << 20;
 
   private final ShardOrigin origin;
   private final ShardName name;
   private final ShardHandle shard;
-  private final @Nullable PackLocation packed;
+  private final @Nullable PackLocation packLocation;
   private final long sizeBytes;
-  private final Depth depth;
-  private final ByteRateLimiter pace;
+  private final VerifyDepth depth;
+  private final ByteRateLimiter rateLimiter;
   private ShardChecker checker;
-  private @Nullable ShardHeader told;
-  private byte[] window = NOTHING;
+  private @Nullable ShardHeader recoveredHeader;
+  private byte[] window = EMPTY;
   private long readBytes;
-  private boolean expected;
+  private boolean readAheadHinted;
 
   private ShardVerifier(
       ShardOrigin origin,
       ShardName name,
-      @Nullable PackLocation packed,
+      @Nullable PackLocation packLocation,
       ShardHandle shard,
-      Depth depth,
-      ByteRateLimiter pace) {
+      VerifyDepth depth,
+      ByteRateLimiter rateLimiter) {
     this.origin = origin;
     this.name = name;
-    this.packed = packed;
+    this.packLocation = packLocation;
     this.shard = shard;
     this.sizeBytes = shard.sizeBytes();
     this.depth = depth;
-    this.pace = pace;
-    checker = checker(ShardChecker.Expected.of(name));
+    this.rateLimiter = rateLimiter;
+    checker = newChecker(ShardChecker.ExpectedShard.of(name));
   }
 
   /// Verifies a standalone shard file.
-  static Future<ShardFinding> at(
-      ShardOrigin origin, ShardName name, Depth depth, ByteRateLimiter pace) {
-    return at(origin, name, null, depth, pace);
+  static Future<ShardFinding> verify(
+      ShardOrigin origin, ShardName name, VerifyDepth depth, ByteRateLimiter rateLimiter) {
+    return verify(origin, name, null, depth, rateLimiter);
   }
 
   /// Verifies a shard. Backend errors are returned as findings.
   ///
   /// @param packLocation null for a standalone file
-  public static Future<ShardFinding> at(
+  public static Future<ShardFinding> verify(
       ShardOrigin origin,
       ShardName name,
-      @Nullable PackLocation packed,
-      Depth depth,
-      ByteRateLimiter pace) {
-    var found =
-        depth == Depth.QUICK
-            ? origin.open(() -> bySize(origin.driver(), name, packed), _ -> {})
-            : BadSectorDetector.look(
+      @Nullable PackLocation packLocation,
+      VerifyDepth depth,
+      ByteRateLimiter rateLimiter) {
+    var finding =
+        depth == VerifyDepth.QUICK
+            ? origin.runChecked(() -> verifySize(origin.driver(), name, packLocation), _ -> {})
+            : BadSectorDetector.verifyWithRetry(
                 origin,
                 name,
                 () ->
-                    ShardHandle.toLookAt(origin, name.path(), packed)
+                    ShardHandle.openForVerify(origin, name.path(), packLocation)
                         .compose(shard ->
-                            new ShardVerifier(origin, name, packed, shard, depth, pace).run()));
-    return found.recover(cause -> unread(origin, name.path(), packed, cause));
+                            new ShardVerifier(origin, name, packLocation, shard, depth, rateLimiter)
+                                .run()));
+    return finding.recover(cause -> onReadFailed(origin, name.path(), packLocation, cause));
   }
 
-  private static ShardFinding bySize(
-      StorageDriver driver, ShardName name, @Nullable PackLocation packed) throws DriverException {
-    return packed == null
-        ? ShardFindingMapper.ofSize(name.path(), driver.sizeOf(name.path()))
-        : ShardFindingMapper.ofSize(name.path(), packed, driver.sizeOf(packed.pack()));
+  private static ShardFinding verifySize(
+      StorageDriver driver, ShardName name, @Nullable PackLocation packLocation)
+      throws DriverException {
+    return packLocation == null
+        ? ShardFindingMapper.fromSize(name.path(), driver.sizeOf(name.path()))
+        : ShardFindingMapper.fromSize(
+            name.path(), packLocation, driver.sizeOf(packLocation.pack()));
   }
 
-  private static Future<ShardFinding> unread(
-      ShardOrigin origin, String path, @Nullable PackLocation packed, Throwable cause) {
-    var failure = origin.fail(IoOperationType.READ, cause);
-    var missing = packed == null ? "file not found" : "pack not found: " + packed.pack();
-    return DriverErrorMapper.fault(cause) instanceof DriverError.NotFound
-        ? origin.isStillOurs().map(ours -> ShardFindingMapper.absent(path, missing, ours))
+  private static Future<ShardFinding> onReadFailed(
+      ShardOrigin origin, String path, @Nullable PackLocation packLocation, Throwable cause) {
+    var failure = origin.recordFailure(IoOperationType.READ, cause);
+    var missing =
+        packLocation == null ? "file not found" : "pack not found: " + packLocation.pack();
+    return DriverErrorMapper.driverError(cause) instanceof DriverError.NotFound
+        ? origin
+            .verifyOwnership()
+            .map(markerVerified -> ShardFindingMapper.notFound(path, missing, markerVerified))
         : failure.is(FailureCode.INTERNAL_ERROR)
             ? Future.failedFuture(cause)
             : Future.succeededFuture(ShardFindingMapper.unreachable(path, failure.text()));
   }
 
-  private ShardChecker checker(ShardChecker.Expected expected) {
-    return new ShardChecker(ShardFindingMapper.reading(depth), expected, origin.keys(), sizeBytes);
+  private ShardChecker newChecker(ShardChecker.ExpectedShard expected) {
+    return new ShardChecker(
+        ShardFindingMapper.checkerDepth(depth), expected, origin.keys(), sizeBytes);
   }
 
   private Future<ShardFinding> run() {
     return check()
         .compose(report ->
-            report.header() == null && report.depth().readsBlocks() && told == null
-                ? retryByFooter(report)
+            report.header() == null && report.depth().readsBlocks() && recoveredHeader == null
+                ? retryWithFooter(report)
                 : Future.succeededFuture(report))
         .map(report ->
-            ShardFindingMapper.of(
+            ShardFindingMapper.fromCheckResult(
                 name.path(),
-                packed,
+                packLocation,
                 sizeBytes,
                 report,
-                report.header() == null ? told : report.header(),
+                report.header() == null ? recoveredHeader : report.header(),
                 readBytes))
         // After a timeout, a read may still be writing to the buffer.
-        .onSuccess(_ -> origin.windows.giveBack(window))
+        .onSuccess(_ -> origin.verifyBuffers.release(window))
         .onComplete(_ -> shard.release().run());
   }
 
   /// Recovers the block layout from the footer when the header is damaged, to determine whether the
   /// blocks are intact.
-  private Future<ShardCheckResult> retryByFooter(ShardCheckResult first) {
+  private Future<ShardCheckResult> retryWithFooter(ShardCheckResult first) {
     long offset = Math.max(0, sizeBytes - ShardFooter.MAX_BYTES);
     return read(offset, (int) (sizeBytes - offset))
         .compose(tail -> {
-          told = headerByFooter(tail);
-          if (told == null) {
+          recoveredHeader = headerFromFooter(tail);
+          if (recoveredHeader == null) {
             return Future.succeededFuture(first);
           }
-          checker = checker(ShardChecker.Expected.of(told));
+          checker = newChecker(ShardChecker.ExpectedShard.of(recoveredHeader));
           return check();
         });
   }
 
-  private @Nullable ShardHeader headerByFooter(byte[] tail) {
+  private @Nullable ShardHeader headerFromFooter(byte[] tail) {
     if (tail.length <= ShardFooter.TRAILER_BYTES) {
       return null;
     }
-    long json = ByteBuffer.wrap(tail).getInt(tail.length - ShardFooter.TRAILER_BYTES) & 0xFFFFFFFFL;
-    long length = json + ShardFooter.TRAILER_BYTES;
+    long jsonBytes =
+        ByteBuffer.wrap(tail).getInt(tail.length - ShardFooter.TRAILER_BYTES) & 0xFFFFFFFFL;
+    long length = jsonBytes + ShardFooter.TRAILER_BYTES;
     if (length > tail.length
         || !(ShardFooter.decode(tail, (int) (tail.length - length), (int) length, origin.keys())
             instanceof ShardFooter.Decoded.Ok(var manifest))) {
       return null;
     }
-    var draft = manifest.draft();
-    boolean fits = draft.writeId().equals(name.writeId()) && name.index() < draft.geometry().n();
-    return fits ? draft.header(name.index()) : null;
+    var partial = manifest.draft();
+    boolean matches =
+        partial.writeId().equals(name.writeId()) && name.index() < partial.geometry().n();
+    return matches ? partial.header(name.index()) : null;
   }
 
   private Future<ShardCheckResult> check() {
     Promise<ShardCheckResult> checked = Promise.promise();
-    step(checked);
+    checkNextRange(checked);
     return checked.future();
   }
 
-  private void step(Promise<ShardCheckResult> checked) {
-    var want = checker.next();
-    if (want == null) {
-      checked.complete(checker.report());
+  private void checkNextRange(Promise<ShardCheckResult> checked) {
+    var range = checker.nextRange();
+    if (range == null) {
+      checked.complete(checker.result());
       return;
     }
-    expect(want.offset());
-    (shard.file().favoursLargePieces() ? inPlace(want) : throughWindow(want))
-        .compose(this::rest)
-        .onSuccess(_ -> step(checked))
+    hintReadAhead(range.offset());
+    (shard.file().prefersLargeReads() ? checkZeroCopy(range) : checkBuffered(range))
+        .compose(this::throttle)
+        .onSuccess(_ -> checkNextRange(checked))
         .onFailure(checked::fail);
   }
 
   /// Extends a read over the following complete blocks, up to `maxBytes`.
-  private int length(ShardChecker.Want want, int mostBytes) {
-    long left = sizeBytes - want.offset();
-    int head = want.offset() == 0 ? StripeLayout.FILE_HEADER_BYTES : 0;
-    int whole = mostBytes - (mostBytes - head) % StripeLayout.BLOCK_BYTES;
-    return depth == Depth.NORMAL
-        ? want.length()
-        : (int) Math.max(want.length(), left <= mostBytes ? left : whole);
+  private int readLength(ShardChecker.ReadRange range, int maxBytes) {
+    long remaining = sizeBytes - range.offset();
+    int headerBytes = range.offset() == 0 ? StripeLayout.FILE_HEADER_BYTES : 0;
+    int alignedBytes = maxBytes - (maxBytes - headerBytes) % StripeLayout.BLOCK_BYTES;
+    return depth == VerifyDepth.NORMAL
+        ? range.length()
+        : (int) Math.max(range.length(), remaining <= maxBytes ? remaining : alignedBytes);
   }
 
   /// Checks the driver's own buffer on the I/O thread and returns the number of bytes read.
-  private Future<Integer> inPlace(ShardChecker.Want want) {
-    int length = length(want, LARGE_BYTES);
+  private Future<Integer> checkZeroCopy(ShardChecker.ReadRange range) {
+    int length = readLength(range, LARGE_READ_BYTES);
     return origin
         .run(() -> {
-          var lent = shard.file().lend(want.offset(), length);
-          if (lent == null) {
+          var borrowed = shard.file().readPooled(range.offset(), length);
+          if (borrowed == null) {
             return OptionalInt.empty();
           }
           try {
-            return OptionalInt.of(judge(lent.bytes(), want.offset(), length));
+            return OptionalInt.of(feed(borrowed.bytes(), range.offset(), length));
           } finally {
-            lent.giveBack().run();
+            borrowed.release().run();
           }
         })
         .compose(read -> {
           readBytes += read.orElse(0);
-          return read.isEmpty() ? throughWindow(want) : Future.succeededFuture(read.getAsInt());
+          return read.isEmpty() ? checkBuffered(range) : Future.succeededFuture(read.getAsInt());
         });
   }
 
-  private Future<Integer> throughWindow(ShardChecker.Want want) {
-    int length = length(want, VerifyBufferPool.BYTES);
+  private Future<Integer> checkBuffered(ShardChecker.ReadRange range) {
+    int length = readLength(range, VerifyBufferPool.BUFFER_BYTES);
     if (window.length < length) {
-      window = origin.windows.take(length);
+      window = origin.verifyBuffers.acquire(length);
     }
-    return readInto(window, want.offset(), length)
+    return readInto(window, range.offset(), length)
         .map(read -> ByteBuffer.wrap(window, 0, read))
-        .compose(bytes -> origin.env().compute(() -> judge(bytes, want.offset(), length)));
+        .compose(bytes -> origin.env().compute(() -> feed(bytes, range.offset(), length)));
   }
 
   /// After the first window, a deep check reads sequentially.
-  private void expect(long offset) {
-    if (depth != Depth.NORMAL && offset > 0 && !expected) {
-      expected = true;
-      shard.file().expect(offset, sizeBytes);
+  private void hintReadAhead(long offset) {
+    if (depth != VerifyDepth.NORMAL && offset > 0 && !readAheadHinted) {
+      readAheadHinted = true;
+      shard.file().adviseSequentialRead(offset, sizeBytes);
     }
   }
 
   /// Passes the window to the checker, including short ranges at the end of the file. Runs off the
   /// event loop.
-  private int judge(ByteBuffer bytes, long windowOffset, int windowAsked) {
+  private int feed(ByteBuffer bytes, long windowOffset, int requestedBytes) {
     int windowBytes = bytes.remaining();
     long end = windowOffset + windowBytes;
     // A short read means that the file was truncated during verification.
-    boolean atEnd = end >= sizeBytes || windowBytes < windowAsked;
-    var want = checker.next();
-    while (want != null && (want.offset() + want.length() <= end || atEnd)) {
-      long from = want.offset() - windowOffset;
-      int have = (int) Math.max(0, Math.min(want.length(), end - want.offset()));
-      checker.accept(bytes.slice((int) Math.min(from, windowBytes), have));
-      want = checker.next();
-      if (want != null && want.offset() < windowOffset) {
+    boolean atEnd = end >= sizeBytes || windowBytes < requestedBytes;
+    var range = checker.nextRange();
+    while (range != null && (range.offset() + range.length() <= end || atEnd)) {
+      long from = range.offset() - windowOffset;
+      int available = (int) Math.max(0, Math.min(range.length(), end - range.offset()));
+      checker.accept(bytes.slice((int) Math.min(from, windowBytes), available));
+      range = checker.nextRange();
+      if (range != null && range.offset() < windowOffset) {
         throw new IllegalStateException("The checker requested ranges out of order");
       }
     }
     return windowBytes;
   }
 
-  private Future<Void> rest(int windowBytes) {
-    long delay = pace.delayMillis(windowBytes, origin.env().nanos());
+  private Future<Void> throttle(int windowBytes) {
+    long delay = rateLimiter.delayMillis(windowBytes, origin.env().nanos());
     if (delay <= 0) {
       return Future.succeededFuture();
     }
-    Promise<Void> rested = Promise.promise();
-    origin.env().after(Duration.ofMillis(delay), rested::complete);
-    return rested.future();
+    Promise<Void> elapsed = Promise.promise();
+    origin.env().after(Duration.ofMillis(delay), elapsed::complete);
+    return elapsed.future();
   }
 
   private Future<byte[]> read(long offset, int length) {
@@ -278,7 +287,7 @@ public final class ShardVerifier {
   }
 
   /// Parses a shard path, or fails with INVALID_REQUEST.
-  public static ShardName parse(String path) {
+  public static ShardName parseName(String path) {
     return StoragePaths.parse(path)
         .orElseThrow(
             () -> KintsugiException.of(FailureCode.INVALID_REQUEST, "Invalid shard name: " + path));

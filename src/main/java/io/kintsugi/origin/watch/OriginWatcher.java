@@ -6,7 +6,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.StorageDriver.Change;
-import io.kintsugi.driver.StorageDriver.Watching;
+import io.kintsugi.driver.StorageDriver.WatchHandle;
 import io.kintsugi.driver.watch.DirectoryWatchers;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.runtime.OriginIoExecutor;
@@ -24,152 +24,157 @@ import org.slf4j.LoggerFactory;
 /// An interrupted watch is restarted and reports an overflow, because events may have been missed.
 public final class OriginWatcher {
   private static final Logger LOG = LoggerFactory.getLogger(OriginWatcher.class);
-  private static final Duration AGAIN = Duration.ofSeconds(5);
+  private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
 
   /// Starting is slow because every directory must be listed and registered.
-  private static final Duration BEGINNING = Duration.ofMinutes(10);
+  private static final Duration START_TIMEOUT = Duration.ofMinutes(10);
 
   private final RuntimeEnvironment env;
   private final Context context;
   private final ShardOrigin origin;
-  private final OriginIoExecutor threads;
-  private final WatchConfig terms;
-  private final WatchEventDebouncer settled;
-  private @Nullable Watching watching;
+  private final OriginIoExecutor executor;
+  private final WatchConfig watchConfig;
+  private final WatchEventDebouncer debouncer;
+  private @Nullable WatchHandle watch;
   private @Nullable String incarnation;
-  private boolean beginning;
-  private boolean missed;
-  private boolean wanted;
+  private boolean starting;
+  private boolean watchedBefore;
+  private boolean shouldWatch;
   private boolean closed;
 
   /// The queue of the current watch. Events from earlier queues are ignored.
-  private @Nullable WatchEventQueue inbox;
+  private @Nullable WatchEventQueue eventQueue;
 
   public OriginWatcher(
       Context context,
       ShardOrigin origin,
-      OriginIoExecutor threads,
-      WatchConfig terms,
-      SelfWriteFilter own) {
+      OriginIoExecutor executor,
+      WatchConfig watchConfig,
+      SelfWriteFilter selfWrites) {
     env = origin.env();
     this.context = context;
     this.origin = origin;
-    this.threads = threads;
-    this.terms = terms;
-    settled = new WatchEventDebouncer(env, own, this::tell);
+    this.executor = executor;
+    this.watchConfig = watchConfig;
+    debouncer = new WatchEventDebouncer(env, selfWrites, this::publish);
   }
 
   /// Starts or stops the watch according to the origin's state.
-  public void note(OriginState state) {
-    boolean well = state.health().equals("healthy") || state.health().equals("degraded");
-    wanted =
-        terms.on()
+  public void onStateChanged(OriginState state) {
+    boolean usable = state.health().equals("healthy") || state.health().equals("degraded");
+    shouldWatch =
+        watchConfig.enabled()
             && !closed
-            && well
+            && usable
             && state.marker().equals("ours")
             && state.incarnation() != null;
-    if (watching != null && (!wanted || !Objects.equals(incarnation, state.incarnation()))) {
-      letGo();
+    if (watch != null && (!shouldWatch || !Objects.equals(incarnation, state.incarnation()))) {
+      stopWatch();
     }
     incarnation = state.incarnation();
-    if (wanted && watching == null && !beginning) {
-      begin();
+    if (shouldWatch && watch == null && !starting) {
+      startWatch();
     }
   }
 
-  private void begin() {
-    beginning = true;
-    var ear = new WatchEventQueue(context, StoragePaths.OBJECTS, this::hear);
-    inbox = ear;
-    threads
+  private void startWatch() {
+    starting = true;
+    var queue = new WatchEventQueue(context, StoragePaths.OBJECTS, this::onChange);
+    eventQueue = queue;
+    executor
         .run(
-            BEGINNING,
+            START_TIMEOUT,
             () ->
-                DirectoryWatchers.begin(
+                DirectoryWatchers.start(
                     origin.driver(),
                     StoragePaths.OBJECTS,
-                    terms.interval(),
-                    DirectoryWatchers.Told.OF_KNOWN_NAMES,
-                    ear),
-            Watching::close)
-        .onComplete(begun -> {
-          beginning = false;
-          if (begun.failed()) {
+                    watchConfig.interval(),
+                    DirectoryWatchers.PollScope.EXISTING_PATHS,
+                    queue),
+            WatchHandle::close)
+        .onComplete(started -> {
+          starting = false;
+          if (started.failed()) {
             LOG.debug(
                 "Failed to start watch origin={} error={}",
                 origin.id(),
-                KintsugiException.from(begun.cause()).text());
-            again();
-          } else if (closed || !wanted || ear != inbox) {
-            release(begun.result());
+                KintsugiException.from(started.cause()).text());
+            scheduleRetry();
+          } else if (closed || !shouldWatch || queue != eventQueue) {
+            closeAsync(started.result());
           } else {
-            took(begun.result());
+            onStarted(started.result());
           }
         });
   }
 
-  private void took(Watching begun) {
-    watching = begun;
+  private void onStarted(WatchHandle started) {
+    watch = started;
     LOG.info("Watch started origin={}", origin.id());
-    if (missed) {
-      settled.note(new Change.Overflowed(StoragePaths.OBJECTS));
+    if (watchedBefore) {
+      debouncer.add(new Change.Overflowed(StoragePaths.OBJECTS));
     }
-    missed = true;
+    watchedBefore = true;
   }
 
-  private void again() {
+  private void scheduleRetry() {
     env.after(
-        AGAIN,
+        RETRY_DELAY,
         () -> {
-          if (wanted && !closed && watching == null && !beginning) {
-            begin();
+          if (shouldWatch && !closed && watch == null && !starting) {
+            startWatch();
           }
         });
   }
 
-  private void hear(WatchEventQueue from, Change change) {
-    if (closed || from != inbox) {
+  private void onChange(WatchEventQueue queue, Change change) {
+    if (closed || queue != eventQueue) {
       return;
     }
-    if (change instanceof Change.Ended(var fault)) {
-      LOG.info("Watch ended origin={} reason=\"{}\"", origin.id(), fault.text());
-      letGo();
-      again();
+    if (change instanceof Change.WatchFailed(var error)) {
+      LOG.info("Watch ended origin={} reason=\"{}\"", origin.id(), error.describe());
+      stopWatch();
+      scheduleRetry();
       return;
     }
-    settled.note(change);
+    debouncer.add(change);
   }
 
-  private void tell(WatchEventDebouncer.News news) {
-    var life = incarnation;
-    if (life != null && !closed) {
+  private void publish(WatchEventDebouncer.ChangeBatch batch) {
+    var currentIncarnation = incarnation;
+    if (currentIncarnation != null && !closed) {
       env.bus()
           .publish(
               OriginContract.FILES_CHANGED,
-              new FilesChanged(origin.id(), life, news.changed(), news.vanished(), news.unsure()));
+              new FilesChanged(
+                  origin.id(),
+                  currentIncarnation,
+                  batch.changed(),
+                  batch.deleted(),
+                  batch.overflowed()));
     }
   }
 
-  private void letGo() {
-    var old = watching;
-    watching = null;
-    inbox = null;
-    if (old != null) {
-      release(old);
+  private void stopWatch() {
+    var stopped = watch;
+    watch = null;
+    eventQueue = null;
+    if (stopped != null) {
+      closeAsync(stopped);
     }
   }
 
-  private void release(Watching old) {
-    threads.release(() -> {
-      old.close();
+  private void closeAsync(WatchHandle stopped) {
+    executor.runCleanup(() -> {
+      stopped.close();
       return true;
     });
   }
 
   public void close() {
     closed = true;
-    wanted = false;
-    settled.close();
-    letGo();
+    shouldWatch = false;
+    debouncer.close();
+    stopWatch();
   }
 }

@@ -14,44 +14,44 @@ import java.util.function.Supplier;
 /// not mistaken for external changes.
 public final class SelfWriteFilter {
   /// The longest expected delay of a watch event.
-  static final Duration LINGER = Duration.ofSeconds(2);
+  static final Duration RETENTION = Duration.ofSeconds(2);
 
   /// Events for evicted paths are treated as external.
-  private static final int NAMES_MAX = 20_000;
+  private static final int MAX_NAMES = 20_000;
 
   private final RuntimeEnvironment env;
-  private final Touched written = new Touched();
-  private final Touched cleared = new Touched();
+  private final RecentPaths written = new RecentPaths();
+  private final RecentPaths removed = new RecentPaths();
 
   public SelfWriteFilter(RuntimeEnvironment env) {
     this.env = env;
   }
 
   /// Suppresses modification events for the path. Its deletion is still reported.
-  public <T> Future<T> writing(String name, Supplier<Future<T>> work) {
-    return written.during(List.of(name), work);
+  public <T> Future<T> trackWrite(String name, Supplier<Future<T>> task) {
+    return written.track(List.of(name), task);
   }
 
   /// Suppresses all events for paths that are being moved or removed.
-  public <T> Future<T> clearing(Collection<String> names, Supplier<Future<T>> work) {
-    return cleared.during(names, work);
+  public <T> Future<T> trackRemoval(Collection<String> names, Supplier<Future<T>> task) {
+    return removed.track(names, task);
   }
 
-  boolean did(String name, boolean gone) {
-    return cleared.has(name) || (!gone && written.has(name));
+  boolean isOwnChange(String name, boolean deleted) {
+    return removed.contains(name) || (!deleted && written.contains(name));
   }
 
-  private final class Touched {
-    private final Map<String, Integer> busy = new HashMap<>();
+  private final class RecentPaths {
+    private final Map<String, Integer> active = new HashMap<>();
 
     /// Completion times in nanoseconds, oldest first.
-    private final Map<String, Long> done = new LinkedHashMap<>();
+    private final Map<String, Long> completed = new LinkedHashMap<>();
 
-    <T> Future<T> during(Collection<String> names, Supplier<Future<T>> work) {
-      names.forEach(name -> busy.merge(name, 1, Integer::sum));
+    <T> Future<T> track(Collection<String> names, Supplier<Future<T>> task) {
+      names.forEach(name -> active.merge(name, 1, Integer::sum));
       Future<T> running;
       try {
-        running = work.get();
+        running = task.get();
       } catch (RuntimeException e) {
         names.forEach(this::end);
         throw e;
@@ -60,22 +60,22 @@ public final class SelfWriteFilter {
     }
 
     private void end(String name) {
-      busy.computeIfPresent(name, (_, count) -> count == 1 ? null : count - 1);
-      done.remove(name);
-      done.put(name, env.nanos());
-      forget();
+      active.computeIfPresent(name, (_, count) -> count == 1 ? null : count - 1);
+      completed.remove(name);
+      completed.put(name, env.nanos());
+      evictExpired();
     }
 
-    boolean has(String name) {
-      forget();
-      return busy.containsKey(name) || done.containsKey(name);
+    boolean contains(String name) {
+      evictExpired();
+      return active.containsKey(name) || completed.containsKey(name);
     }
 
-    private void forget() {
-      long horizon = env.nanos() - LINGER.toNanos();
-      var oldest = done.entrySet().iterator();
+    private void evictExpired() {
+      long cutoffNanos = env.nanos() - RETENTION.toNanos();
+      var oldest = completed.entrySet().iterator();
       while (oldest.hasNext()) {
-        if (oldest.next().getValue() > horizon && done.size() <= NAMES_MAX) {
+        if (oldest.next().getValue() > cutoffNanos && completed.size() <= MAX_NAMES) {
           return;
         }
         oldest.remove();

@@ -15,95 +15,98 @@ import java.util.function.Consumer;
 /// Collects watch events until a quiet period, then reports each shard path once with its latest
 /// state. Drops changes made by this process.
 final class WatchEventDebouncer {
-  static final Duration QUIET = Duration.ofMillis(200);
+  static final Duration QUIET_PERIOD = Duration.ofMillis(200);
 
   /// Bounds the delay when events never stop.
-  static final Duration LONGEST = Duration.ofSeconds(2);
+  static final Duration MAX_DELAY = Duration.ofSeconds(2);
 
   /// Further paths are reported as an overflow.
-  static final int NAMES_MAX = 2_000;
+  static final int MAX_NAMES = 2_000;
 
-  private static final int NAMES_TOLD_AT_ONCE = 200;
+  private static final int BATCH_SIZE = 200;
 
-  record News(List<String> changed, List<String> vanished, List<String> unsure) {}
+  record ChangeBatch(List<String> changed, List<String> deleted, List<String> overflowed) {}
 
   private final RuntimeEnvironment env;
-  private final SelfWriteFilter own;
-  private final Consumer<News> listener;
+  private final SelfWriteFilter selfWrites;
+  private final Consumer<ChangeBatch> listener;
 
-  private final Map<String, Boolean> names = new LinkedHashMap<>();
+  private final Map<String, Boolean> deletedByPath = new LinkedHashMap<>();
 
-  private final Set<String> unsure = new LinkedHashSet<>();
+  private final Set<String> overflowed = new LinkedHashSet<>();
   private RuntimeEnvironment.Timer timer = () -> false;
-  private long firstNanos;
+  private long firstEventNanos;
 
-  WatchEventDebouncer(RuntimeEnvironment env, SelfWriteFilter own, Consumer<News> listener) {
+  WatchEventDebouncer(
+      RuntimeEnvironment env, SelfWriteFilter selfWrites, Consumer<ChangeBatch> listener) {
     this.env = env;
-    this.own = own;
+    this.selfWrites = selfWrites;
     this.listener = listener;
   }
 
-  void note(Change change) {
-    boolean idle = names.isEmpty() && unsure.isEmpty();
-    if (!gather(change)) {
+  void add(Change change) {
+    boolean idle = deletedByPath.isEmpty() && overflowed.isEmpty();
+    if (!collect(change)) {
       return;
     }
     long now = env.nanos();
     if (idle) {
-      firstNanos = now;
+      firstEventNanos = now;
     }
     timer.cancel();
-    long left = LONGEST.toNanos() - (now - firstNanos);
-    timer = env.after(Duration.ofNanos(Math.clamp(left, 1, QUIET.toNanos())), this::tell);
+    long remainingNanos = MAX_DELAY.toNanos() - (now - firstEventNanos);
+    timer =
+        env.after(
+            Duration.ofNanos(Math.clamp(remainingNanos, 1, QUIET_PERIOD.toNanos())), this::flush);
   }
 
   /// Returns false if the event is ignored.
-  private boolean gather(Change change) {
+  private boolean collect(Change change) {
     return switch (change) {
-      case Change.Appeared(var path, var directory) -> !directory && gather(path, false);
-      case Change.Vanished(var path) -> gather(path, true);
+      case Change.Updated(var path, var directory) -> !directory && collect(path, false);
+      case Change.Deleted(var path) -> collect(path, true);
       case Change.Overflowed(var directory) -> {
-        unsure.add(directory);
+        overflowed.add(directory);
         yield true;
       }
-      case Change.Ended _ -> false;
+      case Change.WatchFailed _ -> false;
     };
   }
 
-  private boolean gather(String path, boolean gone) {
-    if (StoragePaths.parse(path).isEmpty() || own.did(path, gone)) {
+  private boolean collect(String path, boolean deleted) {
+    if (StoragePaths.parse(path).isEmpty() || selfWrites.isOwnChange(path, deleted)) {
       return false;
     }
-    if (names.size() >= NAMES_MAX && !names.containsKey(path)) {
-      unsure.add(StoragePaths.OBJECTS);
+    if (deletedByPath.size() >= MAX_NAMES && !deletedByPath.containsKey(path)) {
+      overflowed.add(StoragePaths.OBJECTS);
     } else {
-      names.put(path, gone);
+      deletedByPath.put(path, deleted);
     }
     return true;
   }
 
-  private void tell() {
+  private void flush() {
     var changed = new ArrayList<String>();
-    var vanished = new ArrayList<String>();
-    var unclear = List.copyOf(unsure);
-    unsure.clear();
-    for (var entry : Map.copyOf(names).entrySet()) {
-      (entry.getValue() ? vanished : changed).add(entry.getKey());
-      if (changed.size() + vanished.size() == NAMES_TOLD_AT_ONCE) {
-        listener.accept(new News(List.copyOf(changed), List.copyOf(vanished), List.of()));
+    var deleted = new ArrayList<String>();
+    var overflowedDirectories = List.copyOf(overflowed);
+    overflowed.clear();
+    for (var entry : Map.copyOf(deletedByPath).entrySet()) {
+      (entry.getValue() ? deleted : changed).add(entry.getKey());
+      if (changed.size() + deleted.size() == BATCH_SIZE) {
+        listener.accept(new ChangeBatch(List.copyOf(changed), List.copyOf(deleted), List.of()));
         changed.clear();
-        vanished.clear();
+        deleted.clear();
       }
     }
-    names.clear();
-    if (!changed.isEmpty() || !vanished.isEmpty() || !unclear.isEmpty()) {
-      listener.accept(new News(changed, vanished, unclear));
+    deletedByPath.clear();
+    if (!changed.isEmpty() || !deleted.isEmpty() || !overflowedDirectories.isEmpty()) {
+      listener.accept(new ChangeBatch(changed, deleted, overflowedDirectories));
     }
   }
 
   void close() {
     timer.cancel();
-    names.clear();
-    unsure.clear();
+    deletedByPath.clear();
+    overflowed.clear();
   }
 }

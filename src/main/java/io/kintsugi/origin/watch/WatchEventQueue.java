@@ -11,14 +11,14 @@ import java.util.function.Consumer;
 /// A bounded queue that passes events from a watch thread to a verticle's context. Dropped events
 /// are reported as an overflow.
 final class WatchEventQueue implements Consumer<Change> {
-  private static final int ROOM = 4096;
+  private static final int CAPACITY = 4096;
 
   private final Context context;
   private final String directory;
   private final BiConsumer<WatchEventQueue, Change> listener;
-  private final BlockingQueue<Change> waiting = new ArrayBlockingQueue<>(ROOM);
-  private final AtomicBoolean lost = new AtomicBoolean();
-  private final AtomicBoolean due = new AtomicBoolean();
+  private final BlockingQueue<Change> events = new ArrayBlockingQueue<>(CAPACITY);
+  private final AtomicBoolean overflowed = new AtomicBoolean();
+  private final AtomicBoolean drainScheduled = new AtomicBoolean();
 
   WatchEventQueue(Context context, String directory, BiConsumer<WatchEventQueue, Change> listener) {
     this.context = context;
@@ -28,20 +28,20 @@ final class WatchEventQueue implements Consumer<Change> {
 
   @Override
   public void accept(Change change) {
-    if (!waiting.offer(change)) {
-      lost.set(true);
+    if (!events.offer(change)) {
+      overflowed.set(true);
     }
-    if (due.compareAndSet(false, true)) {
+    if (drainScheduled.compareAndSet(false, true)) {
       context.runOnContext(_ -> drain());
     }
   }
 
   private void drain() {
-    due.set(false);
-    for (var next = waiting.poll(); next != null; next = waiting.poll()) {
+    drainScheduled.set(false);
+    for (var next = events.poll(); next != null; next = events.poll()) {
       listener.accept(this, next);
     }
-    if (lost.getAndSet(false)) {
+    if (overflowed.getAndSet(false)) {
       listener.accept(this, new Change.Overflowed(directory));
     }
   }

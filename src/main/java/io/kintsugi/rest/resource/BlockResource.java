@@ -5,7 +5,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.Cid;
 import io.kintsugi.rest.support.CidBlockStore;
-import io.kintsugi.rest.support.CidBlockStore.Known;
+import io.kintsugi.rest.support.CidBlockStore.BlockInfo;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
@@ -20,8 +20,8 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to store, read, list and delete content-addressed blocks by CID.
 public final class BlockResource {
-  private static final int PAGE_BLOCKS = 100;
-  private static final int PAGE_BLOCKS_MAX = 1_000;
+  private static final int DEFAULT_PAGE_SIZE = 100;
+  private static final int MAX_PAGE_SIZE = 1_000;
 
   private final CidBlockStore blocks;
 
@@ -31,112 +31,118 @@ public final class BlockResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/api/v1/blocks", this::list).takingBytes(),
-        RestRoute.post("/api/v1/blocks", this::post).takingBytes(),
+        RestRoute.get("/api/v1/blocks", this::list).withBinaryBody(),
+        RestRoute.post("/api/v1/blocks", this::post).withBinaryBody(),
         RestRoute.get("/api/v1/blocks/count", this::count),
-        RestRoute.get("/api/v1/blocks/{cid}", this::get).takingBytes(),
-        RestRoute.put("/api/v1/blocks/{cid}", this::put).takingBytes(),
-        RestRoute.delete("/api/v1/blocks/{cid}", this::delete).takingBytes());
+        RestRoute.get("/api/v1/blocks/{cid}", this::get).withBinaryBody(),
+        RestRoute.put("/api/v1/blocks/{cid}", this::put).withBinaryBody(),
+        RestRoute.delete("/api/v1/blocks/{cid}", this::delete).withBinaryBody());
   }
 
-  private Future<RestResponse> post(RestRequest asked) {
-    var bytes = asked.bytes();
-    return blocks.name(bytes).compose(cid -> blocks.put(cid, bytes)).map(BlockResource::reply);
-  }
-
-  private Future<RestResponse> put(RestRequest asked) {
-    var cid = cid(asked);
-    var bytes = asked.bytes();
+  private Future<RestResponse> post(RestRequest httpRequest) {
+    var bytes = httpRequest.bytes();
     return blocks
-        .name(bytes)
-        .compose(named ->
-            named.equals(cid)
-                ? blocks.put(cid, bytes).map(BlockResource::reply)
-                : Future.failedFuture(mismatch(cid, named)));
+        .computeCid(bytes)
+        .compose(cid -> blocks.put(cid, bytes))
+        .map(BlockResource::toResponse);
   }
 
-  private static KintsugiException mismatch(Cid wanted, Cid named) {
+  private Future<RestResponse> put(RestRequest httpRequest) {
+    var cid = cid(httpRequest);
+    var bytes = httpRequest.bytes();
+    return blocks
+        .computeCid(bytes)
+        .compose(actual ->
+            actual.equals(cid)
+                ? blocks.put(cid, bytes).map(BlockResource::toResponse)
+                : Future.failedFuture(mismatch(cid, actual)));
+  }
+
+  private static KintsugiException mismatch(Cid expected, Cid actual) {
     return new KintsugiException(
         FailureCode.INVALID_REQUEST,
         "The body does not match the CID",
         Map.of(
             "cid",
-            wanted.text(),
+            expected.toBase32(),
             "found",
-            named.text(),
+            actual.toBase32(),
             "hint",
             "Send the block as raw bytes, or POST it to /api/v1/blocks to obtain its CID"));
   }
 
-  private static RestResponse reply(CidBlockStore.Put put) {
+  private static RestResponse toResponse(CidBlockStore.PutResult put) {
     var body =
-        body(new Known(put.cid(), put.sizeBytes(), put.backends())).put("created", put.created());
+        toJson(new BlockInfo(put.cid(), put.sizeBytes(), put.backends()))
+            .put("created", put.created());
     return new RestResponse.Data(
         put.created() ? RestResponse.CREATED : RestResponse.OK, body, Map.of());
   }
 
-  private Future<RestResponse> get(RestRequest asked) {
-    asked.noQuery();
-    var cid = cid(asked);
-    if (asked.isHead()) {
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    httpRequest.requireNoQuery();
+    var cid = cid(httpRequest);
+    if (httpRequest.isHead()) {
       return blocks
           .find(cid)
-          .map(known -> new RestResponse.Bytes(RestResponse.OK, null, headers(known)));
+          .map(info -> new RestResponse.Bytes(RestResponse.OK, null, headers(info)));
     }
     return blocks
         .get(cid)
-        .map(held -> {
-          var headers = headers(held.known());
-          if (held.copied() != null) {
+        .map(block -> {
+          var headers = headers(block.info());
+          if (block.cachedAt() != null) {
             headers.put("X-Kintsugi-Served-From", "cache");
-            headers.put("X-Kintsugi-Cached-At", ResponseEnvelope.time(held.copied()));
+            headers.put("X-Kintsugi-Cached-At", ResponseEnvelope.time(block.cachedAt()));
           }
-          return new RestResponse.Bytes(RestResponse.OK, held.bytes(), headers);
+          return new RestResponse.Bytes(RestResponse.OK, block.bytes(), headers);
         });
   }
 
-  private static Map<String, String> headers(Known known) {
+  private static Map<String, String> headers(BlockInfo info) {
     var headers = new TreeMap<String, String>();
-    headers.put("Content-Length", Long.toString(known.sizeBytes()));
-    headers.put("ETag", '"' + known.cid().text() + '"');
-    headers.put("X-Kintsugi-Backends", String.join(",", known.backends()));
+    headers.put("Content-Length", Long.toString(info.sizeBytes()));
+    headers.put("ETag", '"' + info.cid().toBase32() + '"');
+    headers.put("X-Kintsugi-Backends", String.join(",", info.backends()));
     return headers;
   }
 
-  private Future<RestResponse> delete(RestRequest asked) {
-    asked.noQuery();
-    var cid = cid(asked);
+  private Future<RestResponse> delete(RestRequest httpRequest) {
+    httpRequest.requireNoQuery();
+    var cid = cid(httpRequest);
     return blocks
         .delete(cid)
         .map(existed ->
-            RestResponse.data(new JsonObject().put("cid", cid.text()).put("deleted", existed)));
+            RestResponse.data(new JsonObject().put("cid", cid.toBase32()).put("deleted", existed)));
   }
 
-  private Future<RestResponse> list(RestRequest asked) {
-    record Wish(@Nullable String after, int max) {}
+  private Future<RestResponse> list(RestRequest httpRequest) {
+    record ListQuery(@Nullable String after, int max) {}
     var request =
-        asked.query(query ->
-            new Wish(
-                query.text("after"), (int) query.whole("limit", 1, PAGE_BLOCKS_MAX, PAGE_BLOCKS)));
+        httpRequest.query(query ->
+            new ListQuery(
+                query.text("after"),
+                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)));
     return blocks
         .list(
-            request.after() == null ? null : parse("after", request.after()).text(), request.max())
+            request.after() == null ? null : parse("after", request.after()).toBase32(),
+            request.max())
         .map(page -> {
           var list = new JsonArray();
-          page.blocks().forEach(block -> list.add(body(block)));
+          page.blocks().forEach(block -> list.add(toJson(block)));
           return RestResponse.data(
               new JsonObject().put("blocks", list).put("next", page.nextAfter()));
         });
   }
 
-  private Future<RestResponse> count(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> count(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return blocks.count().map(count -> RestResponse.data(new JsonObject().put("count", count)));
   }
 
-  private static Cid cid(RestRequest asked) {
-    var text = asked.part("cid");
-    asked.about("object", text);
+  private static Cid cid(RestRequest httpRequest) {
+    var text = httpRequest.pathParam("cid");
+    httpRequest.addLogContext("object", text);
     return parse("cid", text);
   }
 
@@ -144,14 +150,14 @@ public final class BlockResource {
     try {
       return Cid.parse(text);
     } catch (IllegalArgumentException e) {
-      var why = String.valueOf(e.getMessage());
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, field + " " + why, field, why);
+      var reason = String.valueOf(e.getMessage());
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, field + " " + reason, field, reason);
     }
   }
 
-  private static JsonObject body(Known block) {
+  private static JsonObject toJson(BlockInfo block) {
     return new JsonObject()
-        .put("cid", block.cid().text())
+        .put("cid", block.cid().toBase32())
         .put("size", block.sizeBytes())
         .put("backends", new JsonArray(block.backends()));
   }

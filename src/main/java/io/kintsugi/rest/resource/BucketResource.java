@@ -2,13 +2,13 @@ package io.kintsugi.rest.resource;
 
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
-import io.kintsugi.contract.catalog.CatalogContract.BucketStanding;
-import io.kintsugi.contract.catalog.CatalogContract.ChangeBucket;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
-import io.kintsugi.contract.catalog.CatalogContract.GetStanding;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -30,8 +30,8 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for bucket settings and the durability report.
 public final class BucketResource {
-  private static final int DATA_MAX = 16;
-  private static final int PARITY_MAX = 8;
+  private static final int MAX_DATA_SHARDS = 16;
+  private static final int MAX_PARITY_SHARDS = 8;
 
   private final RuntimeEnvironment env;
 
@@ -45,50 +45,50 @@ public final class BucketResource {
         RestRoute.get("/api/v1/buckets/{name}", this::get),
         RestRoute.put("/api/v1/buckets/{name}", this::put),
         RestRoute.delete("/api/v1/buckets/{name}", this::delete),
-        RestRoute.get("/api/v1/standing", this::standing));
+        RestRoute.get("/api/v1/standing", this::durability));
   }
 
-  private Future<RestResponse> list(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> list(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
         .request(CatalogContract.LIST_BUCKETS, new ListBuckets())
         .map(all -> {
           var buckets = new JsonArray();
-          all.buckets().forEach(bucket -> buckets.add(body(bucket)));
+          all.buckets().forEach(bucket -> buckets.add(toJson(bucket)));
           return RestResponse.data(new JsonObject().put("buckets", buckets));
         });
   }
 
-  private Future<RestResponse> get(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
-        .request(CatalogContract.GET_BUCKET, new GetBucket(asked.bucket()))
-        .map(bucket -> reply(RestResponse.OK, bucket));
+        .request(CatalogContract.GET_BUCKET, new GetBucket(httpRequest.bucket()))
+        .map(bucket -> toResponse(RestResponse.OK, bucket));
   }
 
-  private Future<RestResponse> put(RestRequest asked) {
-    var name = asked.bucket();
-    var ifMatch = VersionEtags.ifMatch(asked);
-    var change = asked.body(body -> readChange(name, body, ifMatch));
+  private Future<RestResponse> put(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    var ifMatch = VersionEtags.ifMatch(httpRequest);
+    var change = httpRequest.body(body -> readChange(name, body, ifMatch));
     return env.bus()
-        .request(CatalogContract.CHANGE_BUCKET, change)
-        .map(bucket -> reply(RestResponse.OK, bucket))
+        .request(CatalogContract.UPDATE_BUCKET, change)
+        .map(bucket -> toResponse(RestResponse.OK, bucket))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
           if (!failure.is(FailureCode.NOT_FOUND)) {
             return Future.failedFuture(failure);
           }
-          return VersionEtags.mustExist(asked)
+          return VersionEtags.mustExist(httpRequest)
               ? Future.failedFuture(
                   KintsugiException.of(
                       FailureCode.PRECONDITION_FAILED, "Bucket " + name + " does not exist"))
-              : create(change).map(bucket -> reply(RestResponse.CREATED, bucket));
+              : create(change).map(bucket -> toResponse(RestResponse.CREATED, bucket));
         });
   }
 
-  private static ChangeBucket readChange(
+  private static UpdateBucket readChange(
       String name, JsonFieldReader body, @Nullable Long ifMatch) {
-    return new ChangeBucket(
+    return new UpdateBucket(
         name,
         layout(body.object("layout")),
         body.choice("class", ApiEnumValues.BUCKET_CLASSES),
@@ -102,11 +102,11 @@ public final class BucketResource {
     if (body == null) {
       return null;
     }
-    var k = body.wholeInt("k", 1, DATA_MAX);
-    var m = body.wholeInt("m", 0, PARITY_MAX);
+    var k = body.intValue("k", 1, MAX_DATA_SHARDS);
+    var m = body.intValue("m", 0, MAX_PARITY_SHARDS);
     for (var name : List.of("k", "m")) {
       if (!body.has(name)) {
-        body.refuse(name, "is missing; a layout needs k data shards and m parity shards");
+        body.reject(name, "is missing; a layout needs k data shards and m parity shards");
       }
     }
     return k == null || m == null ? null : new ErasureLayout(k, m);
@@ -114,7 +114,7 @@ public final class BucketResource {
 
   /// Creates the bucket, then applies the settings that creation does not accept. A retry completes
   /// a partial result.
-  private Future<Bucket> create(ChangeBucket request) {
+  private Future<Bucket> create(UpdateBucket request) {
     var bus = env.bus();
     return bus.request(
             CatalogContract.CREATE_BUCKET,
@@ -124,56 +124,56 @@ public final class BucketResource {
                     && request.onShortage() == null
                     && request.versioning() == null
                 ? Future.succeededFuture(bucket)
-                : bus.request(CatalogContract.CHANGE_BUCKET, request));
+                : bus.request(CatalogContract.UPDATE_BUCKET, request));
   }
 
-  private Future<RestResponse> delete(RestRequest asked) {
-    asked.nothing();
-    var name = asked.bucket();
+  private Future<RestResponse> delete(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    var name = httpRequest.bucket();
     return env.bus()
         .request(CatalogContract.DELETE_BUCKET, new DeleteBucket(name))
         .map(_ -> RestResponse.data(new JsonObject().put("name", name).put("deleted", true)));
   }
 
-  private Future<RestResponse> standing(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> durability(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
-        .request(CatalogContract.GET_STANDING, new GetStanding())
-        .map(standing -> {
+        .request(CatalogContract.GET_DURABILITY, new GetDurability())
+        .map(durability -> {
           var buckets = new JsonArray();
-          standing.buckets().forEach(bucket -> buckets.add(body(bucket)));
+          durability.buckets().forEach(bucket -> buckets.add(toJson(bucket)));
           return RestResponse.data(
               new JsonObject()
-                  .put("objects", standing.objects())
-                  .put("bytes", standing.bytes())
-                  .put("at", ResponseEnvelope.time(standing.at()))
+                  .put("objects", durability.objects())
+                  .put("bytes", durability.bytes())
+                  .put("at", ResponseEnvelope.time(durability.computedAt()))
                   .put("buckets", buckets));
         });
   }
 
-  private static JsonObject body(BucketStanding standing) {
+  private static JsonObject toJson(BucketDurability durability) {
     var bySpare = new JsonObject();
-    new TreeMap<>(standing.objectsBySpare()).forEach(bySpare::put);
+    new TreeMap<>(durability.objectsByRedundancy()).forEach(bySpare::put);
     var body =
         new JsonObject()
-            .put("bucket", standing.bucket())
-            .put("layout", body(standing.layout()))
-            .put("objects", standing.objects())
-            .put("bytes", standing.bytes())
-            .put("survives_losses", standing.survivesLosses())
+            .put("bucket", durability.bucket())
+            .put("layout", toJson(durability.layout()))
+            .put("objects", durability.objects())
+            .put("bytes", durability.bytes())
+            .put("survives_losses", durability.survivesLosses())
             .put("objects_by_spare", bySpare)
-            .put("oldest_verified", ResponseEnvelope.timeOrNull(standing.oldestVerified()));
-    return UnreachableShardsJson.put(body, standing);
+            .put("oldest_verified", ResponseEnvelope.timeOrNull(durability.oldestVerified()));
+    return UnreachableShardsJson.addTo(body, durability);
   }
 
-  private static RestResponse reply(int status, Bucket bucket) {
-    return new RestResponse.Data(status, body(bucket), VersionEtags.etag(bucket.version()));
+  private static RestResponse toResponse(int status, Bucket bucket) {
+    return new RestResponse.Data(status, toJson(bucket), VersionEtags.etag(bucket.version()));
   }
 
-  private static JsonObject body(Bucket bucket) {
+  private static JsonObject toJson(Bucket bucket) {
     return new JsonObject()
         .put("name", bucket.name())
-        .put("layout", body(bucket.layout()))
+        .put("layout", toJson(bucket.layout()))
         .put("class", bucket.bucketClass())
         .put("strategy", bucket.strategy())
         .put("on_shortage", bucket.onShortage())
@@ -183,7 +183,7 @@ public final class BucketResource {
         .put("versioning", bucket.versioning());
   }
 
-  private static JsonObject body(ErasureLayout layout) {
-    return new JsonObject().put("k", layout.k()).put("m", layout.m());
+  private static JsonObject toJson(ErasureLayout readLayout) {
+    return new JsonObject().put("k", readLayout.k()).put("m", readLayout.m());
   }
 }

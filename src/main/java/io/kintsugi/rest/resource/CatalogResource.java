@@ -31,40 +31,40 @@ public final class CatalogResource {
         RestRoute.post("/admin/catalog/rebuild", this::rebuild));
   }
 
-  private Future<RestResponse> get(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
         .request(JournalContract.GET_JOURNAL, new GetJournal())
-        .map(view -> RestResponse.data(body(view)));
+        .map(view -> RestResponse.data(toJson(view)));
   }
 
-  private Future<RestResponse> rebuild(RestRequest asked) {
-    var request = asked.body(CatalogResource::wish);
+  private Future<RestResponse> rebuild(RestRequest httpRequest) {
+    var request = httpRequest.body(CatalogResource::parseRequest);
     return env.bus()
         .request(JournalContract.START_REBUILD, request)
-        .map(view -> RestResponse.data(body(view)));
+        .map(view -> RestResponse.data(toJson(view)));
   }
 
-  private static StartRebuild wish(JsonFieldReader body) {
+  private static StartRebuild parseRequest(JsonFieldReader body) {
     return new StartRebuild(
         Boolean.TRUE.equals(body.flag("dry_run")),
         Boolean.TRUE.equals(body.flag("accept_gap")),
         Boolean.TRUE.equals(body.flag("from_empty")));
   }
 
-  private static JsonObject body(JournalView view) {
+  private static JsonObject toJson(JournalView view) {
     var rebuild = view.rebuild();
     return new JsonObject()
         .put("state", view.state())
         .put("reason", view.reason())
-        .put("journal_seq", view.reachedSeq())
+        .put("journal_seq", view.durableSeq())
         .put("copies", view.copies())
         .put("origins", new JsonArray(view.origins()))
         .put("warning", view.warning())
-        .put("rebuild", rebuild == null ? null : body(rebuild));
+        .put("rebuild", rebuild == null ? null : toJson(rebuild));
   }
 
-  private static JsonObject body(RebuildView rebuild) {
+  private static JsonObject toJson(RebuildView rebuild) {
     var counts = new JsonObject();
     new TreeMap<>(rebuild.counts()).forEach(counts::put);
     var ended = rebuild.ended();

@@ -1,10 +1,10 @@
 package io.kintsugi.rest.resource;
 
 import io.kintsugi.contract.GcContract;
-import io.kintsugi.contract.GcContract.Collection;
-import io.kintsugi.contract.GcContract.GetCollection;
-import io.kintsugi.contract.GcContract.OriginCollection;
-import io.kintsugi.contract.GcContract.RunCollection;
+import io.kintsugi.contract.GcContract.GcReport;
+import io.kintsugi.contract.GcContract.GetGcReport;
+import io.kintsugi.contract.GcContract.OriginGcReport;
+import io.kintsugi.contract.GcContract.RunGc;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -29,50 +29,50 @@ public final class GcResource {
         RestRoute.post("/api/v1/collection/run", this::run));
   }
 
-  private Future<RestResponse> get(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
-        .request(GcContract.GET_COLLECTION, new GetCollection())
-        .map(collection -> RestResponse.data(body(collection)));
+        .request(GcContract.GET_GC_REPORT, new GetGcReport())
+        .map(status -> RestResponse.data(toJson(status)));
   }
 
-  private Future<RestResponse> run(RestRequest asked) {
-    var request = asked.body(fields -> new RunCollection(fields.text("believe")));
+  private Future<RestResponse> run(RestRequest httpRequest) {
+    var request = httpRequest.body(fields -> new RunGc(fields.text("believe")));
     return env.bus()
-        .request(GcContract.RUN_COLLECTION, request)
-        .map(collection -> RestResponse.data(body(collection)));
+        .request(GcContract.RUN_GC, request)
+        .map(status -> RestResponse.data(toJson(status)));
   }
 
-  private static JsonObject body(Collection collection) {
+  private static JsonObject toJson(GcReport status) {
     var origins = new JsonArray();
-    collection.origins().forEach(origin -> origins.add(body(origin)));
-    var last = collection.lastPass();
+    status.origins().forEach(origin -> origins.add(toJson(origin)));
+    var last = status.lastPass();
     return new JsonObject()
-        .put("running", collection.running())
+        .put("running", status.running())
         .put("last_pass", last == null ? null : ResponseEnvelope.time(last))
-        .put("grace_ms", collection.graceMillis())
-        .put("dead_segments", collection.deadSegments())
+        .put("grace_ms", status.graceMillis())
+        .put("dead_segments", status.deadSegments())
         .put("origins", origins);
   }
 
-  private static JsonObject body(OriginCollection origin) {
+  private static JsonObject toJson(OriginGcReport origin) {
     var compaction = origin.compaction();
     return new JsonObject()
         .put("id", origin.originId())
         .put("state", origin.state())
-        .put("waiting_names", origin.waitingNames())
-        .put("waiting_bytes", origin.waitingBytes())
+        .put("waiting_names", origin.pendingFiles())
+        .put("waiting_bytes", origin.pendingBytes())
         .put("unreferenced", origin.unreferenced())
         .put("orphans", origin.orphans())
         .put("quarantined", origin.quarantined())
         .put("quarantined_bytes", origin.quarantinedBytes())
-        .put("collected_names", origin.collectedNames())
+        .put("collected_names", origin.collectedFiles())
         .put("collected_bytes", origin.collectedBytes())
         .put("sparse_packs", compaction.sparsePacks())
         .put("reclaimable_bytes", compaction.reclaimableBytes())
         .put("compacting", compaction.pack())
         .put("compacted_records", compaction.movedRecords())
         .put("compacted_bytes", compaction.movedBytes())
-        .put("braked", origin.braked());
+        .put("braked", origin.safeModeReason());
   }
 }

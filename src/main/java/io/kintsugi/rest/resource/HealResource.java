@@ -7,7 +7,7 @@ import io.kintsugi.contract.HealContract.RequestHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
-import io.kintsugi.contract.catalog.CatalogHealContract.ListActive;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -30,10 +30,10 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints to submit, inspect and cancel heal requests, and to list running heals.
 public final class HealResource {
   private static final String RUNNING = "Running";
-  private static final int RETRIES = 3;
-  private static final int RETRIES_MAX = 100;
-  private static final int HEALS_PER_PAGE = 100;
-  private static final int HEALS_PER_PAGE_MAX = 1_000;
+  private static final int DEFAULT_RETRIES = 3;
+  private static final int MAX_RETRIES = 100;
+  private static final int DEFAULT_PAGE_SIZE = 100;
+  private static final int MAX_PAGE_SIZE = 1_000;
 
   private final RuntimeEnvironment env;
 
@@ -43,17 +43,17 @@ public final class HealResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.post("/admin/heal/request", this::request),
+        RestRoute.post("/admin/heal/request", this::submit),
         RestRoute.get("/admin/heal", this::list),
-        RestRoute.get("/admin/heal/{id}/status", onOne(HealContract.GET_HEAL)),
-        RestRoute.post("/admin/heal/{id}/cancel", onOne(HealContract.CANCEL_HEAL)));
+        RestRoute.get("/admin/heal/{id}/status", handlerById(HealContract.GET_HEAL)),
+        RestRoute.post("/admin/heal/{id}/cancel", handlerById(HealContract.CANCEL_HEAL)));
   }
 
-  private Future<RestResponse> request(RestRequest asked) {
-    var request = asked.body(HealResource::readRequest);
-    asked.about("bucket", request.bucket());
-    asked.about("object", request.key());
-    return env.bus().request(HealContract.REQUEST_HEAL, request).map(HealResource::queued);
+  private Future<RestResponse> submit(RestRequest httpRequest) {
+    var request = httpRequest.body(HealResource::readRequest);
+    httpRequest.addLogContext("bucket", request.bucket());
+    httpRequest.addLogContext("object", request.key());
+    return env.bus().request(HealContract.REQUEST_HEAL, request).map(HealResource::queuedResponse);
   }
 
   private static RequestHeal readRequest(JsonFieldReader body) {
@@ -63,18 +63,18 @@ public final class HealResource {
     var mode =
         Objects.requireNonNullElse(body.choice("mode", ApiEnumValues.HEAL_MODES), "OnDemand");
     var priority = ApiEnumValues.priority(body, "priority");
-    var usual = mode.equals("Emergency") ? Priority.EMERGENCY : Priority.NORMAL;
-    var retries = body.wholeInt("max_retries", 0, RETRIES_MAX);
+    var defaultPriority = mode.equals("Emergency") ? Priority.EMERGENCY : Priority.NORMAL;
+    var retries = body.intValue("max_retries", 0, MAX_RETRIES);
     return new RequestHeal(
         bucket,
         object,
         version,
-        priority == null ? usual : priority,
+        priority == null ? defaultPriority : priority,
         mode,
-        retries == null ? RETRIES : retries);
+        retries == null ? DEFAULT_RETRIES : retries);
   }
 
-  private static RestResponse queued(HealRequest heal) {
+  private static RestResponse queuedResponse(HealRequest heal) {
     return RestResponse.data(
         new JsonObject()
             .put("heal_request_id", heal.requestId())
@@ -84,19 +84,19 @@ public final class HealResource {
             .put("queue_position", heal.queuePosition()));
   }
 
-  private Future<RestResponse> list(RestRequest asked) {
+  private Future<RestResponse> list(RestRequest httpRequest) {
     var request =
-        asked.query(query ->
+        httpRequest.query(query ->
             new ListHeals(
                 query.choice("status", ApiEnumValues.HEAL_STATES),
                 query.text("after"),
-                (int) query.whole("limit", 1, HEALS_PER_PAGE_MAX, HEALS_PER_PAGE)));
+                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)));
     var page = env.bus().request(HealContract.LIST_HEALS, request);
-    return active(request)
+    return listActive(request)
         .compose(active ->
             page.map(requests -> {
               var heals = new JsonArray();
-              requests.requests().forEach(heal -> heals.add(body(heal)));
+              requests.requests().forEach(heal -> heals.add(toJson(heal)));
               return RestResponse.data(
                   new JsonObject()
                       .put("heals", heals)
@@ -106,21 +106,21 @@ public final class HealResource {
   }
 
   /// Running heals appear only on the first page, and only if the status filter includes them.
-  private Future<JsonArray> active(ListHeals request) {
-    boolean wanted = request.status() == null || request.status().equals(RUNNING);
-    if (!wanted || request.after() != null) {
+  private Future<JsonArray> listActive(ListHeals request) {
+    boolean includeRunning = request.status() == null || request.status().equals(RUNNING);
+    if (!includeRunning || request.after() != null) {
       return Future.succeededFuture(new JsonArray());
     }
     return env.bus()
-        .request(HealContract.LIST_ACTIVE, new ListActive(request.max()))
+        .request(HealContract.LIST_ACTIVE, new ListActiveHeals(request.max()))
         .map(active -> {
           var heals = new JsonArray();
-          active.heals().forEach(heal -> heals.add(body(heal)));
+          active.heals().forEach(heal -> heals.add(toJson(heal)));
           return heals;
         });
   }
 
-  private static JsonObject body(ActiveHeal heal) {
+  private static JsonObject toJson(ActiveHeal heal) {
     return new JsonObject()
         .put("task_id", heal.taskId())
         .put("status", RUNNING)
@@ -134,16 +134,17 @@ public final class HealResource {
         .put("started_at", ResponseEnvelope.time(heal.started()));
   }
 
-  private Function<RestRequest, Future<RestResponse>> onOne(RpcMethod<HealId, HealRequest> call) {
-    return asked -> {
-      asked.nothing();
+  private Function<RestRequest, Future<RestResponse>> handlerById(
+      RpcMethod<HealId, HealRequest> call) {
+    return httpRequest -> {
+      httpRequest.requireNoInput();
       return env.bus()
-          .request(call, new HealId(asked.task()))
-          .map(heal -> RestResponse.data(body(heal)));
+          .request(call, new HealId(httpRequest.taskId()))
+          .map(heal -> RestResponse.data(toJson(heal)));
     };
   }
 
-  private static JsonObject body(HealRequest heal) {
+  private static JsonObject toJson(HealRequest heal) {
     return new JsonObject()
         .put("heal_request_id", heal.requestId())
         .put("status", heal.status())
@@ -164,10 +165,10 @@ public final class HealResource {
 
   private static @Nullable JsonObject result(HealRequest heal) {
     var result = heal.result();
-    return heal.ended() == null || result == null ? null : body(result);
+    return heal.ended() == null || result == null ? null : toJson(result);
   }
 
-  private static JsonObject body(HealResult result) {
+  private static JsonObject toJson(HealResult result) {
     var checks = new JsonArray();
     for (var check : result.validations()) {
       checks.add(

@@ -5,7 +5,7 @@ import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.GetNode;
-import io.kintsugi.contract.MemberContract.Node;
+import io.kintsugi.contract.MemberContract.NodeInfo;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
@@ -45,22 +45,22 @@ public final class HealthResource {
   private static final String CATALOG_FREE = "catalog_free_bytes";
 
   /// PostgreSQL can write this much between checkpoints, and shuts down if the disk fills up.
-  private static final long CATALOG_FREE_MIN = 1L << 30;
+  private static final long MIN_CATALOG_FREE_BYTES = 1L << 30;
 
   private final RuntimeEnvironment env;
   private final String version;
 
-  private record Round(
-      List<ComponentHealth> parts, @Nullable Node node, @Nullable Policies policies) {
+  private record HealthSnapshot(
+      List<ComponentHealth> components, @Nullable NodeInfo node, @Nullable Policies policies) {
     ComponentHealth.Condition worst() {
-      return parts.stream()
+      return components.stream()
           .map(ComponentHealth::condition)
           .max(Comparator.naturalOrder())
           .orElse(ComponentHealth.Condition.UNKNOWN);
     }
   }
 
-  private record Known<T>(@Nullable T value) {}
+  private record OptionalResponse<T>(@Nullable T value) {}
 
   public HealthResource(RuntimeEnvironment env, String version) {
     this.env = env;
@@ -70,33 +70,33 @@ public final class HealthResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/status/health", this::status),
-        RestRoute.get("/api/v1/health", this::components).forAnybody(),
-        RestRoute.get("/livez", this::alive).forAnybody(),
-        RestRoute.get("/readyz", this::ready).forAnybody());
+        RestRoute.get("/api/v1/health", this::components).withPublicAccess(),
+        RestRoute.get("/livez", this::alive).withPublicAccess(),
+        RestRoute.get("/readyz", this::ready).withPublicAccess());
   }
 
-  private Future<RestResponse> status(RestRequest asked) {
-    asked.nothing();
-    return round().map(round -> RestResponse.data(status(round)));
+  private Future<RestResponse> status(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    return checkAll().map(snapshot -> RestResponse.data(status(snapshot)));
   }
 
-  private JsonObject status(Round round) {
+  private JsonObject status(HealthSnapshot snapshot) {
     var subsystems = new JsonObject();
-    for (var part : round.parts()) {
+    for (var component : snapshot.components()) {
       subsystems.put(
-          part.name(),
+          component.name(),
           new JsonObject()
-              .put("status", part.status())
-              .put("last_check", ResponseEnvelope.time(part.lastCheck()))
-              .put("error_message", part.errorMessage()));
+              .put("status", component.status())
+              .put("last_check", ResponseEnvelope.time(component.lastCheck()))
+              .put("error_message", component.errorMessage()));
     }
-    var node = round.node();
+    var node = snapshot.node();
     var uptime =
         node == null
             ? null
-            : (Long) Duration.between(node.started(), env.clock().instant()).toSeconds();
+            : (Long) Duration.between(node.startedAt(), env.clock().instant()).toSeconds();
     return new JsonObject()
-        .put("status", word(round))
+        .put("status", overallStatus(snapshot))
         .put("version", node == null ? version : node.version())
         .put("uptime_seconds", uptime)
         .put("subsystems", subsystems);
@@ -104,67 +104,71 @@ public final class HealthResource {
 
   /// Degradation takes precedence over the configured run state. Stopped components do not count as
   /// degraded.
-  private static String word(Round round) {
-    var policies = round.policies();
-    boolean wrong =
-        round.parts().stream()
-            .anyMatch(
-                part -> part.condition() != ComponentHealth.Condition.HEALTHY && !part.isStopped());
-    if (policies == null || wrong) {
+  private static String overallStatus(HealthSnapshot snapshot) {
+    var policies = snapshot.policies();
+    boolean degraded =
+        snapshot.components().stream()
+            .anyMatch(component ->
+                component.condition() != ComponentHealth.Condition.HEALTHY
+                    && !component.isStopped());
+    if (policies == null || degraded) {
       return "Degraded";
     }
     return policies.system().status();
   }
 
-  private Future<RestResponse> components(RestRequest asked) {
-    asked.nothing();
-    return round()
-        .map(round -> {
-          var worst = round.worst();
+  private Future<RestResponse> components(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    return checkAll()
+        .map(snapshot -> {
+          var worst = snapshot.worst();
           // The overall status reports unknown as degraded.
-          var whole =
+          var overall =
               worst == ComponentHealth.Condition.UNKNOWN
                   ? ComponentHealth.Condition.DEGRADED
                   : worst;
           var body =
               new JsonObject()
-                  .put("status", whole.label())
+                  .put("status", overall.label())
                   .put("timestamp", ResponseEnvelope.time(env.clock().instant()));
-          if (asked.isLocal()) {
-            body.put("version", version).put("components", components(round));
+          if (httpRequest.isLocal()) {
+            body.put("version", version).put("components", components(snapshot));
           }
           int code =
-              whole == ComponentHealth.Condition.UNHEALTHY
+              overall == ComponentHealth.Condition.UNHEALTHY
                   ? RestResponse.UNAVAILABLE
                   : RestResponse.OK;
-          return new RestResponse.Bare(code, body);
+          return new RestResponse.RawJson(code, body);
         });
   }
 
-  private static JsonObject components(Round round) {
+  private static JsonObject components(HealthSnapshot snapshot) {
     var components = new JsonObject();
-    for (var part : round.parts()) {
+    for (var component : snapshot.components()) {
       components.put(
-          part.name(),
+          component.name(),
           new JsonObject()
-              .put("status", part.condition().label())
-              .put("message", part.isStopped() ? "stopped by an operator" : part.errorMessage())
-              .put("last_check", ResponseEnvelope.time(part.lastCheck())));
+              .put("status", component.condition().label())
+              .put(
+                  "message",
+                  component.isStopped() ? "stopped by an operator" : component.errorMessage())
+              .put("last_check", ResponseEnvelope.time(component.lastCheck())));
     }
     return components;
   }
 
-  private Future<RestResponse> alive(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> alive(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return Future.succeededFuture(
-        new RestResponse.Bare(RestResponse.OK, new JsonObject().put("status", "alive")));
+        new RestResponse.RawJson(RestResponse.OK, new JsonObject().put("status", "alive")));
   }
 
-  private Future<RestResponse> ready(RestRequest asked) {
-    asked.nothing();
-    var node = known(MemberContract.GET_NODE, new GetNode());
-    var cluster = known(CatalogOriginContract.GET_CLUSTER, new GetCluster());
-    var journal = told("journal", JournalContract.STATUS).map(ComponentHealth::vital);
+  private Future<RestResponse> ready(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    var node = tryRequest(MemberContract.GET_NODE, new GetNode());
+    var cluster = tryRequest(CatalogOriginContract.GET_CLUSTER, new GetCluster());
+    var journal =
+        checkSubsystem("journal", JournalContract.STATUS).map(ComponentHealth::asCritical);
     return Future.all(node, cluster, journal)
         .map(_ -> {
           var member = node.result().value();
@@ -174,56 +178,60 @@ public final class HealthResource {
                   && cluster.result().value() != null
                   && journal.result().condition() != ComponentHealth.Condition.UNHEALTHY;
           boolean starting = member == null || !member.ready();
-          return new RestResponse.Bare(
+          return new RestResponse.RawJson(
               ready ? RestResponse.OK : RestResponse.UNAVAILABLE,
               new JsonObject()
                   .put("status", ready ? "ready" : starting ? "starting" : "unavailable"));
         });
   }
 
-  Future<List<ComponentHealth>> parts() {
-    return round().map(Round::parts);
+  Future<List<ComponentHealth>> checkComponents() {
+    return checkAll().map(HealthSnapshot::components);
   }
 
-  private Future<Round> round() {
-    var scanner = told("scanner", ScanContract.STATUS);
-    var figures =
-        known(
+  private Future<HealthSnapshot> checkAll() {
+    var scanner = checkSubsystem("scanner", ScanContract.STATUS);
+    var gauges =
+        tryRequest(
             MetricsContract.QUERY_METRICS,
             new QueryMetrics(TIMEOUT_MILLIS, List.of(UNRECOVERABLE, CATALOG_FREE)));
     var heal =
-        told("heal", HealContract.STATUS)
-            .compose(part -> figures.map(known -> part.complaining(lost(known.value()))));
-    var collect = told("collect", GcContract.STATUS);
-    var metrics = told("metrics", MetricsContract.STATUS);
-    var journal = told("journal", JournalContract.STATUS).map(ComponentHealth::vital);
-    var trees = told("trees", TreeMaintenanceContract.STATUS);
+        checkSubsystem("heal", HealContract.STATUS)
+            .compose(component ->
+                gauges.map(
+                    response -> component.withWarning(unrecoverableWarning(response.value()))));
+    var gc = checkSubsystem("collect", GcContract.STATUS);
+    var metrics = checkSubsystem("metrics", MetricsContract.STATUS);
+    var journal =
+        checkSubsystem("journal", JournalContract.STATUS).map(ComponentHealth::asCritical);
+    var trees = checkSubsystem("trees", TreeMaintenanceContract.STATUS);
     var catalog =
-        part(
+        checkCritical(
                 "catalog",
                 CatalogOriginContract.GET_CLUSTER,
                 new GetCluster(),
                 _ -> ComponentHealth.catalog(env.clock().instant()))
-            .compose(part -> figures.map(known -> part.complaining(cramped(known.value()))));
-    var files = known(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
+            .compose(component ->
+                gauges.map(response -> component.withWarning(lowSpaceWarning(response.value()))));
+    var files = tryRequest(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
     var origins =
-        part(
+        checkCritical(
                 "origins",
                 OriginContract.LIST_ORIGINS,
                 new ListOrigins(),
                 list -> ComponentHealth.origins(list.origins(), env.clock().instant()))
-            .compose(shards -> files.map(of -> shards.with(of.value())));
-    var node = known(MemberContract.GET_NODE, new GetNode());
-    var policies = known(PolicyContract.GET_POLICIES, new GetPolicies());
+            .compose(
+                shards -> files.map(fileOrigins -> shards.withFileOrigins(fileOrigins.value())));
+    var node = tryRequest(MemberContract.GET_NODE, new GetNode());
+    var policies = tryRequest(PolicyContract.GET_POLICIES, new GetPolicies());
     return Future.all(
-            List.of(
-                scanner, heal, collect, metrics, journal, trees, catalog, origins, node, policies))
+            List.of(scanner, heal, gc, metrics, journal, trees, catalog, origins, node, policies))
         .map(_ ->
-            new Round(
+            new HealthSnapshot(
                 List.of(
                     scanner.result(),
                     heal.result(),
-                    collect.result(),
+                    gc.result(),
                     metrics.result(),
                     journal.result(),
                     trees.result(),
@@ -234,56 +242,57 @@ public final class HealthResource {
   }
 
   /// An idle healer does not imply health: it may have given up on some segments.
-  private static @Nullable String lost(@Nullable MetricValues figures) {
-    long segments = figure(figures, UNRECOVERABLE, 0);
+  private static @Nullable String unrecoverableWarning(@Nullable MetricValues metrics) {
+    long segments = metricValue(metrics, UNRECOVERABLE, 0);
     return segments == 0
         ? null
         : "%d segments have lost more shards than can be rebuilt; run a scan to list the affected objects"
             .formatted(segments);
   }
 
-  private static @Nullable String cramped(@Nullable MetricValues figures) {
-    long free = figure(figures, CATALOG_FREE, CATALOG_FREE_MIN);
-    return free >= CATALOG_FREE_MIN
+  private static @Nullable String lowSpaceWarning(@Nullable MetricValues metrics) {
+    long free = metricValue(metrics, CATALOG_FREE, MIN_CATALOG_FREE_BYTES);
+    return free >= MIN_CATALOG_FREE_BYTES
         ? null
-        : "The catalog disk has only %d MB left; the database stops when it is full".formatted(free / 1_000_000);
+        : "The catalog disk has only %d MB left; the database stops when it is full"
+            .formatted(free / 1_000_000);
   }
 
-  private static long figure(@Nullable MetricValues figures, String name, long unknown) {
-    return figures == null
-        ? unknown
-        : figures.metrics().stream()
-            .filter(figure -> figure.name().equals(name))
-            .mapToLong(figure -> (long) figure.value())
+  private static long metricValue(@Nullable MetricValues metrics, String name, long defaultValue) {
+    return metrics == null
+        ? defaultValue
+        : metrics.metrics().stream()
+            .filter(metric -> metric.name().equals(name))
+            .mapToLong(metric -> (long) metric.value())
             .findFirst()
-            .orElse(unknown);
+            .orElse(defaultValue);
   }
 
-  private Future<ComponentHealth> told(
-      String name, RpcMethod<SubsystemStatus.Ask, SubsystemStatus> call) {
+  private Future<ComponentHealth> checkSubsystem(
+      String name, RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> call) {
     return env.bus()
-        .request(call, new SubsystemStatus.Ask(), TIMEOUT_MILLIS)
+        .request(call, new SubsystemStatus.GetStatus(), TIMEOUT_MILLIS)
         .map(subsystem -> ComponentHealth.of(name, subsystem))
         .otherwise(cause ->
-            ComponentHealth.silent(
+            ComponentHealth.unresponsive(
                 name, KintsugiException.from(cause), false, env.clock().instant()));
   }
 
-  private <Q extends Record, A extends Record> Future<ComponentHealth> part(
-      String name, RpcMethod<Q, A> call, Q request, Function<A, ComponentHealth> part) {
+  private <Q extends Record, A extends Record> Future<ComponentHealth> checkCritical(
+      String name, RpcMethod<Q, A> call, Q request, Function<A, ComponentHealth> toHealth) {
     return env.bus()
         .request(call, request, TIMEOUT_MILLIS)
-        .map(part)
+        .map(toHealth)
         .otherwise(cause ->
-            ComponentHealth.silent(
+            ComponentHealth.unresponsive(
                 name, KintsugiException.from(cause), true, env.clock().instant()));
   }
 
-  private <Q extends Record, A extends Record> Future<Known<A>> known(
+  private <Q extends Record, A extends Record> Future<OptionalResponse<A>> tryRequest(
       RpcMethod<Q, A> call, Q request) {
     return env.bus()
         .request(call, request, TIMEOUT_MILLIS)
-        .map(response -> new Known<A>(response))
-        .otherwise(_ -> new Known<A>(null));
+        .map(response -> new OptionalResponse<A>(response))
+        .otherwise(_ -> new OptionalResponse<A>(null));
   }
 }

@@ -29,7 +29,7 @@ public final class MetricsResource {
   private final RuntimeEnvironment env;
   private final HealthResource health;
 
-  private record Wish(QueryMetrics query, String format) {}
+  private record MetricsQuery(QueryMetrics query, String format) {}
 
   public MetricsResource(RuntimeEnvironment env, HealthResource health) {
     this.env = env;
@@ -43,10 +43,10 @@ public final class MetricsResource {
         RestRoute.get("/metrics", this::prometheus));
   }
 
-  private Future<RestResponse> system(RestRequest asked) {
+  private Future<RestResponse> system(RestRequest httpRequest) {
     var request =
-        asked.query(query ->
-            new Wish(
+        httpRequest.query(query ->
+            new MetricsQuery(
                 new QueryMetrics(
                     query.durationMillis("period", HOUR_MILLIS), query.list("metrics")),
                 Objects.requireNonNullElse(
@@ -70,7 +70,7 @@ public final class MetricsResource {
               .put("labels", labels(metric.labels())));
     }
     return new JsonObject()
-        .put("period", DurationFormat.exact(periodMillis))
+        .put("period", DurationFormat.formatExact(periodMillis))
         .put(
             "timestamp_range",
             new JsonObject()
@@ -126,26 +126,27 @@ public final class MetricsResource {
     return text.toString();
   }
 
-  private Future<RestResponse> prometheus(RestRequest asked) {
-    asked.nothing();
-    var parts = health.parts();
+  private Future<RestResponse> prometheus(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    var components = health.checkComponents();
     return env.bus()
         .request(MetricsContract.SCRAPE, new Scrape())
         .compose(scraped ->
-            parts.map(found -> RestResponse.text(PROMETHEUS, scraped.text() + "\n" + text(found))));
+            components.map(found ->
+                RestResponse.text(PROMETHEUS, scraped.text() + "\n" + healthGauges(found))));
   }
 
   /// Exports component health, which covers problems that have no dedicated metric.
-  private static String text(List<ComponentHealth> parts) {
+  private static String healthGauges(List<ComponentHealth> components) {
     var text =
         new StringBuilder(
             """
             # HELP kintsugi_part_healthy 1 if this part of the node is healthy, see /status/health
             # TYPE kintsugi_part_healthy gauge
             """);
-    for (var part : parts) {
-      int healthy = part.condition() == ComponentHealth.Condition.HEALTHY ? 1 : 0;
-      text.append("kintsugi_part_healthy{part=\"%s\"} %d\n".formatted(part.name(), healthy));
+    for (var component : components) {
+      int healthy = component.condition() == ComponentHealth.Condition.HEALTHY ? 1 : 0;
+      text.append("kintsugi_part_healthy{part=\"%s\"} %d\n".formatted(component.name(), healthy));
     }
     return text.toString();
   }

@@ -39,8 +39,8 @@ public final class NodeResource {
         RestRoute.put("/admin/logging", this::setLevels));
   }
 
-  private Future<RestResponse> verticles(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> verticles(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
         .request(MemberContract.GET_NODE, new GetNode())
         .map(node -> {
@@ -61,15 +61,15 @@ public final class NodeResource {
               new JsonObject()
                   .put("node", node.node())
                   .put("version", node.version())
-                  .put("started_at", ResponseEnvelope.time(node.started()))
+                  .put("started_at", ResponseEnvelope.time(node.startedAt()))
                   .put("ready", node.ready())
                   .put("verticles", verticles)
                   .put("ports", ports));
         });
   }
 
-  private Future<RestResponse> cache(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> cache(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
         .request(CacheContract.GET_CACHE, new GetCache())
         .map(view ->
@@ -86,47 +86,48 @@ public final class NodeResource {
                     .put("damaged", view.damaged())));
   }
 
-  private Future<RestResponse> levels(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> levels(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
         .request(MemberContract.GET_LOG_LEVELS, new GetLogLevels())
-        .map(NodeResource::reply);
+        .map(NodeResource::toResponse);
   }
 
-  private Future<RestResponse> setLevels(RestRequest asked) {
-    var wishes = asked.body(NodeResource::readLevels);
-    Future<Void> set = Future.succeededFuture();
-    for (var request : wishes.entrySet()) {
-      set =
-          set.compose(_ ->
+  private Future<RestResponse> setLevels(RestRequest httpRequest) {
+    var requested = httpRequest.body(NodeResource::readLevels);
+    Future<Void> applied = Future.succeededFuture();
+    for (var request : requested.entrySet()) {
+      applied =
+          applied.compose(_ ->
               env.bus()
                   .request(
                       MemberContract.SET_LOG_LEVEL,
                       new SetLogLevel(request.getKey(), request.getValue()))
                   .mapEmpty());
     }
-    return set.compose(_ -> env.bus().request(MemberContract.GET_LOG_LEVELS, new GetLogLevels()))
-        .map(NodeResource::reply);
+    return applied
+        .compose(_ -> env.bus().request(MemberContract.GET_LOG_LEVELS, new GetLogLevels()))
+        .map(NodeResource::toResponse);
   }
 
   private static Map<String, String> readLevels(JsonFieldReader body) {
     var levels = body.object("levels");
     if (levels == null) {
       if (!body.has("levels")) {
-        body.refuse("levels", "is missing; expected an object such as {\"scan\": \"debug\"}");
+        body.reject("levels", "is missing; expected an object such as {\"scan\": \"debug\"}");
       }
       return Map.of();
     }
-    var wishes = levels.choices(ApiEnumValues.LOG_LEVELS);
-    for (var feature : wishes.keySet()) {
+    var requested = levels.choices(ApiEnumValues.LOG_LEVELS);
+    for (var feature : requested.keySet()) {
       if (!feature.matches(FEATURE)) {
-        levels.refuse(feature, "is not the name of a feature");
+        levels.reject(feature, "is not the name of a feature");
       }
     }
-    return wishes;
+    return requested;
   }
 
-  private static RestResponse reply(LogLevels levels) {
+  private static RestResponse toResponse(LogLevels levels) {
     var body = new JsonObject();
     new TreeMap<>(levels.levels()).forEach(body::put);
     return RestResponse.data(new JsonObject().put("levels", body));

@@ -1,12 +1,12 @@
 package io.kintsugi.rest.resource;
 
 import io.kintsugi.contract.origin.OriginHealthContract;
-import io.kintsugi.contract.origin.OriginHealthContract.Breaker;
+import io.kintsugi.contract.origin.OriginHealthContract.BreakerStats;
 import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
 import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.OperationStats;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
-import io.kintsugi.contract.origin.OriginHealthContract.Probes;
-import io.kintsugi.contract.origin.OriginHealthContract.Work;
+import io.kintsugi.contract.origin.OriginHealthContract.ProbeStats;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.support.JsonNumbers;
 import io.kintsugi.rest.support.RestRequest;
@@ -32,33 +32,35 @@ final class OriginHealthResource {
     this.env = env;
   }
 
-  Future<RestResponse> get(RestRequest asked) {
-    asked.nothing();
+  Future<RestResponse> get(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
-        .request(OriginHealthContract.GET_ORIGIN_HEALTH, new GetOriginHealth(asked.part("id")))
-        .map(health -> RestResponse.data(body(health)));
+        .request(
+            OriginHealthContract.GET_ORIGIN_HEALTH,
+            new GetOriginHealth(httpRequest.pathParam("id")))
+        .map(health -> RestResponse.data(toJson(health)));
   }
 
-  Future<RestResponse> force(RestRequest asked) {
-    var id = asked.part("id");
-    var request = asked.body(fields -> wish(fields, id));
+  Future<RestResponse> setOverride(RestRequest httpRequest) {
+    var id = httpRequest.pathParam("id");
+    var request = httpRequest.body(fields -> parseRequest(fields, id));
     return env.bus()
         .request(OriginHealthContract.FORCE_HEALTH, request)
-        .map(health -> RestResponse.data(body(health)));
+        .map(health -> RestResponse.data(toJson(health)));
   }
 
-  private ForceHealth wish(JsonFieldReader fields, String id) {
+  private ForceHealth parseRequest(JsonFieldReader fields, String id) {
     var state = fields.choice("state", STATES);
     var until = fields.text("until");
     var forMillis = fields.durationMillis("for");
     if (!fields.has("state")) {
-      fields.refuse("state", "is missing");
+      fields.reject("state", "is missing");
     }
     boolean measured = MEASURED.equals(state);
     if (measured && (until != null || forMillis != null)) {
-      fields.refuse(until == null ? "for" : "until", "cannot be combined with 'measured'");
+      fields.reject(until == null ? "for" : "until", "cannot be combined with 'measured'");
     } else if (!measured && (until == null) == (forMillis == null)) {
-      fields.refuse("until", "exactly one of 'until' and 'for' is required");
+      fields.reject("until", "exactly one of 'until' and 'for' is required");
     }
     if (measured) {
       return new ForceHealth(id, null, null);
@@ -72,12 +74,12 @@ final class OriginHealthResource {
     try {
       return text == null ? null : Instant.parse(text);
     } catch (DateTimeParseException e) {
-      fields.refuse("until", "must be a time such as 2026-01-31T12:00:00Z");
+      fields.reject("until", "must be a time such as 2026-01-31T12:00:00Z");
       return null;
     }
   }
 
-  private static JsonObject body(OriginHealth health) {
+  private static JsonObject toJson(OriginHealth health) {
     var errors = new JsonArray();
     for (var error : health.lastErrors()) {
       errors.add(
@@ -88,16 +90,16 @@ final class OriginHealthResource {
               .put("message", error.message()));
     }
     var transitions = new JsonArray();
-    for (var step : health.transitions()) {
+    for (var transition : health.transitions()) {
       transitions.add(
           new JsonObject()
-              .put("at", ResponseEnvelope.time(step.at()))
-              .put("from", step.from())
-              .put("to", step.to())
-              .put("reason", step.reason()));
+              .put("at", ResponseEnvelope.time(transition.at()))
+              .put("from", transition.from())
+              .put("to", transition.to())
+              .put("reason", transition.reason()));
     }
     var breakers = new JsonArray();
-    health.breakers().forEach(breaker -> breakers.add(body(breaker)));
+    health.breakers().forEach(breaker -> breakers.add(toJson(breaker)));
     return new JsonObject()
         .put("id", health.id())
         .put("health", health.health())
@@ -105,31 +107,31 @@ final class OriginHealthResource {
         .put("forced_until", ResponseEnvelope.timeOrNull(health.forcedUntil()))
         .put("flags", new JsonArray(health.flags()))
         .put("reason", health.reason())
-        .put("failures_in_row", health.failuresInRow())
-        .put("successes_in_row", health.successesInRow())
+        .put("failures_in_row", health.consecutiveFailures())
+        .put("successes_in_row", health.consecutiveSuccesses())
         .put("fall", health.fall())
         .put("rise", health.rise())
         .put("ejections", health.ejections())
         .put("ejected_until", ResponseEnvelope.timeOrNull(health.ejectedUntil()))
         .put("next_probe", ResponseEnvelope.timeOrNull(health.nextProbe()))
-        .put("probes", body(health.probes()))
-        .put("work", body(health.work()))
+        .put("probes", toJson(health.probes()))
+        .put("work", toJson(health.operations()))
         .put("last_errors", errors)
         .put("transitions", transitions)
         .put("breakers", breakers);
   }
 
-  private static JsonObject body(Probes probes) {
+  private static JsonObject toJson(ProbeStats probes) {
     return new JsonObject()
-        .put("done", probes.done())
+        .put("done", probes.total())
         .put("failed", probes.failed())
         .put("last_at", ResponseEnvelope.timeOrNull(probes.lastAt()))
         .put("last_ms", JsonNumbers.rounded(probes.lastMillis()));
   }
 
-  private static JsonObject body(Work work) {
+  private static JsonObject toJson(OperationStats work) {
     return new JsonObject()
-        .put("done", work.done())
+        .put("done", work.total())
         .put("failed", work.failed())
         .put("slow", work.slow())
         .put("samples", work.samples())
@@ -140,14 +142,14 @@ final class OriginHealthResource {
         .put("stuck_threads", work.stuckThreads());
   }
 
-  private static JsonObject body(Breaker breaker) {
+  private static JsonObject toJson(BreakerStats breaker) {
     return new JsonObject()
         .put("operation", breaker.operation())
         .put("state", breaker.state())
         .put("calls", breaker.calls())
         .put("failures", breaker.failures())
         .put("slow", breaker.slow())
-        .put("refused", breaker.refused())
+        .put("refused", breaker.rejected())
         .put("openings", breaker.openings())
         .put("open_until", ResponseEnvelope.timeOrNull(breaker.openUntil()));
   }

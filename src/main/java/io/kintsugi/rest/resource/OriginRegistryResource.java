@@ -1,6 +1,6 @@
 package io.kintsugi.rest.resource;
 
-import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
 /// the pool. Credentials are write-only.
 public final class OriginRegistryResource {
   private static final List<String> KINDS = List.of("local", "nfs", "smb", "s3", "sftp");
-  private static final int PORT_MAX = 65_535;
+  private static final int MAX_PORT = 65_535;
 
   private final RuntimeEnvironment env;
 
@@ -46,21 +46,22 @@ public final class OriginRegistryResource {
     return List.of(
         RestRoute.post("/api/v1/origins", this::create),
         RestRoute.get("/api/v1/origins/{id}", this::get),
-        RestRoute.patch("/api/v1/origins/{id}", this::change),
+        RestRoute.patch("/api/v1/origins/{id}", this::update),
         RestRoute.delete("/api/v1/origins/{id}", this::remove),
         RestRoute.get("/api/v1/origins/{id}/stats", this::stats),
-        RestRoute.get("/api/v1/origins/{id}/drain", this::drained),
+        RestRoute.get("/api/v1/origins/{id}/drain", this::drainStatus),
         RestRoute.post("/api/v1/origins/{id}/drain", this::drain),
         RestRoute.post(
-            "/api/v1/origins/{id}/rebalance", asked -> rebalance(asked, asked.part("id"))),
+            "/api/v1/origins/{id}/rebalance",
+            httpRequest -> rebalance(httpRequest, httpRequest.pathParam("id"))),
         RestRoute.get("/api/v1/pool", this::pool),
         RestRoute.patch("/api/v1/pool", this::changePool),
         RestRoute.get("/api/v1/pool/stats", this::poolStats),
-        RestRoute.post("/api/v1/pool/rebalance", asked -> rebalance(asked, null)),
+        RestRoute.post("/api/v1/pool/rebalance", httpRequest -> rebalance(httpRequest, null)),
         RestRoute.get("/api/v1/pool/explain", this::explain));
   }
 
-  private Future<OriginView> view(String id) {
+  private Future<OriginView> findOrigin(String id) {
     return env.bus()
         .request(OriginRegistryContract.LIST_VIEWS, new ListViews())
         .map(views ->
@@ -72,72 +73,76 @@ public final class OriginRegistryResource {
                         FailureCode.NOT_FOUND, "Origin " + id + " not found", "what", "origin")));
   }
 
-  private Future<RestResponse> get(RestRequest asked) {
-    asked.nothing();
-    return view(asked.part("id")).map(view -> RestResponse.data(PoolJsonMapper.of(view)));
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    return findOrigin(httpRequest.pathParam("id"))
+        .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
   }
 
-  private Future<RestResponse> stats(RestRequest asked) {
-    asked.nothing();
-    return view(asked.part("id")).map(view -> RestResponse.data(PoolJsonMapper.stats(view)));
+  private Future<RestResponse> stats(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    return findOrigin(httpRequest.pathParam("id"))
+        .map(view -> RestResponse.data(PoolJsonMapper.stats(view)));
   }
 
-  private Future<RestResponse> create(RestRequest asked) {
+  private Future<RestResponse> create(RestRequest httpRequest) {
     var request =
-        asked.body(body -> {
+        httpRequest.body(body -> {
           var id = body.requiredText("id");
           var kind = body.choice(body.has("kind") ? "kind" : "origin_type", KINDS);
           if (!body.has("kind") && !body.has("origin_type")) {
-            body.refuse("origin_type", "is missing");
+            body.reject("origin_type", "is missing");
           }
-          var change = change(body, true);
-          var usual =
+          var change = readChange(body, true);
+          var defaults =
               OriginDefinition.of(
                   id,
                   Objects.requireNonNullElse(kind, "local"),
                   Objects.requireNonNullElse(change.settings(), Map.of()));
           var role = body.choice("role", List.of("shards", "files"));
           return new CreateOrigin(
-              change.saidOf(usual).role(role).done(),
-              Objects.requireNonNullElse(change.secrets(), OriginCredentials.NONE));
+              change.applyTo(defaults).role(role).build(),
+              Objects.requireNonNullElse(change.credentials(), OriginCredentials.NONE));
         });
     return env.bus()
         .request(OriginRegistryContract.CREATE_ORIGIN, request)
-        .map(
-            view -> new RestResponse.Data(RestResponse.CREATED, PoolJsonMapper.of(view), Map.of()));
+        .map(view ->
+            new RestResponse.Data(RestResponse.CREATED, PoolJsonMapper.toJson(view), Map.of()));
   }
 
-  private Future<RestResponse> change(RestRequest asked) {
-    var change = asked.body(body -> change(body, false));
+  private Future<RestResponse> update(RestRequest httpRequest) {
+    var change = httpRequest.body(body -> readChange(body, false));
     return env.bus()
-        .request(OriginRegistryContract.CHANGE_ORIGIN, new ChangeOrigin(asked.part("id"), change))
-        .map(view -> RestResponse.data(PoolJsonMapper.of(view)));
+        .request(
+            OriginRegistryContract.CHANGE_ORIGIN,
+            new ChangeOrigin(httpRequest.pathParam("id"), change))
+        .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
   }
 
   /// @param creating whether to reject empty settings
-  private static OriginChange change(JsonFieldReader body, boolean whole) {
+  private static OriginChange readChange(JsonFieldReader body, boolean creating) {
     return new OriginChange(
-        settings(body, whole),
-        body.wholeInt("priority", 0, Integer.MAX_VALUE),
+        readSettings(body, creating),
+        body.intValue("priority", 0, Integer.MAX_VALUE),
         body.text("domain"),
         body.flag("enabled"),
         body.flag("read_enabled"),
         body.flag("write_enabled"),
-        body.whole("reserve_bytes", 0, Long.MAX_VALUE),
-        body.whole("capacity", 0, Long.MAX_VALUE),
+        body.longValue("reserve_bytes", 0, Long.MAX_VALUE),
+        body.longValue("capacity", 0, Long.MAX_VALUE),
         body.number("cost_per_gb", 0, Double.MAX_VALUE),
-        body.whole("size_threshold", -1, Long.MAX_VALUE),
+        body.longValue("size_threshold", -1, Long.MAX_VALUE),
         body.number("weight", 0, Double.MAX_VALUE),
-        secrets(body));
+        readCredentials(body));
   }
 
-  private static Map<String, String> settings(JsonFieldReader body, boolean whole) {
+  private static Map<String, String> readSettings(JsonFieldReader body, boolean creating) {
     var settings = new HashMap<String, String>();
     for (var name : OriginKind.allSettings()) {
       var value =
           switch (name) {
             case "port" -> {
-              var port = body.wholeInt(name, 1, PORT_MAX);
+              var port = body.intValue(name, 1, MAX_PORT);
               yield port == null ? null : port.toString();
             }
             case "encrypt", "path_style" -> {
@@ -146,8 +151,8 @@ public final class OriginRegistryResource {
             }
             default -> body.scalar(name);
           };
-      if (value != null && whole && value.isEmpty()) {
-        body.refuse(name, "must not be empty");
+      if (value != null && creating && value.isEmpty()) {
+        body.reject(name, "must not be empty");
       }
       if (value != null) {
         settings.put(name, value);
@@ -156,15 +161,15 @@ public final class OriginRegistryResource {
     return settings;
   }
 
-  private static @Nullable OriginCredentials secrets(JsonFieldReader body) {
-    var given = body.object("credentials");
-    if (given == null) {
+  private static @Nullable OriginCredentials readCredentials(JsonFieldReader body) {
+    var credentials = body.object("credentials");
+    if (credentials == null) {
       return null;
     }
     var values = new HashMap<String, String>();
     for (var kind : OriginKind.values()) {
-      for (var name : kind.secrets()) {
-        var value = given.text(name);
+      for (var name : kind.credentialNames()) {
+        var value = credentials.text(name);
         if (value != null) {
           values.put(name, value);
         }
@@ -173,14 +178,16 @@ public final class OriginRegistryResource {
     return new OriginCredentials(values);
   }
 
-  private Future<RestResponse> remove(RestRequest asked) {
+  private Future<RestResponse> remove(RestRequest httpRequest) {
     boolean force =
         "true"
             .equals(
-                asked.query(q ->
+                httpRequest.query(q ->
                     Objects.requireNonNullElse(q.choice("force", List.of("true", "false")), "")));
     return env.bus()
-        .request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin(asked.part("id"), force))
+        .request(
+            OriginRegistryContract.REMOVE_ORIGIN,
+            new RemoveOrigin(httpRequest.pathParam("id"), force))
         .map(removed ->
             RestResponse.data(
                 new JsonObject()
@@ -189,23 +196,25 @@ public final class OriginRegistryResource {
                     .put("segments_lost", removed.segments())));
   }
 
-  private Future<RestResponse> drain(RestRequest asked) {
+  private Future<RestResponse> drain(RestRequest httpRequest) {
     var action =
-        asked.body(body ->
+        httpRequest.body(body ->
             Objects.requireNonNullElse(
                 body.choice("action", List.of("start", "pause", "resume", "cancel")), "start"));
     return env.bus()
-        .request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin(asked.part("id"), action))
-        .map(drain -> RestResponse.data(PoolJsonMapper.of(drain)));
+        .request(
+            OriginRegistryContract.DRAIN_ORIGIN,
+            new DrainOrigin(httpRequest.pathParam("id"), action))
+        .map(drain -> RestResponse.data(PoolJsonMapper.toJson(drain)));
   }
 
-  private Future<RestResponse> drained(RestRequest asked) {
-    asked.nothing();
-    var id = asked.part("id");
-    return view(id)
+  private Future<RestResponse> drainStatus(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    var id = httpRequest.pathParam("id");
+    return findOrigin(id)
         .map(view ->
             RestResponse.data(
-                PoolJsonMapper.of(
+                PoolJsonMapper.toJson(
                     view.drain() == null
                         ? new OriginRegistryContract.DrainView(
                             id,
@@ -218,54 +227,54 @@ public final class OriginRegistryResource {
                         : view.drain())));
   }
 
-  private Future<RestResponse> rebalance(RestRequest asked, @Nullable String id) {
+  private Future<RestResponse> rebalance(RestRequest httpRequest, @Nullable String id) {
     var action =
-        asked.body(body ->
+        httpRequest.body(body ->
             Objects.requireNonNullElse(body.choice("action", List.of("start", "cancel")), "start"));
     return env.bus()
         .request(OriginRegistryContract.REBALANCE, new Rebalance(id, action))
-        .map(view -> RestResponse.data(PoolJsonMapper.of(view)));
+        .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
   }
 
-  private Future<RestResponse> pool(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> pool(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
         .request(OriginRegistryContract.GET_POOL, new OriginRegistryContract.GetPool())
-        .map(pool -> RestResponse.data(PoolJsonMapper.of(pool)));
+        .map(pool -> RestResponse.data(PoolJsonMapper.toJson(pool)));
   }
 
-  private Future<RestResponse> poolStats(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> poolStats(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
         .request(OriginRegistryContract.GET_POOL, new OriginRegistryContract.GetPool())
         .map(pool -> RestResponse.data(PoolJsonMapper.stats(pool)));
   }
 
-  private Future<RestResponse> changePool(RestRequest asked) {
+  private Future<RestResponse> changePool(RestRequest httpRequest) {
     var change =
-        asked.body(body ->
+        httpRequest.body(body ->
             new OriginRegistryContract.ChangePool(
                 body.choice("strategy", ApiEnumValues.PLACEMENTS),
-                body.wholeInt("replication_factor", 1, Integer.MAX_VALUE),
+                body.intValue("replication_factor", 1, Integer.MAX_VALUE),
                 body.durationMillis("health_check_interval"),
                 body.flag("auto_failover"),
-                body.wholeInt("min_healthy_backends", 1, Integer.MAX_VALUE)));
+                body.intValue("min_healthy_backends", 1, Integer.MAX_VALUE)));
     return env.bus()
         .request(OriginRegistryContract.CHANGE_POOL, change)
-        .map(config -> RestResponse.data(PoolJsonMapper.of(config)));
+        .map(config -> RestResponse.data(PoolJsonMapper.toJson(config)));
   }
 
-  private Future<RestResponse> explain(RestRequest asked) {
+  private Future<RestResponse> explain(RestRequest httpRequest) {
     var request =
-        asked.query(query ->
-            new Place(
-                (int) query.whole("count", 1, PoolJsonMapper.COUNT_MAX, 1),
+        httpRequest.query(query ->
+            new PlacementRequest(
+                (int) query.longValue("count", 1, PoolJsonMapper.MAX_EXPLAIN_COUNT, 1),
                 List.of(),
                 Objects.requireNonNullElse(query.choice("strategy", ApiEnumValues.PLACEMENTS), ""),
-                query.whole("size", 0, Long.MAX_VALUE >> 1, 0),
-                query.whole("key", 0, Long.MAX_VALUE, 0)));
+                query.longValue("size", 0, Long.MAX_VALUE >> 1, 0),
+                query.longValue("key", 0, Long.MAX_VALUE, 0)));
     return env.bus()
-        .request(OriginRegistryContract.EXPLAIN, request)
-        .map(found -> RestResponse.data(PoolJsonMapper.of(found)));
+        .request(OriginRegistryContract.EXPLAIN_PLACEMENT, request)
+        .map(found -> RestResponse.data(PoolJsonMapper.toJson(found)));
   }
 }

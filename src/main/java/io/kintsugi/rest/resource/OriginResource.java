@@ -1,11 +1,11 @@
 package io.kintsugi.rest.resource;
 
 import io.kintsugi.contract.GcContract;
-import io.kintsugi.contract.GcContract.BrakeMoved;
-import io.kintsugi.contract.GcContract.ReviewBrake;
+import io.kintsugi.contract.GcContract.LeaveSafeMode;
+import io.kintsugi.contract.GcContract.SafeModeState;
 import io.kintsugi.contract.OutageContract;
-import io.kintsugi.contract.OutageContract.AbsenceReport;
-import io.kintsugi.contract.OutageContract.GetAbsences;
+import io.kintsugi.contract.OutageContract.GetOutages;
+import io.kintsugi.contract.OutageContract.OutageReport;
 import io.kintsugi.contract.OutageContract.SetLost;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
@@ -44,29 +44,29 @@ public final class OriginResource {
         RestRoute.get("/api/v1/origins", this::list),
         RestRoute.post("/api/v1/origins/{id}/check", this::check),
         RestRoute.get("/api/v1/origins/{id}/health", health::get),
-        RestRoute.post("/api/v1/origins/{id}/health", health::force),
+        RestRoute.post("/api/v1/origins/{id}/health", health::setOverride),
         RestRoute.post("/api/v1/origins/{id}/replace", this::replace),
-        RestRoute.post("/api/v1/origins/{id}/release", this::release),
-        RestRoute.get("/api/v1/absences", this::absences),
-        RestRoute.post("/api/v1/origins/{id}/lost", asked -> setLost(asked, true)),
-        RestRoute.post("/api/v1/origins/{id}/found", asked -> setLost(asked, false)));
+        RestRoute.post("/api/v1/origins/{id}/release", this::leaveSafeMode),
+        RestRoute.get("/api/v1/absences", this::listOutages),
+        RestRoute.post("/api/v1/origins/{id}/lost", httpRequest -> setLost(httpRequest, true)),
+        RestRoute.post("/api/v1/origins/{id}/found", httpRequest -> setLost(httpRequest, false)));
   }
 
-  private Future<RestResponse> absences(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> listOutages(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
-        .request(OutageContract.GET_ABSENCES, new GetAbsences())
-        .map(report -> RestResponse.data(body(report)));
+        .request(OutageContract.GET_OUTAGES, new GetOutages())
+        .map(report -> RestResponse.data(toJson(report)));
   }
 
-  private Future<RestResponse> setLost(RestRequest asked, boolean lost) {
-    asked.nothing();
+  private Future<RestResponse> setLost(RestRequest httpRequest, boolean lost) {
+    httpRequest.requireNoInput();
     return env.bus()
-        .request(OutageContract.SET_LOST, new SetLost(asked.part("id"), lost))
-        .map(report -> RestResponse.data(body(report)));
+        .request(OutageContract.SET_LOST, new SetLost(httpRequest.pathParam("id"), lost))
+        .map(report -> RestResponse.data(toJson(report)));
   }
 
-  private static JsonObject body(AbsenceReport report) {
+  private static JsonObject toJson(OutageReport report) {
     var origins = new JsonArray();
     for (var origin : report.origins()) {
       origins.add(
@@ -88,15 +88,18 @@ public final class OriginResource {
         .map(OriginContract.Origins::origins);
   }
 
-  private Future<RestResponse> list(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> list(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     var files = env.bus().request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
     return Future.all(origins(), files)
         .map(all -> {
           var origins = new JsonArray();
           List<OriginState> shards = all.resultAt(0);
-          shards.forEach(origin -> origins.add(body(origin).put("role", role(false))));
-          files.result().origins().forEach(one -> origins.add(body(one).put("role", role(true))));
+          shards.forEach(origin -> origins.add(toJson(origin).put("role", role(false))));
+          files
+              .result()
+              .origins()
+              .forEach(origin -> origins.add(toJson(origin).put("role", role(true))));
           return RestResponse.data(new JsonObject().put("origins", origins));
         });
   }
@@ -105,12 +108,12 @@ public final class OriginResource {
     return files ? OriginDefinition.FILES : OriginDefinition.SHARDS;
   }
 
-  private Future<RestResponse> one(String id) {
-    return one(id, null);
+  private Future<RestResponse> describe(String id) {
+    return describe(id, null);
   }
 
   /// @param safeModeReason overrides the reported reason if not null
-  private Future<RestResponse> one(String id, @Nullable String braked) {
+  private Future<RestResponse> describe(String id, @Nullable String safeModeReason) {
     return origins()
         .map(all ->
             all.stream()
@@ -118,42 +121,44 @@ public final class OriginResource {
                 .findFirst()
                 .map(origin ->
                     RestResponse.data(
-                        braked == null ? body(origin) : body(origin).put("braked", braked)))
+                        safeModeReason == null
+                            ? toJson(origin)
+                            : toJson(origin).put("braked", safeModeReason)))
                 .orElseThrow(() ->
                     KintsugiException.of(
                         FailureCode.NOT_FOUND, "Origin " + id + " not found", "what", "origin")));
   }
 
-  private Future<RestResponse> check(RestRequest asked) {
-    asked.nothing();
-    var id = asked.part("id");
+  private Future<RestResponse> check(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    var id = httpRequest.pathParam("id");
     return env.bus()
         .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(id))
         .compose(origin ->
-            origin.braked() == null
-                ? Future.succeededFuture(RestResponse.data(body(origin)))
-                : review(id, false).compose(moved -> one(id, moved.reason())));
+            origin.safeModeReason() == null
+                ? Future.succeededFuture(RestResponse.data(toJson(origin)))
+                : reviewSafeMode(id, false).compose(result -> describe(id, result.reason())));
   }
 
   /// Forces an origin out of safe mode.
-  private Future<RestResponse> release(RestRequest asked) {
-    asked.nothing();
-    var id = asked.part("id");
-    return one(id).compose(_ -> review(id, true)).compose(_ -> one(id));
+  private Future<RestResponse> leaveSafeMode(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    var id = httpRequest.pathParam("id");
+    return describe(id).compose(_ -> reviewSafeMode(id, true)).compose(_ -> describe(id));
   }
 
-  private Future<BrakeMoved> review(String id, boolean force) {
-    return env.bus().request(GcContract.REVIEW_BRAKE, new ReviewBrake(id, force));
+  private Future<SafeModeState> reviewSafeMode(String id, boolean force) {
+    return env.bus().request(GcContract.LEAVE_SAFE_MODE, new LeaveSafeMode(id, force));
   }
 
-  private Future<RestResponse> replace(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> replace(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
-        .request(OriginContract.REPLACE_ORIGIN, new ReplaceOrigin(asked.part("id")))
-        .map(origin -> RestResponse.data(body(origin)));
+        .request(OriginContract.REPLACE_ORIGIN, new ReplaceOrigin(httpRequest.pathParam("id")))
+        .map(origin -> RestResponse.data(toJson(origin)));
   }
 
-  public static JsonObject body(OriginState origin) {
+  public static JsonObject toJson(OriginState origin) {
     return new JsonObject()
         .put("id", origin.id())
         .put("kind", origin.kind())
@@ -172,7 +177,7 @@ public final class OriginResource {
         .put("consecutive_failures", origin.consecutiveFailures())
         .put("last_check", ResponseEnvelope.time(origin.lastCheck()))
         .put("reason", origin.reason())
-        .put("braked", origin.braked())
+        .put("braked", origin.safeModeReason())
         .put("flags", new JsonArray(origin.flags()));
   }
 }

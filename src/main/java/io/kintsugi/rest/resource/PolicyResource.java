@@ -28,9 +28,9 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints for the scan and heal policies. PUT changes only the fields it contains, and
 /// accepts the body that GET returns.
 public final class PolicyResource {
-  private static final List<String> MAPPED =
+  private static final List<String> BUCKET_CLASS_FIELDS =
       List.of("critical_buckets", "important_buckets", "standard_buckets");
-  private static final long BANDWIDTH_MAX = 1_000_000;
+  private static final long MAX_BANDWIDTH_MBPS = 1_000_000;
   private static final long MILLIS_PER_SECOND = 1_000;
   private static final String REBUILD_AFTER = "rebuild_after";
   private static final String NEVER = "never";
@@ -43,23 +43,25 @@ public final class PolicyResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/admin/policy/scan", asked -> get(asked).map(p -> reply(p.scan()))),
+        RestRoute.get(
+            "/admin/policy/scan", httpRequest -> get(httpRequest).map(p -> toResponse(p.scan()))),
         RestRoute.put("/admin/policy/scan", this::putScan),
-        RestRoute.get("/admin/policy/heal", asked -> get(asked).map(p -> reply(p.heal()))),
+        RestRoute.get(
+            "/admin/policy/heal", httpRequest -> get(httpRequest).map(p -> toResponse(p.heal()))),
         RestRoute.put("/admin/policy/heal", this::putHeal));
   }
 
-  private Future<Policies> get(RestRequest asked) {
-    asked.nothing();
+  private Future<Policies> get(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus().request(PolicyContract.GET_POLICIES, new GetPolicies());
   }
 
-  private Future<RestResponse> putScan(RestRequest asked) {
-    var ifMatch = VersionEtags.ifMatch(asked);
-    var change = asked.body(body -> readScan(body, ifMatch));
+  private Future<RestResponse> putScan(RestRequest httpRequest) {
+    var ifMatch = VersionEtags.ifMatch(httpRequest);
+    var change = httpRequest.body(body -> readScan(body, ifMatch));
     return env.bus()
         .request(PolicyContract.CHANGE_SCAN_POLICY, change)
-        .map(policies -> reply(policies.scan()));
+        .map(policies -> toResponse(policies.scan()));
   }
 
   private static ChangeScanPolicy readScan(JsonFieldReader body, @Nullable Long ifMatch) {
@@ -68,69 +70,71 @@ public final class PolicyResource {
         body.choice("default_scan_mode", ApiEnumValues.SCAN_MODES),
         duration(body, "default_scan_interval"),
         body.number("deep_scan_probability", 0, 1),
-        body.whole("bandwidth_limit_mbps", 0, BANDWIDTH_MAX),
-        body.wholeInt("concurrent_scanners", 1, Integer.MAX_VALUE),
+        body.longValue("bandwidth_limit_mbps", 0, MAX_BANDWIDTH_MBPS),
+        body.intValue("concurrent_scanners", 1, Integer.MAX_VALUE),
         body.flag("skip_system_objects"),
         body.texts("priority_buckets"));
   }
 
-  private Future<RestResponse> putHeal(RestRequest asked) {
-    var ifMatch = VersionEtags.ifMatch(asked);
-    var change = asked.body(body -> readHeal(body, ifMatch));
+  private Future<RestResponse> putHeal(RestRequest httpRequest) {
+    var ifMatch = VersionEtags.ifMatch(httpRequest);
+    var change = httpRequest.body(body -> readHeal(body, ifMatch));
     return env.bus()
         .request(PolicyContract.CHANGE_HEAL_POLICY, change)
-        .map(policies -> reply(policies.heal()));
+        .map(policies -> toResponse(policies.heal()));
   }
 
   private static ChangeHealPolicy readHeal(JsonFieldReader body, @Nullable Long ifMatch) {
     return new ChangeHealPolicy(
         version(body, ifMatch),
-        body.wholeInt("max_concurrent_heals", 1, Integer.MAX_VALUE),
+        body.intValue("max_concurrent_heals", 1, Integer.MAX_VALUE),
         duration(body, "emergency_heal_timeout"),
         body.flag("auto_heal_enabled"),
         body.flag("heal_verification_required"),
-        mapping(body.object("priority_mapping")),
+        readPriorityMapping(body.object("priority_mapping")),
         rebuildAfter(body));
   }
 
   /// Zero and `never` both disable the automatic rebuild.
   private static @Nullable Long rebuildAfter(JsonFieldReader body) {
     var millis = body.durationMillis(REBUILD_AFTER, NEVER, HealPolicy.NEVER);
-    return seconds(body, REBUILD_AFTER, millis);
+    return mergeSecondsField(body, REBUILD_AFTER, millis);
   }
 
   /// A `version` field is equivalent to If-Match.
   private static @Nullable Long version(JsonFieldReader body, @Nullable Long ifMatch) {
-    var version = body.whole("version", 1, Long.MAX_VALUE);
+    var version = body.longValue("version", 1, Long.MAX_VALUE);
     if (version != null && ifMatch != null && !version.equals(ifMatch)) {
-      body.refuse("version", "does not match If-Match");
+      body.reject("version", "does not match If-Match");
     }
     return ifMatch == null ? version : ifMatch;
   }
 
   /// Reads `name` or `name_seconds` as milliseconds. If both are present, they must agree.
   private static @Nullable Long duration(JsonFieldReader body, String name) {
-    return seconds(body, name, body.durationMillis(name));
+    return mergeSecondsField(body, name, body.durationMillis(name));
   }
 
-  private static @Nullable Long seconds(JsonFieldReader body, String name, @Nullable Long millis) {
+  private static @Nullable Long mergeSecondsField(
+      JsonFieldReader body, String name, @Nullable Long millis) {
     var seconds = body.number(name + "_seconds", 0, Long.MAX_VALUE / (double) MILLIS_PER_SECOND);
     if (seconds == null) {
       return millis;
     }
-    long same = Math.round(seconds * MILLIS_PER_SECOND);
-    if (millis != null && millis != same) {
-      body.refuse(name + "_seconds", "conflicts with " + name + "; specify only one");
+    long fromSeconds = Math.round(seconds * MILLIS_PER_SECOND);
+    if (millis != null && millis != fromSeconds) {
+      body.reject(name + "_seconds", "conflicts with " + name + "; specify only one");
     }
-    return same;
+    return fromSeconds;
   }
 
-  private static @Nullable Map<String, Priority> mapping(@Nullable JsonFieldReader body) {
+  private static @Nullable Map<String, Priority> readPriorityMapping(
+      @Nullable JsonFieldReader body) {
     if (body == null) {
       return null;
     }
     var mapping = new TreeMap<String, Priority>();
-    for (var name : MAPPED) {
+    for (var name : BUCKET_CLASS_FIELDS) {
       var priority = ApiEnumValues.priority(body, name);
       if (priority != null) {
         mapping.put(name, priority);
@@ -139,13 +143,13 @@ public final class PolicyResource {
     return mapping;
   }
 
-  private static RestResponse reply(ScanPolicy policy) {
+  private static RestResponse toResponse(ScanPolicy policy) {
     long intervalMillis = policy.defaultScanIntervalMillis();
     var body =
         new JsonObject()
             .put("version", policy.version())
             .put("default_scan_mode", policy.defaultScanMode())
-            .put("default_scan_interval", DurationFormat.exact(intervalMillis))
+            .put("default_scan_interval", DurationFormat.formatExact(intervalMillis))
             .put("default_scan_interval_seconds", JsonNumbers.seconds(intervalMillis))
             .put("deep_scan_probability", policy.deepScanProbability())
             .put("bandwidth_limit_mbps", policy.bandwidthLimitMbps())
@@ -155,10 +159,10 @@ public final class PolicyResource {
     return new RestResponse.Data(RestResponse.OK, body, VersionEtags.etag(policy.version()));
   }
 
-  private static RestResponse reply(HealPolicy policy) {
+  private static RestResponse toResponse(HealPolicy policy) {
     long timeoutMillis = policy.emergencyHealTimeoutMillis();
     var mapping = new JsonObject();
-    for (var name : MAPPED) {
+    for (var name : BUCKET_CLASS_FIELDS) {
       var priority = policy.priorityMapping().get(name);
       mapping.put(name, priority == null ? null : priority.label());
     }
@@ -166,14 +170,14 @@ public final class PolicyResource {
         new JsonObject()
             .put("version", policy.version())
             .put("max_concurrent_heals", policy.maxConcurrentHeals())
-            .put("emergency_heal_timeout", DurationFormat.exact(timeoutMillis))
+            .put("emergency_heal_timeout", DurationFormat.formatExact(timeoutMillis))
             .put("emergency_heal_timeout_seconds", JsonNumbers.seconds(timeoutMillis))
             .put("auto_heal_enabled", policy.autoHealEnabled())
             .put("heal_verification_required", policy.healVerificationRequired())
             .put("priority_mapping", mapping);
-    long rebuildMillis = policy.rebuildAfter();
+    long rebuildMillis = policy.effectiveRebuildAfterMillis();
     boolean never = rebuildMillis == HealPolicy.NEVER;
-    body.put(REBUILD_AFTER, never ? NEVER : DurationFormat.exact(rebuildMillis))
+    body.put(REBUILD_AFTER, never ? NEVER : DurationFormat.formatExact(rebuildMillis))
         .put(REBUILD_AFTER + "_seconds", never ? null : JsonNumbers.seconds(rebuildMillis));
     return new RestResponse.Data(RestResponse.OK, body, VersionEtags.etag(policy.version()));
   }

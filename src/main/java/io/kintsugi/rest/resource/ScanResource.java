@@ -9,7 +9,7 @@ import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.ScanContract.StartScan;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
-import io.kintsugi.contract.catalog.CatalogScanContract.Issues;
+import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListIssues;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -33,8 +33,8 @@ import java.util.function.Function;
 /// REST endpoints to start, inspect, pause, resume and cancel scans.
 public final class ScanResource {
   private static final int ISSUES_PER_PAGE = 1_000;
-  private static final int SCANS_PER_PAGE = 100;
-  private static final int SCANS_PER_PAGE_MAX = 1_000;
+  private static final int DEFAULT_PAGE_SIZE = 100;
+  private static final int MAX_PAGE_SIZE = 1_000;
 
   private final RuntimeEnvironment env;
 
@@ -47,14 +47,14 @@ public final class ScanResource {
         RestRoute.post("/admin/scan/start", this::start),
         RestRoute.get("/admin/scan", this::list),
         RestRoute.get("/admin/scan/{id}/status", this::status),
-        RestRoute.post("/admin/scan/{id}/pause", change(ScanContract.PAUSE_SCAN)),
-        RestRoute.post("/admin/scan/{id}/resume", change(ScanContract.RESUME_SCAN)),
-        RestRoute.post("/admin/scan/{id}/cancel", change(ScanContract.CANCEL_SCAN)));
+        RestRoute.post("/admin/scan/{id}/pause", controlHandler(ScanContract.PAUSE_SCAN)),
+        RestRoute.post("/admin/scan/{id}/resume", controlHandler(ScanContract.RESUME_SCAN)),
+        RestRoute.post("/admin/scan/{id}/cancel", controlHandler(ScanContract.CANCEL_SCAN)));
   }
 
-  private Future<RestResponse> start(RestRequest asked) {
-    var request = asked.body(ScanResource::readStart);
-    return env.bus().request(ScanContract.START_SCAN, request).map(ScanResource::started);
+  private Future<RestResponse> start(RestRequest httpRequest) {
+    var request = httpRequest.body(ScanResource::readStart);
+    return env.bus().request(ScanContract.START_SCAN, request).map(ScanResource::startedResponse);
   }
 
   private static StartScan readStart(JsonFieldReader body) {
@@ -62,34 +62,34 @@ public final class ScanResource {
     var strategy = body.object("strategy");
     if (strategy == null) {
       if (!body.has("strategy")) {
-        body.refuse("strategy", "is missing; for a full scan use {\"type\": \"Full\"}");
+        body.reject("strategy", "is missing; for a full scan use {\"type\": \"Full\"}");
       }
       return new StartScan("Full", null, List.of(), false, null, Priority.NORMAL);
     }
     var type = strategy.choice("type", ApiEnumValues.STRATEGIES);
     if (!strategy.has("type")) {
-      strategy.refuse(
+      strategy.reject(
           "type", "is missing; expected one of " + String.join(", ", ApiEnumValues.STRATEGIES));
     }
     var mode = strategy.choice("mode", ApiEnumValues.SCAN_MODES);
     var scope = strategy.object("scope");
     var buckets = scope == null ? null : scope.texts("buckets");
     var system = scope == null ? null : scope.flag("include_system_objects");
-    var most = scope == null ? null : scope.whole("max_objects", 1, Long.MAX_VALUE);
+    var maxObjects = scope == null ? null : scope.longValue("max_objects", 1, Long.MAX_VALUE);
     if (type != null && !type.equals("Full")) {
       // Let the scanner reject other strategies, rather than failing here on their specific fields.
-      strategy.ignoreRest();
+      strategy.allowUnknownFields();
     }
     return new StartScan(
         Objects.requireNonNullElse(type, "Full"),
         mode,
         buckets == null ? List.of() : buckets,
         Boolean.TRUE.equals(system),
-        most,
+        maxObjects,
         priority == null ? Priority.NORMAL : priority);
   }
 
-  private static RestResponse started(ScanStarted scan) {
+  private static RestResponse startedResponse(ScanStarted scan) {
     return RestResponse.data(
         new JsonObject()
             .put("scan_id", scan.scanId())
@@ -99,26 +99,26 @@ public final class ScanResource {
             .put("estimated_objects", scan.estimatedObjects()));
   }
 
-  private Future<RestResponse> list(RestRequest asked) {
+  private Future<RestResponse> list(RestRequest httpRequest) {
     var request =
-        asked.query(query ->
+        httpRequest.query(query ->
             new ListScans(
                 query.choice("status", ApiEnumValues.SCAN_STATES),
                 query.text("after"),
-                (int) query.whole("limit", 1, SCANS_PER_PAGE_MAX, SCANS_PER_PAGE)));
+                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)));
     return env.bus()
         .request(ScanContract.LIST_SCANS, request)
         .map(page -> {
           var scans = new JsonArray();
-          page.scans().forEach(scan -> scans.add(body(scan)));
+          page.scans().forEach(scan -> scans.add(toJson(scan)));
           return RestResponse.data(
               new JsonObject().put("scans", scans).put("next_after", page.nextAfter()));
         });
   }
 
-  private Future<RestResponse> status(RestRequest asked) {
-    long after = asked.query(query -> query.whole("issues_after", 0, Long.MAX_VALUE, 0));
-    var id = asked.task();
+  private Future<RestResponse> status(RestRequest httpRequest) {
+    long after = httpRequest.query(query -> query.longValue("issues_after", 0, Long.MAX_VALUE, 0));
+    var id = httpRequest.taskId();
     var bus = env.bus();
     return bus.request(ScanContract.GET_SCAN, new ScanId(id))
         .compose(scan ->
@@ -128,24 +128,25 @@ public final class ScanResource {
                 .map(issues -> RestResponse.data(withIssues(scan, issues))));
   }
 
-  private Function<RestRequest, Future<RestResponse>> change(RpcMethod<ScanId, ScanStatus> call) {
-    return asked -> {
-      asked.nothing();
+  private Function<RestRequest, Future<RestResponse>> controlHandler(
+      RpcMethod<ScanId, ScanStatus> call) {
+    return httpRequest -> {
+      httpRequest.requireNoInput();
       return env.bus()
-          .request(call, new ScanId(asked.task()))
-          .map(scan -> RestResponse.data(body(scan)));
+          .request(call, new ScanId(httpRequest.taskId()))
+          .map(scan -> RestResponse.data(toJson(scan)));
     };
   }
 
-  private static JsonObject withIssues(ScanStatus scan, Issues issues) {
+  private static JsonObject withIssues(ScanStatus scan, IssuePage issues) {
     var list = new JsonArray();
-    issues.issues().forEach(issue -> list.add(body(issue)));
+    issues.issues().forEach(issue -> list.add(toJson(issue)));
     var counts = new JsonObject();
     for (int i = 0; i < issues.bySeverity().size() && i < JsonNumbers.SEVERITIES.size(); i++) {
       counts.put(JsonNumbers.SEVERITIES.get(i), issues.bySeverity().get(i));
     }
     var after = issues.nextAfter();
-    return body(scan)
+    return toJson(scan)
         .put("issues", list)
         .put("issues_by_severity", counts)
         .put(
@@ -155,7 +156,7 @@ public final class ScanResource {
                 : "/admin/scan/" + scan.scanId() + "/status?issues_after=" + after);
   }
 
-  private static JsonObject body(Issue issue) {
+  private static JsonObject toJson(Issue issue) {
     return new JsonObject()
         .put("issue_type", issue.type().label())
         .put("severity", issue.severity().label())
@@ -166,7 +167,7 @@ public final class ScanResource {
         .put("detected_at", ResponseEnvelope.time(issue.detected()));
   }
 
-  private static JsonObject body(ScanStatus scan) {
+  private static JsonObject toJson(ScanStatus scan) {
     var body =
         new JsonObject()
             .put("scan_id", scan.scanId())
@@ -174,14 +175,14 @@ public final class ScanResource {
             .put("strategy", scan.strategy())
             .put("mode", scan.mode())
             .put("priority", scan.priority().label())
-            .put("progress", body(scan.progress()))
+            .put("progress", toJson(scan.progress()))
             .put("created_at", ResponseEnvelope.time(scan.created()))
             .put("ended_at", ResponseEnvelope.timeOrNull(scan.ended()))
             .put("reason", scan.reason());
-    return UnreachableShardsJson.put(body, scan);
+    return UnreachableShardsJson.addTo(body, scan);
   }
 
-  private static JsonObject body(Progress progress) {
+  private static JsonObject toJson(Progress progress) {
     var remaining = progress.remainingMillis();
     return new JsonObject()
         .put("objects_scanned", progress.objectsScanned())

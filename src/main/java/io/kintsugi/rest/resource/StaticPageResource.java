@@ -29,17 +29,17 @@ public final class StaticPageResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/", this::front),
+        RestRoute.get("/", this::indexPage),
         RestRoute.get(
             "/openapi.json",
-            asked -> {
-              asked.nothing();
-              return Future.succeededFuture(new RestResponse.Bare(RestResponse.OK, openapi));
+            httpRequest -> {
+              httpRequest.requireNoInput();
+              return Future.succeededFuture(new RestResponse.RawJson(RestResponse.OK, openapi));
             }));
   }
 
-  private Future<RestResponse> front(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> indexPage(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     var page =
         """
         <!doctype html>

@@ -22,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints to start and stop scanning and healing.
 public final class SystemResource {
   /// Maps policy field names in validation errors to the names used in the start request.
-  private static final Map<String, String> HERE =
+  private static final Map<String, String> REQUEST_FIELD_NAMES =
       Map.of(
           "default_scan_mode", "scanner.default_scan_mode",
           "default_scan_interval", "scanner.scan_interval");
@@ -39,12 +39,12 @@ public final class SystemResource {
         RestRoute.post("/admin/system/stop", this::stop));
   }
 
-  private Future<RestResponse> start(RestRequest asked) {
-    var request = asked.body(SystemResource::readStart);
+  private Future<RestResponse> start(RestRequest httpRequest) {
+    var request = httpRequest.body(SystemResource::readStart);
     return env.bus()
         .request(PolicyContract.START_SYSTEM, request)
-        .recover(cause -> Future.failedFuture(inOurWords(KintsugiException.from(cause))))
-        .map(SystemResource::state);
+        .recover(cause -> Future.failedFuture(withRequestFieldNames(KintsugiException.from(cause))))
+        .map(SystemResource::toResponse);
   }
 
   private static StartSystem readStart(JsonFieldReader body) {
@@ -52,26 +52,28 @@ public final class SystemResource {
     var scanner = body.object("scanner");
     var heal = body.object("heal");
     return new StartSystem(
-        count(coordinator, "event_buffer_size"),
-        count(coordinator, "max_concurrent_operations"),
+        positiveInt(coordinator, "event_buffer_size"),
+        positiveInt(coordinator, "max_concurrent_operations"),
         scanner == null ? null : scanner.choice("default_scan_mode", ApiEnumValues.SCAN_MODES),
         scanner == null ? null : scanner.durationMillis("scan_interval"),
-        count(heal, "max_workers"),
-        count(heal, "queue_capacity"));
+        positiveInt(heal, "max_workers"),
+        positiveInt(heal, "queue_capacity"));
   }
 
-  private static @Nullable Integer count(@Nullable JsonFieldReader fields, String name) {
-    return fields == null ? null : fields.wholeInt(name, 1, Integer.MAX_VALUE);
+  private static @Nullable Integer positiveInt(@Nullable JsonFieldReader fields, String name) {
+    return fields == null ? null : fields.intValue(name, 1, Integer.MAX_VALUE);
   }
 
-  private static KintsugiException inOurWords(KintsugiException failure) {
-    if (failure.details().keySet().stream().noneMatch(HERE::containsKey)) {
+  private static KintsugiException withRequestFieldNames(KintsugiException failure) {
+    if (failure.details().keySet().stream().noneMatch(REQUEST_FIELD_NAMES::containsKey)) {
       return failure;
     }
     var details = new TreeMap<String, String>();
-    failure.details().forEach((name, text) -> details.put(HERE.getOrDefault(name, name), text));
+    failure
+        .details()
+        .forEach((name, text) -> details.put(REQUEST_FIELD_NAMES.getOrDefault(name, name), text));
     var text = failure.text();
-    for (var entry : HERE.entrySet()) {
+    for (var entry : REQUEST_FIELD_NAMES.entrySet()) {
       if (text.startsWith(entry.getKey() + " ")) {
         text = entry.getValue() + text.substring(entry.getKey().length());
       }
@@ -79,14 +81,14 @@ public final class SystemResource {
     return new KintsugiException(failure.code(), text, details);
   }
 
-  private Future<RestResponse> stop(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> stop(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
         .request(PolicyContract.STOP_SYSTEM, new StopSystem())
-        .map(SystemResource::state);
+        .map(SystemResource::toResponse);
   }
 
-  private static RestResponse state(Policies policies) {
+  private static RestResponse toResponse(Policies policies) {
     var system = policies.system();
     return RestResponse.data(
         new JsonObject()

@@ -4,13 +4,13 @@ import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.FindEntry;
 import io.kintsugi.contract.TreeContract.ReadEntry;
-import io.kintsugi.contract.TreeContract.Silent;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.contract.TreeWriteContract.DeleteEntries;
 import io.kintsugi.contract.TreeWriteContract.DeleteEntry;
 import io.kintsugi.contract.TreeWriteContract.PutEntry;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.Deed;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListDeeds;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -34,11 +34,11 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints to download, upload and delete files in federated buckets, and to list changes
 /// that have not reached every origin.
 public final class TreeContentResource {
-  private static final List<String> DIGESTS =
+  private static final List<String> DIGEST_HEADERS =
       List.of("Content-MD5", "Content-Digest", "Repr-Digest");
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d{0,18})-(\\d{0,18})");
-  private static final int PARTIAL = 206;
-  private static final int PAGE_MAX = 1000;
+  private static final int PARTIAL_CONTENT = 206;
+  private static final int MAX_PAGE_SIZE = 1000;
 
   private record Range(@Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
     static final Range ALL = new Range(null, null, null);
@@ -56,30 +56,30 @@ public final class TreeContentResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/api/v1/trees/{name}/content", this::get).takingStream(),
-        RestRoute.put("/api/v1/trees/{name}/content", this::put).takingStream(),
-        RestRoute.delete("/api/v1/trees/{name}/content", this::delete).takingStream(),
+        RestRoute.get("/api/v1/trees/{name}/content", this::get).withStreamingBody(),
+        RestRoute.put("/api/v1/trees/{name}/content", this::put).withStreamingBody(),
+        RestRoute.delete("/api/v1/trees/{name}/content", this::delete).withStreamingBody(),
         RestRoute.get("/api/v1/trees/{name}/pending", this::pending));
   }
 
-  private static String key(RestRequest asked) {
-    var key = asked.query(query -> Objects.requireNonNullElse(query.text("key"), ""));
+  private static String requireKey(RestRequest httpRequest) {
+    var key = httpRequest.query(query -> Objects.requireNonNullElse(query.text("key"), ""));
     if (key.isEmpty()) {
       throw KintsugiException.of(
           FailureCode.VALIDATION_ERROR, "key is missing", "key", "is missing");
     }
-    asked.about("object", key);
+    httpRequest.addLogContext("object", key);
     return key;
   }
 
-  private Future<RestResponse> get(RestRequest asked) {
-    var name = asked.bucket();
-    var key = key(asked);
-    if (asked.isHead()) {
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    var key = requireKey(httpRequest);
+    if (httpRequest.isHead()) {
       return env.bus()
           .request(TreeContract.FIND_ENTRY, new FindEntry(name, key))
           .map(found -> {
-            var headers = headers(found.entry(), found.silent());
+            var headers = headers(found.entry(), found.unreachable());
             headers.put("Content-Length", Long.toString(found.entry().stamp().sizeBytes()));
             if (found.asOf() != null) {
               headers.put("X-Kintsugi-As-Of", ResponseEnvelope.time(found.asOf()));
@@ -87,8 +87,8 @@ public final class TreeContentResource {
             return new RestResponse.Bytes(RestResponse.OK, null, headers);
           });
     }
-    var range = range(asked.header("Range"));
-    var bytes = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
+    var range = parseRange(httpRequest.header("Range"));
+    var bytes = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     bytes.pause();
     return env.bus()
         .request(
@@ -97,7 +97,7 @@ public final class TreeContentResource {
                 name, key, range.first(), range.last(), range.suffixBytes(), bytes.ticket()))
         .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)))
         .map(opened -> {
-          var headers = headers(opened.entry(), opened.silent());
+          var headers = headers(opened.entry(), opened.unreachable());
           headers.put("X-Kintsugi-Served-From", opened.servedFrom());
           if (opened.asOf() != null) {
             headers.put("X-Kintsugi-Cached-At", ResponseEnvelope.time(opened.asOf()));
@@ -109,12 +109,13 @@ public final class TreeContentResource {
                 "Content-Range",
                 "bytes " + opened.offset() + "-" + last + "/" + opened.entry().stamp().sizeBytes());
           }
-          return new RestResponse.Stream(range.isAll() ? RestResponse.OK : PARTIAL, bytes, headers);
+          return new RestResponse.Stream(
+              range.isAll() ? RestResponse.OK : PARTIAL_CONTENT, bytes, headers);
         });
   }
 
   /// Parses a single byte range. Any other header selects the whole file, as HTTP permits.
-  private static Range range(@Nullable String header) {
+  private static Range parseRange(@Nullable String header) {
     var match = header == null ? null : RANGE.matcher(header.strip());
     if (match == null || !match.matches()) {
       return Range.ALL;
@@ -128,57 +129,60 @@ public final class TreeContentResource {
     return digits.isEmpty() ? null : (Long) Long.parseLong(digits);
   }
 
-  private static Map<String, String> headers(Entry entry, List<Silent> silent) {
+  private static Map<String, String> headers(Entry entry, List<UnreachableOrigin> unreachable) {
     var headers = new TreeMap<String, String>();
     headers.put("ETag", '"' + entry.etag() + '"');
     headers.put("Accept-Ranges", "bytes");
     headers.put("X-Kintsugi-Modified", ResponseEnvelope.time(entry.stamp().modified()));
-    headers.put("X-Kintsugi-Complete", Boolean.toString(silent.isEmpty()));
-    if (!silent.isEmpty()) {
+    headers.put("X-Kintsugi-Complete", Boolean.toString(unreachable.isEmpty()));
+    if (!unreachable.isEmpty()) {
       headers.put(
           "X-Kintsugi-Silent-Origins",
-          silent.stream().map(Silent::originId).collect(Collectors.joining(",")));
+          unreachable.stream().map(UnreachableOrigin::originId).collect(Collectors.joining(",")));
     }
     return headers;
   }
 
-  private Future<RestResponse> put(RestRequest asked) {
-    var name = asked.bucket();
-    var key = key(asked);
-    for (var digest : DIGESTS) {
-      if (asked.header(digest) != null) {
+  private Future<RestResponse> put(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    var key = requireKey(httpRequest);
+    for (var digest : DIGEST_HEADERS) {
+      if (httpRequest.header(digest) != null) {
         throw KintsugiException.of(
-            FailureCode.INVALID_REQUEST, digest + " is not supported here; upload through S3 to verify checksums", "what", digest);
+            FailureCode.INVALID_REQUEST,
+            digest + " is not supported here; upload through S3 to verify checksums",
+            "what",
+            digest);
       }
     }
-    var request = asked.body();
-    long size = size(asked.header("Content-Length"));
+    var request = httpRequest.bodyStream();
+    long size = parseContentLength(httpRequest.header("Content-Length"));
     var sink = env.streams().offer();
     var stored =
         env.bus()
             .requestWithBody(
                 sink,
                 TreeWriteContract.PUT_ENTRY,
-                new PutEntry(name, key, size, condition(asked), sink.offer()));
+                new PutEntry(name, key, size, condition(httpRequest), sink.offer()));
     request
         .pipe()
         .endOnFailure(false)
         .to(sink)
         .onFailure(cause ->
             sink.abort(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
-    return stored.map(done -> {
+    return stored.map(result -> {
       var body =
-          TreeResource.body(done.entry())
-              .put("copies_written", done.copies())
-              .put("pending_origins", TreeResource.origins(done.pending()));
+          TreeResource.toJson(result.entry())
+              .put("copies_written", result.copies())
+              .put("pending_origins", TreeResource.origins(result.pending()));
       return new RestResponse.Data(
-          done.created() ? RestResponse.CREATED : RestResponse.OK,
+          result.created() ? RestResponse.CREATED : RestResponse.OK,
           body,
-          Map.of("ETag", '"' + done.entry().etag() + '"'));
+          Map.of("ETag", '"' + result.entry().etag() + '"'));
     });
   }
 
-  private static long size(@Nullable String header) {
+  private static long parseContentLength(@Nullable String header) {
     if (header == null || !header.matches("\\d{1,18}")) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
@@ -189,12 +193,12 @@ public final class TreeContentResource {
     return Long.parseLong(header);
   }
 
-  private static WritePrecondition condition(RestRequest asked) {
+  private static WritePrecondition condition(RestRequest httpRequest) {
     return new WritePrecondition(
-        etag(asked.header("If-Match")), etag(asked.header("If-None-Match")));
+        unquote(httpRequest.header("If-Match")), unquote(httpRequest.header("If-None-Match")));
   }
 
-  private static @Nullable String etag(@Nullable String header) {
+  private static @Nullable String unquote(@Nullable String header) {
     if (header == null) {
       return null;
     }
@@ -204,57 +208,64 @@ public final class TreeContentResource {
         : text;
   }
 
-  private Future<RestResponse> delete(RestRequest asked) {
-    var name = asked.bucket();
-    var key = key(asked);
+  private Future<RestResponse> delete(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    var key = requireKey(httpRequest);
     return env.bus()
         .request(
             TreeWriteContract.DELETE_ENTRIES,
-            new DeleteEntries(name, List.of(new DeleteEntry(key, condition(asked)))))
+            new DeleteEntries(name, List.of(new DeleteEntry(key, condition(httpRequest)))))
         .map(deleted -> {
           var outcome = deleted.entries().getFirst();
-          var code = outcome.failedCode();
+          var code = outcome.errorCode();
           if (code != null) {
-            var text = outcome.failedText();
-            var what = outcome.failedWhat();
+            var text = outcome.errorMessage();
+            var reason = outcome.errorReason();
             throw new KintsugiException(
                 FailureCode.valueOf(code),
                 text == null ? "Cannot delete " + key : text,
-                what == null ? Map.of() : Map.of("what", what));
+                reason == null ? Map.of() : Map.of("what", reason));
           }
           return RestResponse.data(
               new JsonObject().put("key", key).put("deleted", outcome.existed()));
         });
   }
 
-  private Future<RestResponse> pending(RestRequest asked) {
-    var name = asked.bucket();
+  private Future<RestResponse> pending(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
     var request =
-        asked.query(query ->
-            new ListDeeds(
-                name, query.text("after"), (int) query.whole("limit", 1, PAGE_MAX, PAGE_MAX)));
+        httpRequest.query(query ->
+            new ListWriteIntents(
+                name,
+                query.text("after"),
+                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, MAX_PAGE_SIZE)));
     return env.bus()
         .request(TreeWriteContract.LIST_PENDING, request)
         .map(found -> {
           var list = new JsonArray();
-          found.deeds().forEach(deed -> list.add(body(deed)));
+          found.intents().forEach(intent -> list.add(toJson(intent)));
           return RestResponse.data(
               new JsonObject()
                   .put("pending", list)
                   .put(
                       "next",
-                      found.deeds().size() < request.max() ? null : found.deeds().getLast().key()));
+                      found.intents().size() < request.max()
+                          ? null
+                          : found.intents().getLast().key()));
         });
   }
 
-  private static JsonObject body(Deed deed) {
+  private static JsonObject toJson(WriteIntent intent) {
     var origins = new JsonArray();
-    deed.places().stream().map(place -> place.originId()).distinct().forEach(origins::add);
+    intent.pendingReplicas().stream()
+        .map(location -> location.originId())
+        .distinct()
+        .forEach(origins::add);
     return new JsonObject()
-        .put("key", deed.key())
-        .put("change", deed.kind())
-        .put("made", ResponseEnvelope.time(deed.made()))
-        .put("settled", !deed.open())
+        .put("key", intent.key())
+        .put("change", intent.kind())
+        .put("made", ResponseEnvelope.time(intent.createdAt()))
+        .put("settled", !intent.open())
         .put("origins", origins);
   }
 }

@@ -1,12 +1,12 @@
 package io.kintsugi.rest.resource;
 
 import io.kintsugi.contract.TreeMaintenanceContract;
-import io.kintsugi.contract.TreeMaintenanceContract.Care;
-import io.kintsugi.contract.TreeMaintenanceContract.Damage;
-import io.kintsugi.contract.TreeMaintenanceContract.GetTreeCare;
-import io.kintsugi.contract.TreeMaintenanceContract.Mirroring;
-import io.kintsugi.contract.TreeMaintenanceContract.SourceVerified;
-import io.kintsugi.contract.TreeMaintenanceContract.TreeCare;
+import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
+import io.kintsugi.contract.TreeMaintenanceContract.GetMaintenanceStatus;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.TreeMaintenanceContract.MaintenanceStatus;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
+import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.TreeMaintenanceContract.VerifyTree;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -29,9 +29,10 @@ import org.jspecify.annotations.Nullable;
 /// mirroring progress.
 public final class TreeMaintenanceResource {
   private static final String OFF = "off";
-  private static final List<String> MIRRORS = List.of(Care.OFF, Care.HEAL, Care.EQUAL);
+  private static final List<String> MIRRORS =
+      List.of(MaintenancePolicy.OFF, MaintenancePolicy.HEAL, MaintenancePolicy.EQUAL);
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
-  private static final int MEGABYTES_MAX = 1_000_000;
+  private static final int MAX_BANDWIDTH_MBPS = 1_000_000;
 
   private final RuntimeEnvironment env;
 
@@ -45,60 +46,60 @@ public final class TreeMaintenanceResource {
         RestRoute.post("/api/v1/trees/{name}/verify", this::verify));
   }
 
-  private Future<RestResponse> get(RestRequest asked) {
-    asked.nothing();
-    var name = asked.bucket();
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    var name = httpRequest.bucket();
     return env.bus()
-        .request(TreeMaintenanceContract.GET_TREE_CARE, new GetTreeCare(name))
-        .map(care -> RestResponse.data(body(name, care)));
+        .request(TreeMaintenanceContract.GET_MAINTENANCE_STATUS, new GetMaintenanceStatus(name))
+        .map(maintenance -> RestResponse.data(toJson(name, maintenance)));
   }
 
-  private Future<RestResponse> verify(RestRequest asked) {
-    asked.nothing();
-    var name = asked.bucket();
+  private Future<RestResponse> verify(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    var name = httpRequest.bucket();
     return env.bus()
         .request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree(name))
-        .map(care -> RestResponse.data(body(name, care)));
+        .map(maintenance -> RestResponse.data(toJson(name, maintenance)));
   }
 
   /// Reads the maintenance fields of a tree definition. Returns null if none is present.
-  static @Nullable Care wish(JsonFieldReader body, boolean writes) {
+  static @Nullable MaintenancePolicy readPolicy(JsonFieldReader body, boolean writes) {
     var mirror = body.choice("mirror", MIRRORS);
-    var every = body.durationMillis("verify", OFF, Care.NEVER);
-    var megabytes = body.wholeInt("bandwidth_limit_mbps", 0, MEGABYTES_MAX);
-    if (mirror == null && every == null && megabytes == null) {
+    var intervalMillis = body.durationMillis("verify", OFF, MaintenancePolicy.NEVER);
+    var megabytes = body.intValue("bandwidth_limit_mbps", 0, MAX_BANDWIDTH_MBPS);
+    if (mirror == null && intervalMillis == null && megabytes == null) {
       return null;
     }
-    var usual = Care.usual(writes);
-    return new Care(
-        Objects.requireNonNullElse(mirror, usual.mirror()),
-        Objects.requireNonNullElse(every, usual.verifyEveryMillis()),
-        megabytes == null ? usual.bytesPerSecond() : megabytes * BYTES_PER_MEGABYTE);
+    var defaults = MaintenancePolicy.defaults(writes);
+    return new MaintenancePolicy(
+        Objects.requireNonNullElse(mirror, defaults.mirror()),
+        Objects.requireNonNullElse(intervalMillis, defaults.verifyEveryMillis()),
+        megabytes == null ? defaults.bytesPerSecond() : megabytes * BYTES_PER_MEGABYTE);
   }
 
-  static JsonObject body(Care care) {
-    boolean never = care.verifyEveryMillis() == Care.NEVER;
+  static JsonObject toJson(MaintenancePolicy maintenance) {
+    boolean never = maintenance.verifyEveryMillis() == MaintenancePolicy.NEVER;
     return new JsonObject()
-        .put("mirror", care.mirror())
-        .put("verify", never ? OFF : DurationFormat.exact(care.verifyEveryMillis()))
-        .put("verify_seconds", JsonNumbers.seconds(care.verifyEveryMillis()))
-        .put("bandwidth_limit_mbps", care.bytesPerSecond() / BYTES_PER_MEGABYTE);
+        .put("mirror", maintenance.mirror())
+        .put("verify", never ? OFF : DurationFormat.formatExact(maintenance.verifyEveryMillis()))
+        .put("verify_seconds", JsonNumbers.seconds(maintenance.verifyEveryMillis()))
+        .put("bandwidth_limit_mbps", maintenance.bytesPerSecond() / BYTES_PER_MEGABYTE);
   }
 
-  private static JsonObject body(String name, TreeCare care) {
-    var damages = new JsonArray();
-    care.damages().forEach(damage -> damages.add(body(damage)));
-    var verification = care.verification();
-    var mirroring = care.mirroring();
+  private static JsonObject toJson(String name, MaintenanceStatus maintenance) {
+    var corrupt = new JsonArray();
+    maintenance.corruptReplicas().forEach(replica -> corrupt.add(toJson(replica)));
+    var verification = maintenance.verification();
+    var mirroring = maintenance.mirroring();
     return new JsonObject()
         .put("name", name)
-        .put("verification", verification == null ? null : body(verification))
-        .put("next", ResponseEnvelope.timeOrNull(care.due()))
-        .put("rotten", damages)
-        .put("mirroring", mirroring == null ? null : body(mirroring));
+        .put("verification", verification == null ? null : toJson(verification))
+        .put("next", ResponseEnvelope.timeOrNull(maintenance.nextVerification()))
+        .put("rotten", corrupt)
+        .put("mirroring", mirroring == null ? null : toJson(mirroring));
   }
 
-  private static JsonObject body(Verification verification) {
+  private static JsonObject toJson(Verification verification) {
     var sources = new JsonArray();
     for (var source : verification.sources()) {
       sources.add(
@@ -108,7 +109,7 @@ public final class TreeMaintenanceResource {
               .put("at", source.after())
               .put("done", source.ended())
               .put("error", source.error())
-              .put("unread_paths", named(source))
+              .put("unread_paths", unreadablePaths(source))
               .mergeIn(counts(List.of(source))));
     }
     return new JsonObject()
@@ -119,50 +120,51 @@ public final class TreeMaintenanceResource {
         .put("sources", sources);
   }
 
-  private static JsonArray named(SourceVerified source) {
-    var named = new JsonArray();
+  private static JsonArray unreadablePaths(SourceProgress source) {
+    var paths = new JsonArray();
     source
-        .named()
-        .forEach(
-            one -> named.add(new JsonObject().put("path", one.path()).put("reason", one.reason())));
-    return named;
+        .unreadableSamples()
+        .forEach(skipped ->
+            paths.add(
+                new JsonObject().put("path", skipped.path()).put("reason", skipped.reason())));
+    return paths;
   }
 
-  private static JsonObject counts(List<SourceVerified> sources) {
+  private static JsonObject counts(List<SourceProgress> sources) {
     return new JsonObject()
-        .put("files", sum(sources, SourceVerified::files))
-        .put("bytes", sum(sources, SourceVerified::bytes))
-        .put("bytes_read", sum(sources, SourceVerified::readBytes))
-        .put("unread", sum(sources, SourceVerified::unread))
-        .put("rotten", sum(sources, SourceVerified::rotten));
+        .put("files", sum(sources, SourceProgress::files))
+        .put("bytes", sum(sources, SourceProgress::bytes))
+        .put("bytes_read", sum(sources, SourceProgress::readBytes))
+        .put("unread", sum(sources, SourceProgress::unreadable))
+        .put("rotten", sum(sources, SourceProgress::corrupt));
   }
 
-  private static long sum(List<SourceVerified> sources, ToLongFunction<SourceVerified> count) {
+  private static long sum(List<SourceProgress> sources, ToLongFunction<SourceProgress> count) {
     return sources.stream().mapToLong(count).sum();
   }
 
-  private static JsonObject body(Damage damage) {
+  private static JsonObject toJson(CorruptReplica replica) {
     return new JsonObject()
-        .put("origin", damage.originId())
-        .put("path", damage.path())
-        .put("size", damage.stamp().sizeBytes())
-        .put("sha256", damage.sha256())
-        .put("found_sha256", damage.rotSha256())
-        .put("status", damage.state())
-        .put("reason", damage.reason());
+        .put("origin", replica.originId())
+        .put("path", replica.path())
+        .put("size", replica.stamp().sizeBytes())
+        .put("sha256", replica.sha256())
+        .put("found_sha256", replica.corruptSha256())
+        .put("status", replica.state())
+        .put("reason", replica.reason());
   }
 
-  private static JsonObject body(Mirroring pass) {
+  private static JsonObject toJson(MirrorProgress pass) {
     return new JsonObject()
         .put("status", pass.ended() == null ? "running" : "completed")
         .put("started_at", ResponseEnvelope.time(pass.started()))
         .put("completed_at", ResponseEnvelope.timeOrNull(pass.ended()))
         .put("keys", pass.keys())
-        .put("copies_made", pass.brought())
+        .put("copies_made", pass.synced())
         .put("bytes", pass.sizeBytes())
         .put("bytes_sent", pass.sentBytes())
         .put("bytes_moved", pass.movedBytes())
-        .put("left", pass.left())
+        .put("left", pass.failed())
         .put("reason", pass.reason());
   }
 }

@@ -9,9 +9,9 @@ import io.kintsugi.contract.TreeContract.GetTree;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.ListTrees;
 import io.kintsugi.contract.TreeContract.PutTree;
-import io.kintsugi.contract.TreeContract.Silent;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -32,10 +32,10 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints to manage federated buckets and to list their files and replicas.
 public final class TreeResource {
   private static final List<String> CONFLICTS = List.of("priority", "newest", "keep_both");
-  private static final int PRIORITY_MAX = 1_000_000;
-  private static final int PRIORITY = 100;
-  private static final int PAGE_MAX = 1000;
-  private static final int COPIES_MAX = 16;
+  private static final int MAX_PRIORITY = 1_000_000;
+  private static final int DEFAULT_PRIORITY = 100;
+  private static final int MAX_PAGE_SIZE = 1000;
+  private static final int MAX_REPLICATION_FACTOR = 16;
 
   private final RuntimeEnvironment env;
 
@@ -49,102 +49,103 @@ public final class TreeResource {
         RestRoute.get("/api/v1/trees/{name}", this::get),
         RestRoute.put("/api/v1/trees/{name}", this::put),
         RestRoute.delete("/api/v1/trees/{name}", this::delete),
-        RestRoute.get("/api/v1/trees/{name}/files", this::files),
-        RestRoute.get("/api/v1/trees/{name}/file", this::file));
+        RestRoute.get("/api/v1/trees/{name}/files", this::listFiles),
+        RestRoute.get("/api/v1/trees/{name}/file", this::getFile));
   }
 
-  private Future<RestResponse> list(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> list(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
         .request(TreeContract.LIST_TREES, new ListTrees())
         .map(found -> {
           var trees = new JsonArray();
-          found.trees().forEach(tree -> trees.add(body(tree)));
+          found.trees().forEach(tree -> trees.add(toJson(tree)));
           return RestResponse.data(new JsonObject().put("trees", trees));
         });
   }
 
-  private Future<RestResponse> get(RestRequest asked) {
-    asked.nothing();
+  private Future<RestResponse> get(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
     return env.bus()
-        .request(TreeContract.GET_TREE, new GetTree(asked.bucket()))
-        .map(tree -> reply(RestResponse.OK, tree));
+        .request(TreeContract.GET_TREE, new GetTree(httpRequest.bucket()))
+        .map(tree -> toResponse(RestResponse.OK, tree));
   }
 
-  private Future<RestResponse> put(RestRequest asked) {
-    var name = asked.bucket();
-    var ifMatch = VersionEtags.ifMatch(asked);
-    var request = asked.body(body -> wish(name, body, ifMatch));
+  private Future<RestResponse> put(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    var ifMatch = VersionEtags.ifMatch(httpRequest);
+    var request = httpRequest.body(body -> parseRequest(name, body, ifMatch));
     return env.bus()
         .request(TreeContract.PUT_TREE, request)
-        .map(tree -> reply(tree.version() == 1 ? RestResponse.CREATED : RestResponse.OK, tree));
+        .map(
+            tree -> toResponse(tree.version() == 1 ? RestResponse.CREATED : RestResponse.OK, tree));
   }
 
-  private static PutTree wish(String name, JsonFieldReader body, @Nullable Long ifMatch) {
+  private static PutTree parseRequest(String name, JsonFieldReader body, @Nullable Long ifMatch) {
     var sources = new ArrayList<Source>();
     if (!body.has("sources")) {
-      body.refuse("sources", "is missing; expected a list of {origin, path} objects");
+      body.reject("sources", "is missing; expected a list of {origin, path} objects");
     }
     for (var source : body.objects("sources")) {
-      var priority = source.wholeInt("priority", 0, PRIORITY_MAX);
+      var priority = source.intValue("priority", 0, MAX_PRIORITY);
       sources.add(
           new Source(
               source.requiredText("origin"),
               Objects.requireNonNullElse(source.text("path"), ""),
-              priority == null ? PRIORITY : priority));
+              priority == null ? DEFAULT_PRIORITY : priority));
     }
     var conflicts = Objects.requireNonNullElse(body.choice("conflicts", CONFLICTS), "priority");
     boolean writes = Boolean.TRUE.equals(body.flag("writes"));
-    var copies = body.wholeInt("replication_factor", 1, COPIES_MAX);
-    var care = TreeMaintenanceResource.wish(body, writes);
-    return new PutTree(name, sources, conflicts, ifMatch, writes, copies, care);
+    var copies = body.intValue("replication_factor", 1, MAX_REPLICATION_FACTOR);
+    var maintenance = TreeMaintenanceResource.readPolicy(body, writes);
+    return new PutTree(name, sources, conflicts, ifMatch, writes, copies, maintenance);
   }
 
-  private Future<RestResponse> delete(RestRequest asked) {
-    asked.nothing();
-    var name = asked.bucket();
+  private Future<RestResponse> delete(RestRequest httpRequest) {
+    httpRequest.requireNoInput();
+    var name = httpRequest.bucket();
     return env.bus()
         .request(TreeContract.DELETE_TREE, new DeleteTree(name))
         .map(_ -> RestResponse.data(new JsonObject().put("name", name).put("deleted", true)));
   }
 
-  private Future<RestResponse> files(RestRequest asked) {
-    var name = asked.bucket();
+  private Future<RestResponse> listFiles(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
     var request =
-        asked.query(query ->
+        httpRequest.query(query ->
             new ListEntries(
                 name,
                 Objects.requireNonNullElse(query.text("prefix"), ""),
                 query.text("delimiter"),
                 query.text("after"),
-                (int) query.whole("limit", 1, PAGE_MAX, PAGE_MAX)));
+                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, MAX_PAGE_SIZE)));
     return env.bus()
         .request(TreeContract.LIST_ENTRIES, request)
-        .map(page -> RestResponse.data(body(page)));
+        .map(page -> RestResponse.data(toJson(page)));
   }
 
-  private Future<RestResponse> file(RestRequest asked) {
-    var name = asked.bucket();
-    var key = asked.query(query -> Objects.requireNonNullElse(query.text("key"), ""));
+  private Future<RestResponse> getFile(RestRequest httpRequest) {
+    var name = httpRequest.bucket();
+    var key = httpRequest.query(query -> Objects.requireNonNullElse(query.text("key"), ""));
     if (key.isEmpty()) {
       throw KintsugiException.of(
           FailureCode.VALIDATION_ERROR, "key is missing", "key", "is missing");
     }
-    asked.about("object", key);
+    httpRequest.addLogContext("object", key);
     return env.bus()
         .request(TreeContract.FIND_ENTRY, new FindEntry(name, key))
         .map(found ->
             RestResponse.data(
-                body(found.entry())
-                    .mergeIn(completeness(found.silent()))
+                toJson(found.entry())
+                    .mergeIn(completeness(found.unreachable()))
                     .put("as_of", ResponseEnvelope.timeOrNull(found.asOf()))));
   }
 
-  private static RestResponse reply(int status, Tree tree) {
-    return new RestResponse.Data(status, body(tree), VersionEtags.etag(tree.version()));
+  private static RestResponse toResponse(int status, Tree tree) {
+    return new RestResponse.Data(status, toJson(tree), VersionEtags.etag(tree.version()));
   }
 
-  private static JsonObject body(Tree tree) {
+  private static JsonObject toJson(Tree tree) {
     var sources = new JsonArray();
     for (var source : tree.sources()) {
       sources.add(
@@ -159,37 +160,37 @@ public final class TreeResource {
         .put("conflicts", tree.conflicts())
         .put("writes", tree.writes())
         .put("replication_factor", tree.replicationFactor())
-        .mergeIn(TreeMaintenanceResource.body(tree.cared()))
+        .mergeIn(TreeMaintenanceResource.toJson(tree.effectiveMaintenance()))
         .put("created_at", ResponseEnvelope.time(tree.created()))
         .put("version", tree.version());
   }
 
-  private static JsonObject body(EntryPage page) {
+  private static JsonObject toJson(EntryPage page) {
     var files = new JsonArray();
-    page.entries().forEach(entry -> files.add(body(entry)));
+    page.entries().forEach(entry -> files.add(toJson(entry)));
     return new JsonObject()
         .put("files", files)
         .put("common_prefixes", new JsonArray(page.commonPrefixes()))
         .put("next", page.next())
-        .mergeIn(completeness(page.silent()))
+        .mergeIn(completeness(page.unreachable()))
         .put("as_of", ResponseEnvelope.timeOrNull(page.asOf()));
   }
 
-  private static JsonObject completeness(List<Silent> silent) {
+  private static JsonObject completeness(List<UnreachableOrigin> unreachable) {
     return new JsonObject()
-        .put("complete", silent.isEmpty())
-        .put("silent_origins", origins(silent));
+        .put("complete", unreachable.isEmpty())
+        .put("silent_origins", origins(unreachable));
   }
 
-  static JsonArray origins(List<Silent> silent) {
+  static JsonArray origins(List<UnreachableOrigin> unreachable) {
     var origins = new JsonArray();
-    for (var one : silent) {
-      origins.add(new JsonObject().put("origin", one.originId()).put("reason", one.reason()));
+    for (var origin : unreachable) {
+      origins.add(new JsonObject().put("origin", origin.originId()).put("reason", origin.reason()));
     }
     return origins;
   }
 
-  static JsonObject body(Entry entry) {
+  static JsonObject toJson(Entry entry) {
     var copies = new JsonArray();
     for (var copy : entry.copies()) {
       copies.add(

@@ -36,7 +36,7 @@ public final class ApiEnumValues {
   private ApiEnumValues() {}
 
   public static @Nullable Priority priority(JsonFieldReader fields, String name) {
-    var word = fields.choice(name, PRIORITIES);
-    return word == null ? null : Priority.parse(word).orElse(null);
+    var label = fields.choice(name, PRIORITIES);
+    return label == null ? null : Priority.parse(label).orElse(null);
   }
 }

@@ -16,47 +16,47 @@ import org.jspecify.annotations.Nullable;
 /// Bounds the memory used by concurrent block requests, which buffer whole blocks. A request that
 /// does not fit waits briefly in FIFO order before its body is read, and is then rejected.
 public final class BlockMemoryLimiter {
-  private static final Duration WAIT_MAX = Duration.ofSeconds(2);
-  private static final int WAITING_MAX = 1_000;
+  private static final Duration MAX_WAIT = Duration.ofSeconds(2);
+  private static final int MAX_WAITERS = 1_000;
 
   /// Covers buffer growth, the read-back and any previously stored content.
-  private static final int COPIES_PUT = 4;
+  private static final int COPIES_PER_PUT = 4;
 
   /// Covers buffer growth and the response.
-  private static final int COPIES_GOT = 3;
+  private static final int COPIES_PER_GET = 3;
 
-  private static final long LEAST_BYTES = 64 << 10;
+  private static final long OVERHEAD_BYTES = 64 << 10;
 
-  private static final long BUDGET_MIN = 64L << 20;
-  private static final long BUDGET_MAX = 512L << 20;
-  private static final int SHARE_OF_MEMORY = 8;
+  private static final long MIN_BUDGET_BYTES = 64L << 20;
+  private static final long MAX_BUDGET_BYTES = 512L << 20;
+  private static final int HEAP_DIVISOR = 8;
 
   private final RuntimeEnvironment env;
   private final long budgetBytes;
-  private final BiConsumer<RoutingContext, KintsugiException> refusing;
-  private final Deque<Wish> waiting = new ArrayDeque<>();
-  private long takenBytes;
+  private final BiConsumer<RoutingContext, KintsugiException> rejectHandler;
+  private final Deque<Reservation> waiting = new ArrayDeque<>();
+  private long reservedBytes;
 
-  private final class Wish {
+  private final class Reservation {
     private final RoutingContext context;
     private final long costBytes;
     private RuntimeEnvironment.@Nullable Timer timer;
     private boolean held;
-    private boolean gone;
+    private boolean ended;
 
-    Wish(RoutingContext context, long costBytes) {
+    Reservation(RoutingContext context, long costBytes) {
       this.context = context;
       this.costBytes = costBytes;
     }
 
     void end() {
-      gone = true;
+      ended = true;
       if (timer != null) {
         timer.cancel();
       }
       if (held) {
         held = false;
-        takenBytes -= costBytes;
+        reservedBytes -= costBytes;
       }
       waiting.remove(this);
       admitWaiting();
@@ -66,14 +66,15 @@ public final class BlockMemoryLimiter {
   public BlockMemoryLimiter(
       RuntimeEnvironment env,
       long budgetBytes,
-      BiConsumer<RoutingContext, KintsugiException> refusing) {
+      BiConsumer<RoutingContext, KintsugiException> rejectHandler) {
     this.env = env;
     this.budgetBytes = budgetBytes;
-    this.refusing = refusing;
+    this.rejectHandler = rejectHandler;
   }
 
-  public static long usualBytes() {
-    return Math.clamp(Runtime.getRuntime().maxMemory() / SHARE_OF_MEMORY, BUDGET_MIN, BUDGET_MAX);
+  public static long defaultBudgetBytes() {
+    return Math.clamp(
+        Runtime.getRuntime().maxMemory() / HEAP_DIVISOR, MIN_BUDGET_BYTES, MAX_BUDGET_BYTES);
   }
 
   /// Passes the request to the next handler once its memory is reserved.
@@ -83,44 +84,44 @@ public final class BlockMemoryLimiter {
       context.next();
       return;
     }
-    var request = new Wish(context, Math.min(cost, budgetBytes));
+    var request = new Reservation(context, Math.min(cost, budgetBytes));
     context.addEndHandler(_ -> request.end());
     if (waiting.isEmpty() && fits(request)) {
-      take(request);
+      reserve(request);
       context.next();
-    } else if (waiting.size() >= WAITING_MAX) {
-      refuse(request);
+    } else if (waiting.size() >= MAX_WAITERS) {
+      reject(request);
     } else {
       context.request().pause();
       waiting.add(request);
-      request.timer = env.after(WAIT_MAX, () -> refuse(request));
+      request.timer = env.after(MAX_WAIT, () -> reject(request));
     }
   }
 
   private static long costBytes(RoutingContext context) {
     var request = context.request();
     var method = request.method();
-    long limit = RestRoute.Takes.BYTES.limitBytes();
+    long limit = RestRoute.BodyType.BYTES.limitBytes();
     if (method.equals(HttpMethod.PUT) || method.equals(HttpMethod.POST)) {
-      return LEAST_BYTES
-          + COPIES_PUT
+      return OVERHEAD_BYTES
+          + COPIES_PER_PUT
               * Math.min(limit, length(request.getHeader(HttpHeaders.CONTENT_LENGTH), limit));
     }
-    boolean one = context.pathParam("cid") != null;
-    return one && method.equals(HttpMethod.GET) ? COPIES_GOT * limit : 0;
+    boolean singleBlock = context.pathParam("cid") != null;
+    return singleBlock && method.equals(HttpMethod.GET) ? COPIES_PER_GET * limit : 0;
   }
 
-  private static long length(@Nullable String told, long limit) {
-    return told != null && told.matches("[0-9]{1,15}") ? Long.parseLong(told) : limit;
+  private static long length(@Nullable String header, long limit) {
+    return header != null && header.matches("[0-9]{1,15}") ? Long.parseLong(header) : limit;
   }
 
-  private boolean fits(Wish request) {
-    return takenBytes + request.costBytes <= budgetBytes;
+  private boolean fits(Reservation request) {
+    return reservedBytes + request.costBytes <= budgetBytes;
   }
 
-  private void take(Wish request) {
+  private void reserve(Reservation request) {
     request.held = true;
-    takenBytes += request.costBytes;
+    reservedBytes += request.costBytes;
   }
 
   private void admitWaiting() {
@@ -129,19 +130,19 @@ public final class BlockMemoryLimiter {
       if (request.timer != null) {
         request.timer.cancel();
       }
-      take(request);
+      reserve(request);
       request.context.next();
       request.context.request().resume();
     }
   }
 
-  private void refuse(Wish request) {
+  private void reject(Reservation request) {
     waiting.remove(request);
-    if (request.gone) {
+    if (request.ended) {
       return;
     }
     request.context.request().resume();
-    refusing.accept(
+    rejectHandler.accept(
         request.context,
         new KintsugiException(
             FailureCode.UNAVAILABLE,

@@ -35,21 +35,21 @@ public final class CidBlockStore {
   private static final String BUCKET = ".blocks";
 
   /// @param created false if an intact block already existed
-  public record Put(Cid cid, long sizeBytes, boolean created, List<String> backends) {}
+  public record PutResult(Cid cid, long sizeBytes, boolean created, List<String> backends) {}
 
   /// @param backends the sorted ids of the origins that store its shards
-  public record Known(Cid cid, long sizeBytes, List<String> backends) {
-    public Known {
+  public record BlockInfo(Cid cid, long sizeBytes, List<String> backends) {
+    public BlockInfo {
       backends = List.copyOf(backends);
     }
   }
 
   /// @param cachedAt when the block was cached if it was served from the offline cache, otherwise
-  ///     null
-  public record Held(Known known, Buffer bytes, @Nullable Instant copied) {}
+  ///   null
+  public record Block(BlockInfo info, Buffer bytes, @Nullable Instant cachedAt) {}
 
   /// @param nextAfter the start of the next page, or null on the last page
-  public record Page(List<Known> blocks, @Nullable String nextAfter) {
+  public record Page(List<BlockInfo> blocks, @Nullable String nextAfter) {
     public Page {
       blocks = List.copyOf(blocks);
     }
@@ -61,29 +61,30 @@ public final class CidBlockStore {
     this.env = env;
   }
 
-  public Future<Cid> name(Buffer bytes) {
+  public Future<Cid> computeCid(Buffer bytes) {
     var content = ZeroCopyBuffers.view(bytes);
     return env.compute(() -> Cid.of(content));
   }
 
   /// Stores a block unless it can be read back from its shards. Idempotent; storing a lost or
   /// corrupt block again repairs it. A copy in the offline cache does not count as stored.
-  public Future<Put> put(Cid cid, Buffer bytes) {
+  public Future<PutResult> put(Cid cid, Buffer bytes) {
     return get(cid)
-        .map(held -> held.copied() == null ? Optional.of(held.known()) : Optional.<Known>empty())
+        .map(block ->
+            block.cachedAt() == null ? Optional.of(block.info()) : Optional.<BlockInfo>empty())
         .recover(cause ->
             isReplaceable(KintsugiException.from(cause))
                 ? Future.succeededFuture(Optional.empty())
                 : Future.failedFuture(cause))
         .compose(stored ->
             stored
-                .map(known -> Future.succeededFuture(put(known, false)))
-                .orElseGet(() ->
-                    write(cid, bytes).compose(_ -> find(cid)).map(known -> put(known, true))));
+                .map(info -> Future.succeededFuture(put(info, false)))
+                .orElseGet(
+                    () -> write(cid, bytes).compose(_ -> find(cid)).map(info -> put(info, true))));
   }
 
-  private static Put put(Known known, boolean created) {
-    return new Put(known.cid(), known.sizeBytes(), created, known.backends());
+  private static PutResult put(BlockInfo info, boolean created) {
+    return new PutResult(info.cid(), info.sizeBytes(), created, info.backends());
   }
 
   private static boolean isReplaceable(KintsugiException failure) {
@@ -92,20 +93,20 @@ public final class CidBlockStore {
         || failure.is(FailureCode.UNAVAILABLE);
   }
 
-  private Future<ObjectContract.Stored> write(Cid cid, Buffer bytes) {
+  private Future<ObjectContract.ObjectStored> write(Cid cid, Buffer bytes) {
     return send(cid, bytes)
         .recover(cause ->
-            isNoBucket(cause)
-                ? create().compose(_ -> send(cid, bytes))
+            isBucketMissing(cause)
+                ? createBucket().compose(_ -> send(cid, bytes))
                 : Future.failedFuture(cause));
   }
 
-  private static boolean isNoBucket(Throwable cause) {
+  private static boolean isBucketMissing(Throwable cause) {
     var failure = KintsugiException.from(cause);
     return failure.is(FailureCode.NOT_FOUND) && "bucket".equals(failure.detail("what"));
   }
 
-  private Future<?> create() {
+  private Future<?> createBucket() {
     return env.bus()
         .request(CatalogContract.CREATE_BUCKET, new CreateBucket(BUCKET, null, null, null))
         .mapEmpty()
@@ -115,12 +116,12 @@ public final class CidBlockStore {
                 : Future.failedFuture(cause));
   }
 
-  private Future<ObjectContract.Stored> send(Cid cid, Buffer bytes) {
+  private Future<ObjectContract.ObjectStored> send(Cid cid, Buffer bytes) {
     var sink = env.streams().offer();
     var request =
         new PutObject(
             BUCKET,
-            cid.text(),
+            cid.toBase32(),
             bytes.length(),
             "application/vnd.ipld.raw",
             Map.of(),
@@ -137,90 +138,91 @@ public final class CidBlockStore {
   }
 
   /// Reads a block. Fails with NOT_FOUND, or with CORRUPT if the content does not match the CID.
-  public Future<Held> get(Cid cid) {
+  public Future<Block> get(Cid cid) {
     return find(cid)
-        .compose(known ->
-            read(known)
-                .compose(held ->
-                    name(held.bytes())
+        .compose(info ->
+            read(info)
+                .compose(block ->
+                    computeCid(block.bytes())
                         .compose(found ->
                             found.equals(cid)
-                                ? Future.succeededFuture(held)
-                                : Future.failedFuture(notItself(cid, found)))));
+                                ? Future.succeededFuture(block)
+                                : Future.failedFuture(cidMismatch(cid, found)))));
   }
 
-  private static KintsugiException notItself(Cid cid, Cid found) {
+  private static KintsugiException cidMismatch(Cid cid, Cid found) {
     return new KintsugiException(
         FailureCode.CORRUPT,
         "The stored content does not match the block's CID",
-        Map.of("cid", cid.text(), "found", found.text(), "hint", "Upload the block again"));
+        Map.of("cid", cid.toBase32(), "found", found.toBase32(), "hint", "Upload the block again"));
   }
 
-  private Future<Held> read(Known known) {
-    var cid = known.cid();
-    var source = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
+  private Future<Block> read(BlockInfo info) {
+    var cid = info.cid();
+    var source = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     source.pause();
-    var request = new GetObject(BUCKET, cid.text(), null, null, null, null, source.ticket());
+    var request = new GetObject(BUCKET, cid.toBase32(), null, null, null, null, source.ticket());
     return env.bus()
         .request(ObjectContract.GET_OBJECT, request)
         .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
-        .compose(reading -> all(source).map(bytes -> new Held(known, bytes, reading.copied())))
-        .recover(cause -> Future.failedFuture(absent(cid, cause)));
+        .compose(
+            reading -> readAll(source).map(bytes -> new Block(info, bytes, reading.cachedAt())))
+        .recover(cause -> Future.failedFuture(mapNotFound(cid, cause)));
   }
 
-  private static Future<Buffer> all(ByteStreamSource source) {
-    var all = Buffer.buffer();
-    Promise<Buffer> whole = Promise.promise();
-    source.exceptionHandler(whole::tryFail);
-    source.endHandler(_ -> whole.tryComplete(all));
-    source.handler(all::appendBuffer);
+  private static Future<Buffer> readAll(ByteStreamSource source) {
+    var content = Buffer.buffer();
+    Promise<Buffer> done = Promise.promise();
+    source.exceptionHandler(done::tryFail);
+    source.endHandler(_ -> done.tryComplete(content));
+    source.handler(content::appendBuffer);
     source.resume();
-    return whole.future();
+    return done.future();
   }
 
   /// Returns a block's metadata without reading its content.
-  public Future<Known> find(Cid cid) {
+  public Future<BlockInfo> find(Cid cid) {
     return env.bus()
-        .request(CatalogContract.FIND_OBJECT, new FindObject(BUCKET, cid.text(), null))
-        .map(entry -> known(cid, entry))
-        .recover(cause -> Future.failedFuture(absent(cid, cause)));
+        .request(CatalogContract.FIND_OBJECT, new FindObject(BUCKET, cid.toBase32(), null))
+        .map(entry -> toInfo(cid, entry))
+        .recover(cause -> Future.failedFuture(mapNotFound(cid, cause)));
   }
 
-  private static Known known(Cid cid, ObjectEntry entry) {
+  private static BlockInfo toInfo(Cid cid, ObjectEntry entry) {
     var backends =
         entry.segments().stream()
             .flatMap(segment -> segment.locations().stream())
-            .filter(ShardLocation::landed)
+            .filter(ShardLocation::durable)
             .map(ShardLocation::originId)
             .distinct()
             .sorted()
             .toList();
-    return new Known(cid, entry.info().sizeBytes(), backends);
+    return new BlockInfo(cid, entry.info().sizeBytes(), backends);
   }
 
   /// Reports a missing system bucket or key as a missing block.
-  private static Throwable absent(Cid cid, Throwable cause) {
+  private static Throwable mapNotFound(Cid cid, Throwable cause) {
     return KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
         ? KintsugiException.of(
-            FailureCode.NOT_FOUND, "Block " + cid.text() + " not found", "what", "block")
+            FailureCode.NOT_FOUND, "Block " + cid.toBase32() + " not found", "what", "block")
         : cause;
   }
 
   /// Deletes a block and returns whether it existed.
   public Future<Boolean> delete(Cid cid) {
-    var key = new DeleteKey(cid.text(), null, WritePrecondition.NONE);
+    var key = new DeleteKey(cid.toBase32(), null, WritePrecondition.NONE);
     return env.bus()
         .request(CatalogContract.DELETE_OBJECTS, new DeleteObjects(BUCKET, List.of(key)))
         .compose(deleted -> {
-          var told = deleted.keys().getFirst();
-          var code = told.failedCode();
+          var result = deleted.keys().getFirst();
+          var code = result.failedCode();
           return code == null
-              ? Future.succeededFuture(told.existed())
+              ? Future.succeededFuture(result.existed())
               : Future.<Boolean>failedFuture(
                   KintsugiException.of(FailureCode.valueOf(code), "Failed to delete the block"));
         })
         .recover(cause ->
-            isNoBucket(cause) ? Future.succeededFuture(false) : Future.failedFuture(cause));
+            isBucketMissing(cause) ? Future.succeededFuture(false) : Future.failedFuture(cause));
   }
 
   public Future<Page> list(@Nullable String after, int max) {
@@ -228,19 +230,21 @@ public final class CidBlockStore {
     return env.bus()
         .request(CatalogContract.LIST_OBJECTS, request)
         .compose(page ->
-            Future.all(page.objects().stream().map(object -> known(object.key())).toList())
+            Future.all(page.objects().stream().map(object -> findIfPresent(object.key())).toList())
                 .map(found ->
                     new Page(
-                        found.<Optional<Known>>list().stream().flatMap(Optional::stream).toList(),
+                        found.<Optional<BlockInfo>>list().stream()
+                            .flatMap(Optional::stream)
+                            .toList(),
                         page.nextAfter())))
         .recover(cause ->
-            isNoBucket(cause)
+            isBucketMissing(cause)
                 ? Future.succeededFuture(new Page(List.of(), null))
                 : Future.failedFuture(cause));
   }
 
   /// Returns empty if the block was deleted after it was listed.
-  private Future<Optional<Known>> known(String key) {
+  private Future<Optional<BlockInfo>> findIfPresent(String key) {
     return find(Cid.parse(key))
         .map(Optional::of)
         .recover(cause ->
@@ -253,7 +257,7 @@ public final class CidBlockStore {
     return env.bus()
         .request(CatalogContract.COUNT_OBJECTS, new CountObjects(BUCKET))
         .map(CatalogContract.ObjectCount::objects)
-        .recover(
-            cause -> isNoBucket(cause) ? Future.succeededFuture(0L) : Future.failedFuture(cause));
+        .recover(cause ->
+            isBucketMissing(cause) ? Future.succeededFuture(0L) : Future.failedFuture(cause));
   }
 }

@@ -45,12 +45,12 @@ public record ComponentHealth(
   /// data can still be served.
   public static ComponentHealth of(String name, SubsystemStatus subsystem) {
     boolean failed = subsystem.status().equals("Failed");
-    boolean complains =
+    boolean degraded =
         failed || subsystem.errorMessage() != null || subsystem.status().equals(STOPPED);
     return new ComponentHealth(
         name,
         subsystem.status(),
-        complains ? Condition.DEGRADED : Condition.HEALTHY,
+        degraded ? Condition.DEGRADED : Condition.HEALTHY,
         subsystem.lastCheck(),
         subsystem.errorMessage());
   }
@@ -61,8 +61,8 @@ public record ComponentHealth(
   }
 
   /// Appends a warning, if not null, and marks a healthy component as degraded.
-  public ComponentHealth complaining(@Nullable String more) {
-    if (more == null) {
+  public ComponentHealth withWarning(@Nullable String warning) {
+    if (warning == null) {
       return this;
     }
     return new ComponentHealth(
@@ -70,25 +70,25 @@ public record ComponentHealth(
         status,
         condition == Condition.HEALTHY ? Condition.DEGRADED : condition,
         lastCheck,
-        errorMessage == null ? more : errorMessage + "; " + more);
+        errorMessage == null ? warning : errorMessage + "; " + warning);
   }
 
   /// Escalates a failure to unhealthy, for components that reads and writes depend on.
-  public ComponentHealth vital() {
+  public ComponentHealth asCritical() {
     return condition == Condition.DEGRADED && status.equals("Failed")
         ? new ComponentHealth(name, status, Condition.UNHEALTHY, lastCheck, errorMessage)
         : this;
   }
 
   /// @param critical whether reads and writes depend on the component
-  public static ComponentHealth silent(
-      String name, KintsugiException failure, boolean vital, Instant now) {
+  public static ComponentHealth unresponsive(
+      String name, KintsugiException failure, boolean critical, Instant now) {
     var message =
         failure.is(FailureCode.TIMEOUT) || failure.is(FailureCode.UNAVAILABLE)
             ? "not responding"
             : "status request failed (" + failure.code() + ")";
     return new ComponentHealth(
-        name, "Failed", vital ? Condition.UNHEALTHY : Condition.UNKNOWN, now, message);
+        name, "Failed", critical ? Condition.UNHEALTHY : Condition.UNKNOWN, now, message);
   }
 
   public static ComponentHealth catalog(Instant now) {
@@ -97,55 +97,56 @@ public record ComponentHealth(
 
   /// Summarizes the shard origins as one component, which is unhealthy if none is usable.
   public static ComponentHealth origins(List<OriginState> origins, Instant now) {
-    var bad =
+    var problems =
         origins.stream()
-            .filter(origin -> !isGood(origin))
-            .map(ComponentHealth::complaint)
+            .filter(origin -> !isHealthy(origin))
+            .map(ComponentHealth::describeProblem)
             .sorted()
             .toList();
-    if (bad.isEmpty() && !origins.isEmpty()) {
+    if (problems.isEmpty() && !origins.isEmpty()) {
       return new ComponentHealth("origins", "Running", Condition.HEALTHY, now, null);
     }
     if (origins.isEmpty()) {
-      return new ComponentHealth("origins", "Failed", Condition.UNHEALTHY, now, "no origins are registered");
+      return new ComponentHealth(
+          "origins", "Failed", Condition.UNHEALTHY, now, "no origins are registered");
     }
-    boolean all = origins.stream().noneMatch(ComponentHealth::isUsable);
+    boolean noneUsable = origins.stream().noneMatch(ComponentHealth::isUsable);
     return new ComponentHealth(
         "origins",
-        all ? "Failed" : "Degraded",
-        all ? Condition.UNHEALTHY : Condition.DEGRADED,
+        noneUsable ? "Failed" : "Degraded",
+        noneUsable ? Condition.UNHEALTHY : Condition.DEGRADED,
         now,
-        bad.size() + " of " + origins.size() + ": " + String.join("; ", bad));
+        problems.size() + " of " + origins.size() + ": " + String.join("; ", problems));
   }
 
   /// Adds the problems of file origins, which can at most degrade the component.
   ///
   /// @param files null if their state is unknown
-  public ComponentHealth with(@Nullable Origins files) {
+  public ComponentHealth withFileOrigins(@Nullable Origins files) {
     if (files == null) {
       return this;
     }
-    var bad =
+    var problems =
         files.origins().stream()
-            .filter(origin -> !isGood(origin))
-            .map(ComponentHealth::complaint)
+            .filter(origin -> !isHealthy(origin))
+            .map(ComponentHealth::describeProblem)
             .sorted()
             .toList();
-    if (bad.isEmpty()) {
+    if (problems.isEmpty()) {
       return this;
     }
-    var said = bad.size() + " of " + files.origins().size() + " file origins: ";
-    var before = errorMessage == null ? "" : errorMessage + "; ";
-    boolean well = condition == Condition.HEALTHY;
+    var summary = problems.size() + " of " + files.origins().size() + " file origins: ";
+    var prefix = errorMessage == null ? "" : errorMessage + "; ";
+    boolean healthy = condition == Condition.HEALTHY;
     return new ComponentHealth(
         name,
-        well ? "Degraded" : status,
-        well ? Condition.DEGRADED : condition,
+        healthy ? "Degraded" : status,
+        healthy ? Condition.DEGRADED : condition,
         lastCheck,
-        before + said + String.join("; ", bad));
+        prefix + summary + String.join("; ", problems));
   }
 
-  private static boolean isGood(OriginState origin) {
+  private static boolean isHealthy(OriginState origin) {
     return origin.health().equals("healthy") && origin.marker().equals("ours");
   }
 
@@ -153,9 +154,9 @@ public record ComponentHealth(
     return !origin.health().equals("unhealthy") && origin.marker().equals("ours");
   }
 
-  private static String complaint(OriginState origin) {
-    var how = origin.marker().equals("ours") ? origin.health() : origin.marker();
+  private static String describeProblem(OriginState origin) {
+    var state = origin.marker().equals("ours") ? origin.health() : origin.marker();
     var reason = origin.reason();
-    return origin.id() + " is " + how + (reason == null ? "" : " (" + reason + ")");
+    return origin.id() + " is " + state + (reason == null ? "" : " (" + reason + ")");
   }
 }

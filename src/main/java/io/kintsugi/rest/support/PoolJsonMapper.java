@@ -2,8 +2,8 @@ package io.kintsugi.rest.support;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
-import io.kintsugi.contract.origin.OriginRegistryContract.Explanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
+import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
 import io.kintsugi.contract.origin.PoolConfig;
@@ -16,24 +16,24 @@ import java.util.TreeMap;
 
 /// Converts origins, the pool and their statistics to REST response bodies.
 public final class PoolJsonMapper {
-  public static final int COUNT_MAX = 1000;
+  public static final int MAX_EXPLAIN_COUNT = 1000;
 
   private PoolJsonMapper() {}
 
-  public static JsonObject of(OriginView view) {
+  public static JsonObject toJson(OriginView view) {
     var definition = view.definition();
     var settings = new JsonObject();
     new TreeMap<>(definition.settings()).forEach(settings::put);
     var body =
-        OriginResource.body(view.state())
+        OriginResource.toJson(view.state())
             .put("origin_type", definition.kind())
             .put("settings", settings)
-            .put("credentials", new JsonArray(view.secrets()))
+            .put("credentials", new JsonArray(view.credentials()))
             .put("source", view.source())
             .put("role", OriginResource.role(definition.holdsFiles()));
     backend(view).forEach(field -> body.put(field.getKey(), field.getValue()));
     var drain = view.drain();
-    return body.put("drain", drain == null ? null : of(drain));
+    return body.put("drain", drain == null ? null : toJson(drain));
   }
 
   private static JsonObject backend(OriginView view) {
@@ -59,7 +59,7 @@ public final class PoolJsonMapper {
   }
 
   public static JsonObject stats(OriginView view) {
-    var work = view.work();
+    var work = view.ioCounters();
     return new JsonObject()
         .put("id", view.definition().id())
         .put("reads", work.reads())
@@ -71,7 +71,7 @@ public final class PoolJsonMapper {
         .put("capacity", capacity(view))
         .put("used", view.usage().usedBytes())
         .put("live_bytes", view.usage().liveBytes())
-        .put("dead_bytes", view.usage().heldBytes())
+        .put("dead_bytes", view.usage().garbageBytes())
         .put("segments", view.usage().segments())
         .put("avg_latency_ms", JsonNumbers.rounded(view.state().latencyP50Millis()))
         .put("latency_p99_ms", JsonNumbers.rounded(view.state().latencyP99Millis()))
@@ -84,36 +84,37 @@ public final class PoolJsonMapper {
     return configured > 0 ? configured : view.state().totalBytes();
   }
 
-  public static JsonObject of(DrainView drain) {
-    var began = drain.began();
+  public static JsonObject toJson(DrainView drain) {
+    var startedAt = drain.startedAt();
     return new JsonObject()
         .put("id", drain.originId())
         .put("state", drain.state())
-        .put("began", began == null ? null : ResponseEnvelope.time(began))
+        .put("began", startedAt == null ? null : ResponseEnvelope.time(startedAt))
         .put("segments_left", drain.segmentsLeft())
         .put("bytes_left", drain.bytesLeft())
         .put("moved", drain.movedSegments())
         .put("bytes_moved", drain.movedBytes());
   }
 
-  public static JsonObject of(RebalanceView view) {
+  public static JsonObject toJson(RebalanceView view) {
     var fill = new JsonObject();
-    new TreeMap<>(view.fill()).forEach(fill::put);
-    var began = view.began();
+    new TreeMap<>(view.utilization()).forEach(fill::put);
+    var startedAt = view.startedAt();
     return new JsonObject()
         .put("state", view.state())
         .put("origin", view.originId())
-        .put("began", began == null ? null : ResponseEnvelope.time(began))
+        .put("began", startedAt == null ? null : ResponseEnvelope.time(startedAt))
         .put("moved", view.movedSegments())
         .put("bytes_moved", view.movedBytes())
         .put("fill", fill);
   }
 
-  public static JsonObject of(PoolConfig config) {
+  public static JsonObject toJson(PoolConfig config) {
     return new JsonObject()
         .put("strategy", config.strategy())
         .put("replication_factor", config.replicationFactor())
-        .put("health_check_interval", DurationFormat.exact(config.healthCheckIntervalMillis()))
+        .put(
+            "health_check_interval", DurationFormat.formatExact(config.healthCheckIntervalMillis()))
         .put(
             "health_check_interval_seconds",
             JsonNumbers.seconds(config.healthCheckIntervalMillis()))
@@ -121,13 +122,13 @@ public final class PoolJsonMapper {
         .put("min_healthy_backends", config.minHealthyBackends());
   }
 
-  public static JsonObject of(PoolView pool) {
+  public static JsonObject toJson(PoolView pool) {
     var backends = new JsonArray();
     pool.origins().forEach(view -> backends.add(backend(view).put("id", view.definition().id())));
     var rebalance = pool.rebalance();
-    return of(pool.config())
+    return toJson(pool.config())
         .put("backends", backends)
-        .put("rebalance", rebalance == null ? null : of(rebalance));
+        .put("rebalance", rebalance == null ? null : toJson(rebalance));
   }
 
   public static JsonObject stats(PoolView pool) {
@@ -143,9 +144,9 @@ public final class PoolJsonMapper {
       // Some backends do not report a capacity.
       capacity += capacity(view) == Long.MAX_VALUE ? 0 : capacity(view);
       used += view.usage().usedBytes();
-      reads += view.work().reads();
-      writes += view.work().writes();
-      errors += view.work().errors();
+      reads += view.ioCounters().reads();
+      writes += view.ioCounters().writes();
+      errors += view.ioCounters().errors();
       healthy += isHealthy(view.state()) ? 1 : 0;
       cost += view.definition().costPerGb();
       latency += view.state().latencyP50Millis();
@@ -163,19 +164,19 @@ public final class PoolJsonMapper {
         .put("avg_latency_ms", JsonNumbers.rounded(latency / count));
   }
 
-  public static JsonObject of(Explanation found) {
+  public static JsonObject toJson(PlacementExplanation explanation) {
     var origins = new JsonArray();
-    for (var verdict : found.verdicts()) {
+    for (var decision : explanation.candidates()) {
       origins.add(
           new JsonObject()
-              .put("id", verdict.originId())
-              .put("place", verdict.place())
-              .put("reason", verdict.reason())
-              .put("rank", verdict.rank()));
+              .put("id", decision.originId())
+              .put("place", decision.position())
+              .put("reason", decision.reason())
+              .put("rank", decision.rank()));
     }
     return new JsonObject()
-        .put("strategy", found.strategy())
+        .put("strategy", explanation.strategy())
         .put("origins", origins)
-        .put("refused", found.refused());
+        .put("refused", explanation.rejectionReason());
   }
 }

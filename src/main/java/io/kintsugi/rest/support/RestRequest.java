@@ -17,36 +17,36 @@ import org.jspecify.annotations.Nullable;
 /// Gives a route handler validated access to the path, query and body of an HTTP request.
 public final class RestRequest {
   private final RoutingContext context;
-  private final Map<String, String> subject = new LinkedHashMap<>();
+  private final Map<String, String> logContext = new LinkedHashMap<>();
 
   public RestRequest(RoutingContext context) {
     this.context = context;
   }
 
   /// Adds a `task`, `bucket` or `object` field to the line logged if the request fails.
-  public void about(String field, String value) {
-    subject.put(field, value);
+  public void addLogContext(String field, String value) {
+    logContext.put(field, value);
   }
 
-  public Map<String, String> subject() {
-    return subject;
+  public Map<String, String> logContext() {
+    return logContext;
   }
 
   /// Returns the `id` path parameter and adds it to the log context.
-  public String task() {
-    var id = part("id");
-    about("task", id);
+  public String taskId() {
+    var id = pathParam("id");
+    addLogContext("task", id);
     return id;
   }
 
   /// Returns the `name` path parameter and adds it to the log context.
   public String bucket() {
-    var name = part("name");
-    about("bucket", name);
+    var name = pathParam("name");
+    addLogContext("bucket", name);
     return name;
   }
 
-  public String part(String name) {
+  public String pathParam(String name) {
     var value = context.pathParam(name);
     return value == null ? "" : value;
   }
@@ -63,30 +63,30 @@ public final class RestRequest {
     return QueryParameterReader.read(context.queryParams(), reader);
   }
 
-  public void noQuery() {
-    QueryParameterReader.none(context.queryParams());
+  public void requireNoQuery() {
+    QueryParameterReader.requireEmpty(context.queryParams());
   }
 
   /// Parses the JSON body. Rejects query parameters.
   public <T> T body(Function<JsonFieldReader, T> reader) {
-    noQuery();
+    requireNoQuery();
     return JsonFieldReader.read(json(), reader);
   }
 
   /// Rejects query parameters and body fields.
-  public void nothing() {
+  public void requireNoInput() {
     body(_ -> true);
   }
 
   /// Returns the raw body. Rejects query parameters.
   public Buffer bytes() {
-    noQuery();
+    requireNoQuery();
     var buffer = context.body().buffer();
     return buffer == null ? Buffer.buffer() : buffer;
   }
 
   /// Returns the paused body stream. Must be called before the handler yields to the event loop.
-  public HttpServerRequest body() {
+  public HttpServerRequest bodyStream() {
     return context.request().pause();
   }
 

@@ -22,7 +22,7 @@ public sealed interface RestResponse {
   }
 
   /// JSON without the envelope.
-  record Bare(int status, JsonObject body) implements RestResponse {}
+  record RawJson(int status, JsonObject body) implements RestResponse {}
 
   record Text(int status, String contentType, String text) implements RestResponse {}
 

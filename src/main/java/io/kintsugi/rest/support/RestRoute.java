@@ -12,10 +12,10 @@ public record RestRoute(
     String method,
     String path,
     Access access,
-    Takes takes,
-    Function<RestRequest, Future<RestResponse>> response) {
-  public enum Takes {
-    JSON(JsonBodyParser.LIMIT_BYTES),
+    BodyType bodyType,
+    Function<RestRequest, Future<RestResponse>> handler) {
+  public enum BodyType {
+    JSON(JsonBodyParser.MAX_BODY_BYTES),
     /// Binary content, buffered before the handler runs.
     BYTES(4L << 20),
     /// Binary content of any size, streamed to the handler.
@@ -23,7 +23,7 @@ public record RestRoute(
 
     private final long limitBytes;
 
-    Takes(long limitBytes) {
+    BodyType(long limitBytes) {
       this.limitBytes = limitBytes;
     }
 
@@ -34,42 +34,41 @@ public record RestRoute(
 
   public enum Access {
     /// Any client. Only for endpoints that reveal nothing but a status.
-    ANYBODY,
+    PUBLIC,
     /// Local programs and pages served by this node.
     LOCAL
   }
 
-  public static RestRoute get(String path, Function<RestRequest, Future<RestResponse>> response) {
-    return new RestRoute("GET", path, Access.LOCAL, Takes.JSON, response);
+  public static RestRoute get(String path, Function<RestRequest, Future<RestResponse>> handler) {
+    return new RestRoute("GET", path, Access.LOCAL, BodyType.JSON, handler);
   }
 
-  public static RestRoute put(String path, Function<RestRequest, Future<RestResponse>> response) {
-    return new RestRoute("PUT", path, Access.LOCAL, Takes.JSON, response);
+  public static RestRoute put(String path, Function<RestRequest, Future<RestResponse>> handler) {
+    return new RestRoute("PUT", path, Access.LOCAL, BodyType.JSON, handler);
   }
 
-  public static RestRoute post(String path, Function<RestRequest, Future<RestResponse>> response) {
-    return new RestRoute("POST", path, Access.LOCAL, Takes.JSON, response);
+  public static RestRoute post(String path, Function<RestRequest, Future<RestResponse>> handler) {
+    return new RestRoute("POST", path, Access.LOCAL, BodyType.JSON, handler);
   }
 
-  public static RestRoute patch(String path, Function<RestRequest, Future<RestResponse>> response) {
-    return new RestRoute("PATCH", path, Access.LOCAL, Takes.JSON, response);
+  public static RestRoute patch(String path, Function<RestRequest, Future<RestResponse>> handler) {
+    return new RestRoute("PATCH", path, Access.LOCAL, BodyType.JSON, handler);
   }
 
-  public static RestRoute delete(
-      String path, Function<RestRequest, Future<RestResponse>> response) {
-    return new RestRoute("DELETE", path, Access.LOCAL, Takes.JSON, response);
+  public static RestRoute delete(String path, Function<RestRequest, Future<RestResponse>> handler) {
+    return new RestRoute("DELETE", path, Access.LOCAL, BodyType.JSON, handler);
   }
 
-  public RestRoute forAnybody() {
-    return new RestRoute(method, path, Access.ANYBODY, takes, response);
+  public RestRoute withPublicAccess() {
+    return new RestRoute(method, path, Access.PUBLIC, bodyType, handler);
   }
 
-  public RestRoute takingBytes() {
-    return new RestRoute(method, path, access, Takes.BYTES, response);
+  public RestRoute withBinaryBody() {
+    return new RestRoute(method, path, access, BodyType.BYTES, handler);
   }
 
-  public RestRoute takingStream() {
-    return new RestRoute(method, path, access, Takes.STREAM, response);
+  public RestRoute withStreamingBody() {
+    return new RestRoute(method, path, access, BodyType.STREAM, handler);
   }
 
   /// Returns the path in Vert.x router syntax.

@@ -1,7 +1,7 @@
 package io.kintsugi.rest.support;
 
 import io.kintsugi.contract.ScanContract.ScanStatus;
-import io.kintsugi.contract.catalog.CatalogContract.BucketStanding;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
 public final class UnreachableShardsJson {
   private UnreachableShardsJson() {}
 
-  public static JsonObject put(JsonObject body, ScanStatus scan) {
-    var origins = known(scan.unreachableOrigins());
+  public static JsonObject addTo(JsonObject body, ScanStatus scan) {
+    var origins = orEmpty(scan.unreachableOrigins());
     long shards = scan.progress().unreachableShards();
     return body.put("complete", scan.complete())
         .put("unreachable_origins", origins)
@@ -25,8 +25,8 @@ public final class UnreachableShardsJson {
                         shards, origins.isEmpty() ? "" : " on " + String.join(", ", origins)));
   }
 
-  public static JsonObject put(JsonObject body, BucketStanding standing) {
-    var origins = known(standing.unreachableOrigins());
+  public static JsonObject addTo(JsonObject body, BucketDurability durability) {
+    var origins = orEmpty(durability.unreachableOrigins());
     return body.put("unreachable_origins", origins)
         .put(
             "warning",
@@ -36,7 +36,7 @@ public final class UnreachableShardsJson {
                     .formatted(String.join(", ", origins)));
   }
 
-  private static List<String> known(@Nullable List<String> origins) {
+  private static List<String> orEmpty(@Nullable List<String> origins) {
     return origins == null ? List.of() : origins;
   }
 }

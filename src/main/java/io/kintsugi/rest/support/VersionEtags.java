@@ -17,8 +17,8 @@ public final class VersionEtags {
   }
 
   /// Returns the expected version, or null if the header is absent or `*`.
-  public static @Nullable Long ifMatch(RestRequest asked) throws KintsugiException {
-    var header = asked.header("If-Match");
+  public static @Nullable Long ifMatch(RestRequest httpRequest) throws KintsugiException {
+    var header = httpRequest.header("If-Match");
     if (header == null || header.strip().equals("*")) {
       return null;
     }
@@ -31,7 +31,7 @@ public final class VersionEtags {
         "If-Match must be a single ETag returned by this API, such as \"3\"");
   }
 
-  public static boolean mustExist(RestRequest asked) {
-    return asked.header("If-Match") != null;
+  public static boolean mustExist(RestRequest httpRequest) {
+    return httpRequest.header("If-Match") != null;
   }
 }

@@ -14,13 +14,13 @@ import org.jspecify.annotations.Nullable;
 public record AuthenticatedRequest(
     S3RequestHead head, PayloadSigningMode payload, @Nullable ChunkSigner signer) {
   /// Verifies the signature without reading the body. Throws [S3GatewayException] if it is invalid.
-  public static AuthenticatedRequest of(
+  public static AuthenticatedRequest authenticate(
       S3RequestHead head, S3Credentials credentials, String region, Instant now) {
     var signature = SigV4Signature.parse(head);
-    if (!Digests.same(credentials.accessKey(), signature.accessKey())) {
+    if (!Digests.constantTimeEquals(credentials.accessKey(), signature.accessKey())) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_ACCESS_KEY_ID,
-          S3ErrorCode.INVALID_ACCESS_KEY_ID.sentence(),
+          S3ErrorCode.INVALID_ACCESS_KEY_ID.defaultMessage(),
           "AWSAccessKeyId",
           signature.accessKey());
     }
@@ -28,12 +28,12 @@ public record AuthenticatedRequest(
     signature.checkTime(now);
     var payload = PayloadSigningMode.of(head, signature.presigned());
     var key = credentials.signingKey(signature.date(), signature.region());
-    signature.checkSignature(head, payload.text(), key);
+    signature.checkSignature(head, payload.headerValue(), key);
     return new AuthenticatedRequest(
-        signature.presigned() ? head.withHoistedHeaders() : head,
+        signature.presigned() ? head.withQueryHeaders() : head,
         payload,
         payload instanceof PayloadSigningMode.Streaming(var signed, _) && signed
-            ? new ChunkSigner(key, signature.stamp(), signature.scope(), signature.signature())
+            ? new ChunkSigner(key, signature.timestamp(), signature.scope(), signature.signature())
             : null);
   }
 }

@@ -8,41 +8,48 @@ import io.kintsugi.s3.protocol.Digests;
 @Pure
 public final class ChunkSigner {
   private final byte[] signingKey;
-  private final String stamp;
+  private final String timestamp;
   private final String scope;
-  private final String seed;
+  private final String seedSignature;
 
-  public ChunkSigner(byte[] signingKey, String stamp, String scope, String seed) {
+  public ChunkSigner(byte[] signingKey, String timestamp, String scope, String seedSignature) {
     this.signingKey = signingKey.clone();
-    this.stamp = stamp;
+    this.timestamp = timestamp;
     this.scope = scope;
-    this.seed = seed;
+    this.seedSignature = seedSignature;
   }
 
   /// The signature of the request.
-  public String seed() {
-    return seed;
+  public String seedSignature() {
+    return seedSignature;
   }
 
-  public String chunk(String previous, String sha256Hex) {
+  public String signChunk(String previous, String sha256Hex) {
     return SigV4Signature.sign(
         signingKey,
         "AWS4-HMAC-SHA256-PAYLOAD\n"
-            + stamp
+            + timestamp
             + "\n"
             + scope
             + "\n"
             + previous
             + "\n"
-            + Digests.SHA256_OF_NOTHING
+            + Digests.EMPTY_SHA256
             + "\n"
             + sha256Hex);
   }
 
-  public String trailer(String previous, String sha256Hex) {
+  public String signTrailer(String previous, String sha256Hex) {
     return SigV4Signature.sign(
         signingKey,
-        "AWS4-HMAC-SHA256-TRAILER\n" + stamp + "\n" + scope + "\n" + previous + "\n" + sha256Hex);
+        "AWS4-HMAC-SHA256-TRAILER\n"
+            + timestamp
+            + "\n"
+            + scope
+            + "\n"
+            + previous
+            + "\n"
+            + sha256Hex);
   }
 
   @Override

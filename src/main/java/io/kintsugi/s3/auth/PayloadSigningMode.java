@@ -10,25 +10,25 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public sealed interface PayloadSigningMode {
   /// Returns the value used in the canonical request.
-  String text();
+  String headerValue();
 
   record Hashed(String sha256Hex) implements PayloadSigningMode {
     @Override
-    public String text() {
+    public String headerValue() {
       return sha256Hex;
     }
   }
 
   record Unsigned() implements PayloadSigningMode {
     @Override
-    public String text() {
+    public String headerValue() {
       return "UNSIGNED-PAYLOAD";
     }
   }
 
   record Streaming(boolean signed, boolean trailer) implements PayloadSigningMode {
     @Override
-    public String text() {
+    public String headerValue() {
       return (signed ? "STREAMING-AWS4-HMAC-SHA256-PAYLOAD" : "STREAMING-UNSIGNED-PAYLOAD")
           + (trailer ? "-TRAILER" : "");
     }
@@ -39,10 +39,10 @@ public sealed interface PayloadSigningMode {
     if (text == null && presigned) {
       text = head.param("X-Amz-Content-Sha256");
     }
-    return text == null ? unsaid(presigned) : parse(text);
+    return text == null ? defaultMode(presigned) : parse(text);
   }
 
-  private static PayloadSigningMode unsaid(boolean presigned) {
+  private static PayloadSigningMode defaultMode(boolean presigned) {
     if (presigned) {
       return new Unsigned();
     }
@@ -76,12 +76,12 @@ public sealed interface PayloadSigningMode {
   static @Nullable Long lengthBytes(S3RequestHead head, PayloadSigningMode payload) {
     var decoded = head.header("x-amz-decoded-content-length");
     if (payload instanceof Streaming || head.header("content-length") == null) {
-      return length(decoded);
+      return parseLength(decoded);
     }
-    return length(head.header("content-length"));
+    return parseLength(head.header("content-length"));
   }
 
-  static @Nullable Long length(@Nullable String text) {
+  static @Nullable Long parseLength(@Nullable String text) {
     if (text == null) {
       return null;
     }

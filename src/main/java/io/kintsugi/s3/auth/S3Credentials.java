@@ -7,7 +7,7 @@ import java.util.Map;
 /// The gateway's access key and secret, with a cache of derived signing keys. The secret is never
 /// exposed.
 public final class S3Credentials {
-  private static final int CACHE_MAX = 64;
+  private static final int MAX_CACHED_KEYS = 64;
 
   private final String accessKey;
   private final String secret;
@@ -15,7 +15,7 @@ public final class S3Credentials {
       new LinkedHashMap<>() {
         @Override
         protected boolean removeEldestEntry(Map.Entry<String, byte[]> eldest) {
-          return size() > CACHE_MAX;
+          return size() > MAX_CACHED_KEYS;
         }
       };
 
@@ -33,11 +33,11 @@ public final class S3Credentials {
   }
 
   public static byte[] derive(String secret, String date, String region) {
-    var ofDate =
+    var dateKey =
         Digests.hmacSha256(
             ("AWS4" + secret).getBytes(java.nio.charset.StandardCharsets.UTF_8), date);
-    var ofRegion = Digests.hmacSha256(ofDate, region);
-    return Digests.hmacSha256(Digests.hmacSha256(ofRegion, "s3"), "aws4_request");
+    var regionKey = Digests.hmacSha256(dateKey, region);
+    return Digests.hmacSha256(Digests.hmacSha256(regionKey, "s3"), "aws4_request");
   }
 
   @Override

@@ -34,24 +34,24 @@ public record SigV4Signature(
     String date,
     String region,
     String scope,
-    String stamp,
-    Instant at,
+    String timestamp,
+    Instant signedAt,
     List<String> signedHeaders,
     String signature,
     boolean presigned,
     long expiresSeconds) {
   public static final String ALGORITHM = "AWS4-HMAC-SHA256";
-  static final Duration SKEW_MAX = Duration.ofMinutes(15);
-  private static final long EXPIRES_SECONDS_MAX = Duration.ofDays(7).toSeconds();
-  private static final DateTimeFormatter STAMP =
+  static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(15);
+  private static final long MAX_EXPIRES_SECONDS = Duration.ofDays(7).toSeconds();
+  private static final DateTimeFormatter TIMESTAMP_FORMAT =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT);
 
   /// The `x-amz-` headers that may be unsigned. The signature already covers the payload hash and
   /// the date, and the user agent has no effect.
-  private static final Set<String> FREE_HEADERS =
+  private static final Set<String> OPTIONALLY_SIGNED_HEADERS =
       Set.of("x-amz-content-sha256", "x-amz-user-agent", "x-amz-date");
 
-  private static final Set<String> OWN_PARAMS =
+  private static final Set<String> SIGNATURE_PARAMS =
       Set.of(
           "x-amz-algorithm",
           "x-amz-credential",
@@ -61,13 +61,13 @@ public record SigV4Signature(
           "x-amz-signature",
           "x-amz-content-sha256");
 
-  public static boolean isOwnParam(String lowerCaseName) {
-    return OWN_PARAMS.contains(lowerCaseName);
+  public static boolean isSignatureParam(String lowerCaseName) {
+    return SIGNATURE_PARAMS.contains(lowerCaseName);
   }
 
   public static SigV4Signature parse(S3RequestHead head) {
     var authorization = head.header("authorization");
-    if (head.has("X-Amz-Signature") || head.has("X-Amz-Algorithm")) {
+    if (head.hasParam("X-Amz-Signature") || head.hasParam("X-Amz-Algorithm")) {
       if (authorization != null) {
         throw S3GatewayException.of(
             S3ErrorCode.INVALID_ARGUMENT, "Only one auth mechanism is allowed.");
@@ -76,7 +76,7 @@ public record SigV4Signature(
     }
     if (authorization == null) {
       // Some clients still default to Signature Version 2 for presigned URLs.
-      throw head.has("AWSAccessKeyId")
+      throw head.hasParam("AWSAccessKeyId")
           ? unsupported()
           : S3GatewayException.of(S3ErrorCode.ACCESS_DENIED);
     }
@@ -104,7 +104,7 @@ public record SigV4Signature(
     if (credential == null || signedHeaders == null || signature == null) {
       throw malformed(false, "Credential, SignedHeaders and Signature are required");
     }
-    return of(head, credential, signedHeaders, signature, stampOf(head), 0);
+    return fromFields(head, credential, signedHeaders, signature, timestampOf(head), 0);
   }
 
   private static S3GatewayException unsupported() {
@@ -123,38 +123,39 @@ public record SigV4Signature(
     var credential = head.param("X-Amz-Credential");
     var signedHeaders = head.param("X-Amz-SignedHeaders");
     var signature = head.param("X-Amz-Signature");
-    var stamp = head.param("X-Amz-Date");
+    var timestamp = head.param("X-Amz-Date");
     var expires = head.param("X-Amz-Expires");
     if (credential == null
         || signedHeaders == null
         || signature == null
-        || stamp == null
+        || timestamp == null
         || expires == null) {
       throw malformed(
           true,
-          "X-Amz-Algorithm, X-Amz-Credential, X-Amz-Signature, X-Amz-Date, X-Amz-SignedHeaders and X-Amz-Expires are required");
+          "X-Amz-Algorithm, X-Amz-Credential, X-Amz-Signature, X-Amz-Date, X-Amz-SignedHeaders and"
+              + " X-Amz-Expires are required");
     }
-    return of(head, credential, signedHeaders, signature, stamp, expiresSeconds(expires));
+    return fromFields(head, credential, signedHeaders, signature, timestamp, parseExpires(expires));
   }
 
-  private static long expiresSeconds(String text) {
+  private static long parseExpires(String text) {
     try {
       long seconds = Long.parseLong(text);
-      if (seconds >= 1 && seconds <= EXPIRES_SECONDS_MAX) {
+      if (seconds >= 1 && seconds <= MAX_EXPIRES_SECONDS) {
         return seconds;
       }
-      throw malformed(true, "X-Amz-Expires must be from 1 to " + EXPIRES_SECONDS_MAX + " seconds");
+      throw malformed(true, "X-Amz-Expires must be from 1 to " + MAX_EXPIRES_SECONDS + " seconds");
     } catch (NumberFormatException e) {
       throw malformed(true, "X-Amz-Expires must be a number");
     }
   }
 
-  private static SigV4Signature of(
+  private static SigV4Signature fromFields(
       S3RequestHead head,
       String credential,
       String signedHeaders,
       String signature,
-      String stamp,
+      String timestamp,
       long expiresSeconds) {
     boolean presigned = expiresSeconds > 0;
     var parts = credential.split("/", -1);
@@ -169,24 +170,24 @@ public record SigV4Signature(
     for (var name : signedHeaders.split(";", -1)) {
       names.add(name.toLowerCase(Locale.ROOT));
     }
-    var read =
+    var parsed =
         new SigV4Signature(
             String.join("/", Arrays.asList(parts).subList(0, n - 4)),
             parts[n - 4],
             parts[n - 3],
             String.join("/", Arrays.asList(parts).subList(n - 4, n)),
-            stamp,
-            instant(stamp, presigned),
+            timestamp,
+            parseTimestamp(timestamp, presigned),
             List.copyOf(names),
             signature,
             presigned,
             expiresSeconds);
-    read.checkFields(head);
-    return read;
+    parsed.checkFields(head);
+    return parsed;
   }
 
   private void checkFields(S3RequestHead head) {
-    if (!stamp.startsWith(date)) {
+    if (!timestamp.startsWith(date)) {
       throw malformed(presigned, "the credential date does not match the request date");
     }
     if (!signedHeaders.contains("host")) {
@@ -194,7 +195,7 @@ public record SigV4Signature(
     }
     for (var name : head.headers().keySet()) {
       if (name.startsWith("x-amz-")
-          && !FREE_HEADERS.contains(name)
+          && !OPTIONALLY_SIGNED_HEADERS.contains(name)
           && !signedHeaders.contains(name)) {
         throw S3GatewayException.of(
             S3ErrorCode.ACCESS_DENIED,
@@ -205,60 +206,65 @@ public record SigV4Signature(
     }
   }
 
-  private static S3GatewayException malformed(boolean presigned, String why) {
+  private static S3GatewayException malformed(boolean presigned, String reason) {
     var code =
         presigned
             ? S3ErrorCode.AUTHORIZATION_QUERY_PARAMETERS
             : S3ErrorCode.AUTHORIZATION_HEADER_MALFORMED;
-    return S3GatewayException.of(code, code.sentence() + " Reason: " + why + ".");
+    return S3GatewayException.of(code, code.defaultMessage() + " Reason: " + reason + ".");
   }
 
   /// Rejects other regions. The error names the expected one so that clients can retry.
-  void checkRegion(String ours) {
-    if (!region.equals(ours)) {
+  void checkRegion(String expectedRegion) {
+    if (!region.equals(expectedRegion)) {
       var code =
           presigned
               ? S3ErrorCode.AUTHORIZATION_QUERY_PARAMETERS
               : S3ErrorCode.AUTHORIZATION_HEADER_MALFORMED;
       throw S3GatewayException.of(
           code,
-          code.sentence() + " The region '" + region + "' is wrong; expecting '" + ours + "'.",
+          code.defaultMessage()
+              + " The region '"
+              + region
+              + "' is wrong; expecting '"
+              + expectedRegion
+              + "'.",
           "Region",
-          ours);
+          expectedRegion);
     }
   }
 
   void checkTime(Instant now) {
     if (presigned) {
-      if (now.isBefore(at.minus(SKEW_MAX))) {
+      if (now.isBefore(signedAt.minus(MAX_CLOCK_SKEW))) {
         throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "Request is not yet valid.");
       }
-      var end = at.plusSeconds(expiresSeconds);
+      var end = signedAt.plusSeconds(expiresSeconds);
       if (now.isAfter(end)) {
         throw new S3GatewayException(
             S3ErrorCode.ACCESS_DENIED,
             "Request has expired.",
             Map.of("Expires", end.toString(), "ServerTime", now.toString()));
       }
-    } else if (Duration.between(at, now).abs().compareTo(SKEW_MAX) > 0) {
+    } else if (Duration.between(signedAt, now).abs().compareTo(MAX_CLOCK_SKEW) > 0) {
       throw new S3GatewayException(
           S3ErrorCode.REQUEST_TIME_TOO_SKEWED,
-          S3ErrorCode.REQUEST_TIME_TOO_SKEWED.sentence(),
+          S3ErrorCode.REQUEST_TIME_TOO_SKEWED.defaultMessage(),
           Map.of(
-              "RequestTime", stamp,
+              "RequestTime", timestamp,
               "ServerTime", now.toString(),
-              "MaxAllowedSkewMilliseconds", Long.toString(SKEW_MAX.toMillis())));
+              "MaxAllowedSkewMilliseconds", Long.toString(MAX_CLOCK_SKEW.toMillis())));
     }
   }
 
   void checkSignature(S3RequestHead head, String payload, byte[] signingKey) {
     var request = canonicalRequest(head, payload);
     var expected = sign(signingKey, stringToSign(request));
-    if (!Digests.same(expected, signature)) {
+    if (!Digests.constantTimeEquals(expected, signature)) {
       // Like S3, return the canonical request to help clients debug their signing.
       throw new S3GatewayException(
           S3ErrorCode.SIGNATURE_DOES_NOT_MATCH,
-          S3ErrorCode.SIGNATURE_DOES_NOT_MATCH.sentence(),
+          S3ErrorCode.SIGNATURE_DOES_NOT_MATCH.defaultMessage(),
           Map.of("AWSAccessKeyId", accessKey, "CanonicalRequest", request));
     }
   }
@@ -268,7 +274,7 @@ public record SigV4Signature(
   }
 
   public String stringToSign(String canonicalRequest) {
-    return ALGORITHM + "\n" + stamp + "\n" + scope + "\n" + Digests.sha256Hex(canonicalRequest);
+    return ALGORITHM + "\n" + timestamp + "\n" + scope + "\n" + Digests.sha256Hex(canonicalRequest);
   }
 
   public String canonicalRequest(S3RequestHead head, String payload) {
@@ -278,7 +284,7 @@ public record SigV4Signature(
     text.append(canonicalQuery(head)).append('\n');
     for (var name : signedHeaders) {
       var value = head.header(name);
-      text.append(name).append(':').append(value == null ? "" : collapsed(value)).append('\n');
+      text.append(name).append(':').append(value == null ? "" : collapseSpaces(value)).append('\n');
     }
     text.append('\n').append(String.join(";", signedHeaders)).append('\n').append(payload);
     return text.toString();
@@ -302,26 +308,26 @@ public record SigV4Signature(
     return text.toString();
   }
 
-  private static String collapsed(String value) {
+  private static String collapseSpaces(String value) {
     return value.strip().replaceAll(" {2,}", " ");
   }
 
-  private static String stampOf(S3RequestHead head) {
-    var stamp = head.header("x-amz-date");
-    if (stamp != null) {
-      return stamp;
+  private static String timestampOf(S3RequestHead head) {
+    var timestamp = head.header("x-amz-date");
+    if (timestamp != null) {
+      return timestamp;
     }
-    var date = httpDate(head.header("date"));
+    var date = parseHttpDate(head.header("date"));
     if (date == null) {
       throw S3GatewayException.of(
           S3ErrorCode.ACCESS_DENIED,
           "AWS authentication requires a valid Date or x-amz-date header.");
     }
-    return STAMP.format(date.atOffset(ZoneOffset.UTC));
+    return TIMESTAMP_FORMAT.format(date.atOffset(ZoneOffset.UTC));
   }
 
   /// Returns null if the date is missing or malformed.
-  public static @Nullable Instant httpDate(@Nullable String text) {
+  public static @Nullable Instant parseHttpDate(@Nullable String text) {
     if (text == null) {
       return null;
     }
@@ -332,9 +338,9 @@ public record SigV4Signature(
     }
   }
 
-  private static Instant instant(String stamp, boolean presigned) {
+  private static Instant parseTimestamp(String timestamp, boolean presigned) {
     try {
-      return LocalDateTime.parse(stamp, STAMP).toInstant(ZoneOffset.UTC);
+      return LocalDateTime.parse(timestamp, TIMESTAMP_FORMAT).toInstant(ZoneOffset.UTC);
     } catch (DateTimeException e) {
       throw presigned
           ? malformed(true, "X-Amz-Date must look like 20260102T030405Z")

@@ -18,15 +18,15 @@ import org.slf4j.LoggerFactory;
 /// one namespace, so a stale cache can fail a request but never route it to the wrong data.
 public final class FederatedBucketCache {
   private static final Logger LOG = LoggerFactory.getLogger(FederatedBucketCache.class);
-  private static final Duration RELOAD = Duration.ofSeconds(5);
+  private static final Duration RELOAD_INTERVAL = Duration.ofSeconds(5);
 
   private final RuntimeEnvironment env;
-  private Map<String, Instant> names = Map.of();
+  private Map<String, Instant> creationTimes = Map.of();
 
   public FederatedBucketCache(RuntimeEnvironment env) {
     this.env = env;
     env.bus().subscribe(TreeContract.TREE_CHANGED, _ -> load());
-    env.every(RELOAD, this::load);
+    env.every(RELOAD_INTERVAL, this::load);
     load();
   }
 
@@ -34,22 +34,24 @@ public final class FederatedBucketCache {
   public Future<Void> load() {
     return env.bus()
         .request(TreeContract.LIST_TREES, new ListTrees())
-        .map(found -> {
-          names = found.trees().stream().collect(Collectors.toMap(Tree::name, Tree::created));
+        .map(response -> {
+          creationTimes =
+              response.trees().stream().collect(Collectors.toMap(Tree::name, Tree::created));
           return (Void) null;
         })
         .recover(cause -> {
-          LOG.debug("Failed to list federated buckets error={}", KintsugiException.from(cause).text());
+          LOG.debug(
+              "Failed to list federated buckets error={}", KintsugiException.from(cause).text());
           return Future.succeededFuture();
         });
   }
 
-  public boolean has(String bucket) {
-    return names.containsKey(bucket);
+  public boolean contains(String bucket) {
+    return creationTimes.containsKey(bucket);
   }
 
   /// Returns a mutable copy, sorted by bucket name.
-  public Map<String, Instant> all() {
-    return new TreeMap<>(names);
+  public Map<String, Instant> creationTimes() {
+    return new TreeMap<>(creationTimes);
   }
 }

@@ -28,77 +28,77 @@ import org.jspecify.annotations.Nullable;
 
 /// Handles copies from or to a federated bucket by streaming the data through the gateway.
 public final class TreeCopyHandlers {
-  private static final String SOURCE_CONDITIONS = "x-amz-copy-source-";
+  private static final String SOURCE_CONDITION_PREFIX = "x-amz-copy-source-";
 
-  private record Copied(String etag, Instant modified) {}
+  private record CopyResult(String etag, Instant modified) {}
 
   private final RuntimeEnvironment env;
-  private final FederatedBucketCache mounts;
-  private final TreeWriteHandlers stores;
-  private final KeepAliveResponse timeout;
+  private final FederatedBucketCache federatedBuckets;
+  private final TreeWriteHandlers writeHandlers;
+  private final KeepAliveResponse keepAlive;
 
   public TreeCopyHandlers(
       RuntimeEnvironment env,
-      FederatedBucketCache mounts,
-      TreeWriteHandlers stores,
-      KeepAliveResponse timeout) {
+      FederatedBucketCache federatedBuckets,
+      TreeWriteHandlers writeHandlers,
+      KeepAliveResponse keepAlive) {
     this.env = env;
-    this.mounts = mounts;
-    this.stores = stores;
-    this.timeout = timeout;
+    this.federatedBuckets = federatedBuckets;
+    this.writeHandlers = writeHandlers;
+    this.keepAlive = keepAlive;
   }
 
-  public Future<Void> object(S3RequestContext requested, S3Operation.CopyObject copy) {
-    var head = requested.head();
-    ObjectHeaders.refuseUnkept(head);
-    boolean replaces = ObjectHeaders.replacesMetadata(head);
+  public Future<Void> copyObject(S3RequestContext context, S3Operation.CopyObject copy) {
+    var head = context.head();
+    ObjectHeaders.rejectUnsupported(head);
+    boolean replacesMetadata = ObjectHeaders.replacesMetadata(head);
     var source = copy.source();
-    boolean ofItself = source.bucket().equals(copy.bucket()) && source.key().equals(copy.key());
-    if (ofItself && !replaces) {
+    boolean selfCopy = source.bucket().equals(copy.bucket()) && source.key().equals(copy.key());
+    if (selfCopy && !replacesMetadata) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST,
           "This copy request is illegal because it is trying to copy an object to itself.");
     }
-    var info = replaces ? ObjectHeaders.info(head, 0, env.clock().instant()) : null;
+    var info = replacesMetadata ? ObjectHeaders.parseInfo(head, 0, env.clock().instant()) : null;
     var copied =
-        ofItself
-            ? itself(requested, copy)
-            : moved(
-                requested,
+        selfCopy
+            ? copyOntoItself(context, copy)
+            : transfer(
+                context,
                 source,
                 null,
-                (reading, sink) -> put(requested, copy, info, reading, sink));
-    return timeout.answer(
-        requested.exchange(),
-        copied.map(done ->
+                (opened, sink) -> writeTarget(context, copy, info, opened, sink));
+    return keepAlive.respond(
+        context.exchange(),
+        copied.map(result ->
             XmlWriter.document("CopyObjectResult")
-                .put("LastModified", done.modified())
-                .put("ETag", ObjectHeaders.quoted(done.etag()))));
+                .put("LastModified", result.modified())
+                .put("ETag", ObjectHeaders.quote(result.etag()))));
   }
 
   /// A self-copy would only change metadata, which files do not have, so nothing is written.
-  private Future<Copied> itself(S3RequestContext requested, S3Operation.CopyObject copy) {
-    TreeWriteHandlers.tellUnkept(requested);
+  private Future<CopyResult> copyOntoItself(S3RequestContext context, S3Operation.CopyObject copy) {
+    TreeWriteHandlers.flagDiscardedMetadata(context);
     return new TreeObjectSource(env)
         .head(
-            requested.exchange(),
+            context.exchange(),
             new S3Operation.GetObject(copy.bucket(), copy.key(), null, null, true))
-        .map(found -> new Copied(found.info().etag(), found.info().created()));
+        .map(found -> new CopyResult(found.info().etag(), found.info().created()));
   }
 
-  private Future<Copied> put(
-      S3RequestContext requested,
+  private Future<CopyResult> writeTarget(
+      S3RequestContext context,
       S3Operation.CopyObject copy,
       @Nullable ObjectInfo info,
-      ObjectContract.Reading reading,
+      ObjectContract.ObjectOpened opened,
       ByteStreamSink sink) {
-    var condition = ReadPreconditions.ofTarget(requested.head());
-    if (mounts.has(copy.bucket())) {
-      return stores
-          .send(sink, copy.bucket(), copy.key(), reading.lengthBytes(), condition)
-          .map(stored -> new Copied(stored.entry().etag(), stored.entry().stamp().modified()));
+    var condition = ReadPreconditions.parseWriteCondition(context.head());
+    if (federatedBuckets.contains(copy.bucket())) {
+      return writeHandlers
+          .send(sink, copy.bucket(), copy.key(), opened.lengthBytes(), condition)
+          .map(stored -> new CopyResult(stored.entry().etag(), stored.entry().stamp().modified()));
     }
-    var described = info == null ? reading.info() : info;
+    var targetInfo = info == null ? opened.info() : info;
     return env.bus()
         .requestWithBody(
             sink,
@@ -106,31 +106,31 @@ public final class TreeCopyHandlers {
             new ObjectContract.PutObject(
                 copy.bucket(),
                 copy.key(),
-                reading.lengthBytes(),
-                described.contentType(),
-                described.headers(),
-                described.metadata(),
+                opened.lengthBytes(),
+                targetInfo.contentType(),
+                targetInfo.headers(),
+                targetInfo.metadata(),
                 condition,
                 sink.offer()))
         .map(stored -> {
-          requested.exchange().announce(PutHandlers.VERSION_ID, stored.publicId());
-          return new Copied(stored.info().etag(), stored.info().created());
+          context.exchange().addResponseHeader(PutHandlers.VERSION_ID_HEADER, stored.publicId());
+          return new CopyResult(stored.info().etag(), stored.info().created());
         });
   }
 
   /// Copies from an object or file to a part of the upload stored under `bucket` and `key`.
-  public Future<Void> part(
-      S3RequestContext requested, S3Operation.UploadPartCopy copy, String bucket, String key) {
-    var head = requested.head();
-    ObjectHeaders.refuseUnkept(head);
+  public Future<Void> copyPart(
+      S3RequestContext context, S3Operation.UploadPartCopy copy, String bucket, String key) {
+    var head = context.head();
+    ObjectHeaders.rejectUnsupported(head);
     var text = head.header("x-amz-copy-source-range");
-    var range = text == null ? null : ByteRange.parseOfCopy(text);
-    Future<Copied> copied =
-        moved(
-            requested,
+    var range = text == null ? null : ByteRange.parseCopyRange(text);
+    Future<CopyResult> copied =
+        transfer(
+            context,
             copy.source(),
             range,
-            (reading, sink) ->
+            (opened, sink) ->
                 env.bus()
                     .requestWithBody(
                         sink,
@@ -140,29 +140,31 @@ public final class TreeCopyHandlers {
                             key,
                             copy.uploadId(),
                             copy.number(),
-                            reading.lengthBytes(),
+                            opened.lengthBytes(),
                             sink.offer()))
-                    .map(stored -> new Copied(stored.etag(), env.clock().instant())));
-    return timeout.answer(
-        requested.exchange(),
-        copied.map(done ->
+                    .map(stored -> new CopyResult(stored.etag(), env.clock().instant())));
+    return keepAlive.respond(
+        context.exchange(),
+        copied.map(result ->
             XmlWriter.document("CopyPartResult")
-                .put("LastModified", done.modified())
-                .put("ETag", ObjectHeaders.quoted(done.etag()))));
+                .put("LastModified", result.modified())
+                .put("ETag", ObjectHeaders.quote(result.etag()))));
   }
 
-  private Future<Copied> moved(
-      S3RequestContext requested,
+  private Future<CopyResult> transfer(
+      S3RequestContext context,
       CopySource source,
       @Nullable ByteRange range,
-      BiFunction<ObjectContract.Reading, ByteStreamSink, Future<Copied>> store) {
-    var bytes = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
-    bytes.pause();
-    ObjectSource supply =
-        mounts.has(source.bucket()) ? new TreeObjectSource(env) : new ShardedObjectSource(env);
-    return supply
+      BiFunction<ObjectContract.ObjectOpened, ByteStreamSink, Future<CopyResult>> store) {
+    var stream = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
+    stream.pause();
+    ObjectSource objectSource =
+        federatedBuckets.contains(source.bucket())
+            ? new TreeObjectSource(env)
+            : new ShardedObjectSource(env);
+    return objectSource
         .open(
-            requested.exchange(),
+            context.exchange(),
             new ObjectContract.GetObject(
                 source.bucket(),
                 source.key(),
@@ -170,38 +172,40 @@ public final class TreeCopyHandlers {
                 range == null ? null : range.first(),
                 range == null ? null : range.last(),
                 null,
-                bytes.ticket()))
-        .compose(reading -> {
-          var verdict =
-              ReadPreconditions.of(requested.head(), SOURCE_CONDITIONS).judge(reading.info());
-          if (verdict != ReadPreconditions.Verdict.GO_ON) {
+                stream.ticket()))
+        .compose(opened -> {
+          var result =
+              ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX)
+                  .evaluate(opened.info());
+          if (result != ReadPreconditions.Result.GO_ON) {
             return Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED));
           }
           if (range != null) {
-            range.requireWithin(reading.info().sizeBytes());
+            range.requireWithin(opened.info().sizeBytes());
           }
-          return piped(
-              bytes,
+          return pipe(
+              stream,
               sink -> {
-                var copied = store.apply(reading, sink);
-                var forsaken = new ObjectContract.PutForsaken(sink.offer());
-                requested
+                var copied = store.apply(opened, sink);
+                var abandoned = new ObjectContract.PutAbandoned(sink.offer());
+                context
                     .exchange()
-                    .onGivenUp(
+                    .onAbandoned(
                         copied,
                         () -> {
                           sink.abort(
-                              KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
-                          env.bus().publish(ObjectContract.PUT_FORSAKEN, forsaken);
+                              KintsugiException.of(
+                                  FailureCode.CANCELLED, "The client disconnected"));
+                          env.bus().publish(ObjectContract.PUT_ABANDONED, abandoned);
                         });
                 return copied;
               });
         })
-        .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)));
+        .onFailure(cause -> stream.cancel(KintsugiException.from(cause)));
   }
 
   /// Pipes a stream into a write. A source failure aborts the write, so that nothing is stored.
-  <T> Future<T> piped(
+  <T> Future<T> pipe(
       ByteStreamSource from, java.util.function.Function<ByteStreamSink, Future<T>> store) {
     var sink = env.streams().offer();
     var stored = store.apply(sink);

@@ -25,126 +25,127 @@ import org.jspecify.annotations.Nullable;
 public final class TreeHandlers {
   private final RuntimeEnvironment env;
   private final String region;
-  private final GetHandlers reads;
-  private final TreeWriteHandlers stores;
-  private final TreeCopyHandlers copies;
-  private final TreeMultipartHandlers uploads;
+  private final GetHandlers getHandlers;
+  private final TreeWriteHandlers writeHandlers;
+  private final TreeCopyHandlers copyHandlers;
+  private final TreeMultipartHandlers multipartHandlers;
 
   public TreeHandlers(
       RuntimeEnvironment env,
       String region,
-      TreeWriteHandlers stores,
-      TreeCopyHandlers copies,
-      TreeMultipartHandlers uploads) {
+      TreeWriteHandlers writeHandlers,
+      TreeCopyHandlers copyHandlers,
+      TreeMultipartHandlers multipartHandlers) {
     this.env = env;
     this.region = region;
-    this.stores = stores;
-    this.copies = copies;
-    this.uploads = uploads;
-    reads = new GetHandlers(env, new TreeObjectSource(env));
+    this.writeHandlers = writeHandlers;
+    this.copyHandlers = copyHandlers;
+    this.multipartHandlers = multipartHandlers;
+    getHandlers = new GetHandlers(env, new TreeObjectSource(env));
   }
 
-  public Future<Void> handle(S3RequestContext requested, S3Operation operation) {
+  public Future<Void> handle(S3RequestContext context, S3Operation operation) {
     return switch (operation) {
       case S3Operation.HeadBucket(var bucket) ->
-          find(bucket)
+          findTree(bucket)
               .onSuccess(
-                  _ -> requested.exchange().answer(200, Map.of("x-amz-bucket-region", region)))
+                  _ -> context.exchange().respond(200, Map.of("x-amz-bucket-region", region)))
               .mapEmpty();
       case S3Operation.GetBucketLocation(var bucket) ->
-          find(bucket)
-              .onSuccess(_ -> requested.exchange().answer(200, BucketHandlers.locationXml(region)))
+          findTree(bucket)
+              .onSuccess(_ -> context.exchange().respond(200, BucketHandlers.locationXml(region)))
               .mapEmpty();
       case S3Operation.GetBucketVersioning(var bucket) ->
-          find(bucket)
+          findTree(bucket)
               .onSuccess(_ ->
-                  requested.exchange().answer(200, XmlWriter.document("VersioningConfiguration")))
+                  context.exchange().respond(200, XmlWriter.document("VersioningConfiguration")))
               .mapEmpty();
       case S3Operation.GetBucketSetting get ->
-          find(get.bucket())
-              .onSuccess(_ -> BucketHandlers.answer(requested.exchange(), get.setting(), false))
+          findTree(get.bucket())
+              .onSuccess(
+                  _ -> BucketHandlers.respondWithSetting(context.exchange(), get.setting(), false))
               .mapEmpty();
-      case S3Operation.GetObjectSetting get -> reads.setting(requested, get);
-      case S3Operation.ListObjectsV1 list -> v1(requested, list);
-      case S3Operation.ListObjectsV2 list -> v2(requested, list);
-      case S3Operation.GetObject get -> reads.get(requested, get);
-      case S3Operation.GetObjectAttributes get -> reads.attributes(requested, get);
+      case S3Operation.GetObjectSetting get -> getHandlers.getSetting(context, get);
+      case S3Operation.ListObjectsV1 list -> listV1(context, list);
+      case S3Operation.ListObjectsV2 list -> listV2(context, list);
+      case S3Operation.GetObject get -> getHandlers.get(context, get);
+      case S3Operation.GetObjectAttributes get -> getHandlers.getAttributes(context, get);
       case S3Operation.ListObjectVersions _, S3Operation.ListUploads _ ->
           throw S3GatewayException.of(
               S3ErrorCode.NOT_IMPLEMENTED,
               "Federated buckets do not support listing versions or uploads.");
-      case S3Operation.PutObject put -> stores.put(requested, put);
-      case S3Operation.CopyObject copy -> copies.object(requested, copy);
-      case S3Operation.DeleteObject delete -> stores.delete(requested, delete);
-      case S3Operation.DeleteObjects(var bucket) -> stores.deleteMany(requested, bucket);
+      case S3Operation.PutObject put -> writeHandlers.put(context, put);
+      case S3Operation.CopyObject copy -> copyHandlers.copyObject(context, copy);
+      case S3Operation.DeleteObject delete -> writeHandlers.delete(context, delete);
+      case S3Operation.DeleteObjects(var bucket) -> writeHandlers.deleteMany(context, bucket);
       case S3Operation.CreateUpload create ->
-          writable(create.bucket()).compose(_ -> uploads.create(requested, create));
-      case S3Operation.UploadPart put -> uploads.part(requested, put);
-      case S3Operation.UploadPartCopy copy -> uploads.partCopy(requested, copy);
-      case S3Operation.CompleteUpload complete -> uploads.complete(requested, complete);
-      case S3Operation.AbortUpload abort -> uploads.abort(requested, abort);
-      case S3Operation.ListParts list -> uploads.list(requested, list);
+          requireWritable(create.bucket()).compose(_ -> multipartHandlers.create(context, create));
+      case S3Operation.UploadPart put -> multipartHandlers.uploadPart(context, put);
+      case S3Operation.UploadPartCopy copy -> multipartHandlers.copyPart(context, copy);
+      case S3Operation.CompleteUpload complete -> multipartHandlers.complete(context, complete);
+      case S3Operation.AbortUpload abort -> multipartHandlers.abort(context, abort);
+      case S3Operation.ListParts list -> multipartHandlers.listParts(context, list);
       case S3Operation.CreateBucket _ ->
           throw S3GatewayException.of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
       default ->
           throw S3GatewayException.of(
-              S3ErrorCode.ACCESS_DENIED,
-              "This operation is not supported on federated buckets.");
+              S3ErrorCode.ACCESS_DENIED, "This operation is not supported on federated buckets.");
     };
   }
 
-  private Future<Tree> find(String bucket) {
+  private Future<Tree> findTree(String bucket) {
     return env.bus().request(TreeContract.GET_TREE, new GetTree(bucket));
   }
 
   /// Rejects an upload to a read-only tree before the client sends any part.
-  private Future<Tree> writable(String bucket) {
-    return find(bucket)
+  private Future<Tree> requireWritable(String bucket) {
+    return findTree(bucket)
         .map(tree -> {
           if (!tree.writes()) {
             throw S3GatewayException.of(
-                S3ErrorCode.ACCESS_DENIED,
-                "This federated bucket is read-only.");
+                S3ErrorCode.ACCESS_DENIED, "This federated bucket is read-only.");
           }
           return tree;
         });
   }
 
-  private Future<Void> v1(S3RequestContext requested, S3Operation.ListObjectsV1 list) {
-    return page(requested, list.bucket(), list.window(), list.marker())
-        .onSuccess(page -> requested.exchange().answer(200, ListResponseWriter.v1(list, page)))
+  private Future<Void> listV1(S3RequestContext context, S3Operation.ListObjectsV1 list) {
+    return fetchPage(context, list.bucket(), list.listOptions(), list.marker())
+        .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV1(list, page)))
         .mapEmpty();
   }
 
-  private Future<Void> v2(S3RequestContext requested, S3Operation.ListObjectsV2 list) {
+  private Future<Void> listV2(S3RequestContext context, S3Operation.ListObjectsV2 list) {
     var token = list.token();
-    var after = token == null ? list.startAfter() : ListResponseWriter.afterOf(token);
-    return page(requested, list.bucket(), list.window(), after)
-        .onSuccess(page -> requested.exchange().answer(200, ListResponseWriter.v2(list, page)))
+    var after = token == null ? list.startAfter() : ListResponseWriter.decodeToken(token);
+    return fetchPage(context, list.bucket(), list.listOptions(), after)
+        .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV2(list, page)))
         .mapEmpty();
   }
 
-  private Future<CatalogContract.ObjectPage> page(
-      S3RequestContext requested,
+  private Future<CatalogContract.ObjectPage> fetchPage(
+      S3RequestContext context,
       String bucket,
-      S3Operation.Window window,
+      S3Operation.ListOptions listOptions,
       @Nullable String after) {
     return env.bus()
         .request(
             TreeContract.LIST_ENTRIES,
-            new ListEntries(bucket, window.prefix(), window.delimiter(), after, window.max()))
+            new ListEntries(
+                bucket, listOptions.prefix(), listOptions.delimiter(), after, listOptions.max()))
         .map(page -> {
-          TreeObjectSource.announce(requested.exchange(), page.silent());
+          TreeObjectSource.addCompletenessHeaders(context.exchange(), page.unreachable());
           if (page.asOf() != null) {
-            requested
+            context
                 .exchange()
-                .announce(TreeObjectSource.AS_OF, HttpHeaderFormat.date(page.asOf()));
+                .addResponseHeader(
+                    TreeObjectSource.AS_OF_HEADER, HttpHeaderFormat.formatDate(page.asOf()));
           }
-          return page(page);
+          return toObjectPage(page);
         });
   }
 
-  private static CatalogContract.ObjectPage page(EntryPage page) {
+  private static CatalogContract.ObjectPage toObjectPage(EntryPage page) {
     return new CatalogContract.ObjectPage(
         page.entries().stream()
             .map(entry ->

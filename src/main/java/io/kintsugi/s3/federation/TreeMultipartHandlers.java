@@ -3,7 +3,7 @@ package io.kintsugi.s3.federation;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
 import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
@@ -35,62 +35,64 @@ import org.slf4j.LoggerFactory;
 /// deleted.
 public final class TreeMultipartHandlers {
   private static final Logger LOG = LoggerFactory.getLogger(TreeMultipartHandlers.class);
-  private static final String BUCKET = ".trees";
-  private static final Duration SWEEP = Duration.ofHours(1);
+  private static final String STAGING_BUCKET = ".trees";
+  private static final Duration CLEANUP_INTERVAL = Duration.ofHours(1);
 
   /// How long a client can retry a failed completion.
-  private static final Duration KEPT = Duration.ofDays(2);
+  private static final Duration STAGING_RETENTION = Duration.ofDays(2);
 
   private final RuntimeEnvironment env;
-  private final TreeWriteHandlers stores;
-  private final TreeCopyHandlers copies;
-  private final PutHandlers parts;
-  private final MultipartHandlers uploads;
-  private final KeepAliveResponse timeout;
+  private final TreeWriteHandlers writeHandlers;
+  private final TreeCopyHandlers copyHandlers;
+  private final PutHandlers putHandlers;
+  private final MultipartHandlers multipartHandlers;
+  private final KeepAliveResponse keepAlive;
 
   public TreeMultipartHandlers(
       RuntimeEnvironment env,
-      TreeWriteHandlers stores,
-      TreeCopyHandlers copies,
-      PutHandlers parts,
-      MultipartHandlers uploads,
-      KeepAliveResponse timeout) {
+      TreeWriteHandlers writeHandlers,
+      TreeCopyHandlers copyHandlers,
+      PutHandlers putHandlers,
+      MultipartHandlers multipartHandlers,
+      KeepAliveResponse keepAlive) {
     this.env = env;
-    this.stores = stores;
-    this.copies = copies;
-    this.parts = parts;
-    this.uploads = uploads;
-    this.timeout = timeout;
-    env.every(SWEEP, this::sweep);
+    this.writeHandlers = writeHandlers;
+    this.copyHandlers = copyHandlers;
+    this.putHandlers = putHandlers;
+    this.multipartHandlers = multipartHandlers;
+    this.keepAlive = keepAlive;
+    env.every(CLEANUP_INTERVAL, this::deleteExpiredStaged);
   }
 
-  private static String kept(String bucket, String key) {
-    return S3NameValidator.key(bucket + "/" + key);
+  private static String stagingKey(String bucket, String key) {
+    return S3NameValidator.validateKey(bucket + "/" + key);
   }
 
-  Future<Void> create(S3RequestContext requested, S3Operation.CreateUpload create) {
-    ObjectHeaders.refuseUnkept(requested.head());
-    TreeWriteHandlers.tellUnkept(requested);
-    var info = ObjectHeaders.info(requested.head(), 0, env.clock().instant());
+  Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
+    ObjectHeaders.rejectUnsupported(context.head());
+    TreeWriteHandlers.flagDiscardedMetadata(context);
+    var info = ObjectHeaders.parseInfo(context.head(), 0, env.clock().instant());
     var request =
         new CatalogMultipartContract.CreateUpload(
-            BUCKET, kept(create.bucket(), create.key()), info);
+            STAGING_BUCKET, stagingKey(create.bucket(), create.key()), info);
     return env.bus()
         .request(CatalogMultipartContract.CREATE_UPLOAD, request)
         .recover(cause ->
             "bucket".equals(KintsugiException.from(cause).detail("what"))
-                ? bucket()
+                ? ensureStagingBucket()
                     .compose(
                         _ -> env.bus().request(CatalogMultipartContract.CREATE_UPLOAD, request))
                 : Future.failedFuture(cause))
         .onSuccess(upload ->
-            requested.exchange().answer(200, MultipartHandlers.created(create, upload.uploadId())))
+            context
+                .exchange()
+                .respond(200, MultipartHandlers.initiateResult(create, upload.uploadId())))
         .mapEmpty();
   }
 
-  private Future<?> bucket() {
+  private Future<?> ensureStagingBucket() {
     return env.bus()
-        .request(CatalogContract.CREATE_BUCKET, new CreateBucket(BUCKET, null, null, null))
+        .request(CatalogContract.CREATE_BUCKET, new CreateBucket(STAGING_BUCKET, null, null, null))
         .mapEmpty()
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.CONFLICT)
@@ -98,104 +100,112 @@ public final class TreeMultipartHandlers {
                 : Future.failedFuture(cause));
   }
 
-  Future<Void> part(S3RequestContext requested, S3Operation.UploadPart put) {
-    return parts.uploadPart(
-        requested,
+  Future<Void> uploadPart(S3RequestContext context, S3Operation.UploadPart put) {
+    return putHandlers.uploadPart(
+        context,
         new S3Operation.UploadPart(
-            BUCKET, kept(put.bucket(), put.key()), put.uploadId(), put.number()));
+            STAGING_BUCKET, stagingKey(put.bucket(), put.key()), put.uploadId(), put.number()));
   }
 
-  Future<Void> partCopy(S3RequestContext requested, S3Operation.UploadPartCopy copy) {
-    return copies.part(requested, copy, BUCKET, kept(copy.bucket(), copy.key()));
+  Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
+    return copyHandlers.copyPart(
+        context, copy, STAGING_BUCKET, stagingKey(copy.bucket(), copy.key()));
   }
 
-  Future<Void> abort(S3RequestContext requested, S3Operation.AbortUpload abort) {
-    return uploads.abort(
-        requested,
-        new S3Operation.AbortUpload(BUCKET, kept(abort.bucket(), abort.key()), abort.uploadId()));
+  Future<Void> abort(S3RequestContext context, S3Operation.AbortUpload abort) {
+    return multipartHandlers.abort(
+        context,
+        new S3Operation.AbortUpload(
+            STAGING_BUCKET, stagingKey(abort.bucket(), abort.key()), abort.uploadId()));
   }
 
-  Future<Void> list(S3RequestContext requested, S3Operation.ListParts list) {
-    return uploads.parts(requested, list, BUCKET, kept(list.bucket(), list.key()));
+  Future<Void> listParts(S3RequestContext context, S3Operation.ListParts list) {
+    return multipartHandlers.listParts(
+        context, list, STAGING_BUCKET, stagingKey(list.bucket(), list.key()));
   }
 
   /// Completes the upload. After a failure the staged data remains, so the client can retry.
-  Future<Void> complete(S3RequestContext requested, S3Operation.CompleteUpload complete) {
-    var condition = ReadPreconditions.ofTarget(requested.head());
-    var kept = kept(complete.bucket(), complete.key());
-    return uploads
-        .listed(requested)
-        .compose(listed -> {
+  Future<Void> complete(S3RequestContext context, S3Operation.CompleteUpload complete) {
+    var condition = ReadPreconditions.parseWriteCondition(context.head());
+    var stagingKey = stagingKey(complete.bucket(), complete.key());
+    return multipartHandlers
+        .readPartList(context)
+        .compose(parts -> {
           var response =
               env.bus()
                   .request(
                       CatalogMultipartContract.COMPLETE_UPLOAD,
                       new CatalogMultipartContract.CompleteUpload(
-                          BUCKET,
-                          kept,
+                          STAGING_BUCKET,
+                          stagingKey,
                           complete.uploadId(),
-                          listed,
+                          parts,
                           WritePrecondition.NONE,
-                          MultipartHandlers.wholeBytes(requested)))
-                  .compose(whole ->
-                      moved(complete, kept, whole, condition)
-                          .onSuccess(_ -> forget(kept, whole.info().etag())))
+                          MultipartHandlers.declaredObjectSize(context)))
+                  .compose(staged ->
+                      writeToTree(complete, stagingKey, staged, condition)
+                          .onSuccess(_ -> deleteStaged(stagingKey, staged.info().etag())))
                   .map(stored ->
-                      MultipartHandlers.completed(requested, complete, stored.entry().etag()));
-          return timeout.answer(requested.exchange(), response);
+                      MultipartHandlers.completeResult(context, complete, stored.entry().etag()));
+          return keepAlive.respond(context.exchange(), response);
         });
   }
 
-  private Future<StoredEntry> moved(
+  private Future<StoredEntry> writeToTree(
       S3Operation.CompleteUpload complete,
-      String kept,
-      Committed whole,
+      String stagingKey,
+      CommitResult staged,
       WritePrecondition condition) {
-    var bytes = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
-    bytes.pause();
+    var stream = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
+    stream.pause();
     return env.bus()
         .request(
             ObjectContract.GET_OBJECT,
-            new ObjectContract.GetObject(BUCKET, kept, null, null, null, null, bytes.ticket()))
+            new ObjectContract.GetObject(
+                STAGING_BUCKET, stagingKey, null, null, null, null, stream.ticket()))
         .recover(cause ->
             Future.failedFuture(
                 KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
                     ? S3GatewayException.of(S3ErrorCode.NO_SUCH_UPLOAD)
                     : cause))
-        .compose(reading -> {
-          if (!reading.versionId().equals(whole.versionId())) {
+        .compose(opened -> {
+          if (!opened.versionId().equals(staged.versionId())) {
             // Another upload to the same key completed concurrently.
             return Future.failedFuture(S3GatewayException.of(S3ErrorCode.OPERATION_ABORTED));
           }
-          return copies.piped(
-              bytes,
+          return copyHandlers.pipe(
+              stream,
               sink ->
-                  stores.send(
-                      sink, complete.bucket(), complete.key(), reading.lengthBytes(), condition));
+                  writeHandlers.send(
+                      sink, complete.bucket(), complete.key(), opened.lengthBytes(), condition));
         })
-        .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)));
+        .onFailure(cause -> stream.cancel(KintsugiException.from(cause)));
   }
 
-  private void forget(String kept, String etag) {
+  private void deleteStaged(String stagingKey, String etag) {
     env.bus()
         .request(
             CatalogContract.DELETE_OBJECTS,
             new DeleteObjects(
-                BUCKET, List.of(new DeleteKey(kept, null, new WritePrecondition(etag, null)))))
+                STAGING_BUCKET,
+                List.of(new DeleteKey(stagingKey, null, new WritePrecondition(etag, null)))))
         .onFailure(cause ->
             LOG.warn(
-                "Failed to delete staged upload key={} error={}", kept, KintsugiException.from(cause).text()));
+                "Failed to delete staged upload key={} error={}",
+                stagingKey,
+                KintsugiException.from(cause).text()));
   }
 
   /// Deletes staged objects that were assembled but never written to their tree.
-  private void sweep() {
-    var before = env.clock().instant().minus(KEPT);
+  private void deleteExpiredStaged() {
+    var cutoff = env.clock().instant().minus(STAGING_RETENTION);
     env.bus()
-        .request(CatalogContract.LIST_OBJECTS, new ListObjects(BUCKET, "", null, null, 1000))
+        .request(
+            CatalogContract.LIST_OBJECTS, new ListObjects(STAGING_BUCKET, "", null, null, 1000))
         .onSuccess(page ->
             page.objects().stream()
-                .filter(object -> object.created().isBefore(before))
-                .forEach(object -> forget(object.key(), object.etag())))
+                .filter(object -> object.created().isBefore(cutoff))
+                .forEach(object -> deleteStaged(object.key(), object.etag())))
         .onFailure(cause ->
             LOG.debug(
                 "Failed to list staged uploads error={}", KintsugiException.from(cause).text()));

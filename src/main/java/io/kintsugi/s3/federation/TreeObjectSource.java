@@ -5,7 +5,7 @@ import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.FindEntry;
 import io.kintsugi.contract.TreeContract.ReadEntry;
-import io.kintsugi.contract.TreeContract.Silent;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -24,12 +24,12 @@ import org.jspecify.annotations.Nullable;
 /// Presents the files of a federated bucket as objects. The ETag serves as the version id.
 record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
   /// Indicates whether all origins of the bucket responded.
-  static final String COMPLETE = "x-kintsugi-complete";
+  static final String COMPLETE_HEADER = "x-kintsugi-complete";
 
   /// The time of the last known state, when the current state is unavailable.
-  static final String AS_OF = "x-kintsugi-as-of";
+  static final String AS_OF_HEADER = "x-kintsugi-as-of";
 
-  static final String SILENT = "x-kintsugi-silent-origins";
+  static final String UNREACHABLE_ORIGINS_HEADER = "x-kintsugi-silent-origins";
 
   @Override
   public Future<CatalogContract.ObjectHead> head(S3Exchange exchange, S3Operation.GetObject get) {
@@ -37,17 +37,18 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
     return env.bus()
         .request(TreeContract.FIND_ENTRY, new FindEntry(get.bucket(), get.key()))
         .map(found -> {
-          announce(exchange, found.silent());
-          exchange.announce(
-              AS_OF, found.asOf() == null ? null : HttpHeaderFormat.date(found.asOf()));
+          addCompletenessHeaders(exchange, found.unreachable());
+          exchange.addResponseHeader(
+              AS_OF_HEADER,
+              found.asOf() == null ? null : HttpHeaderFormat.formatDate(found.asOf()));
           var entry = found.entry();
           return new CatalogContract.ObjectHead(
-              get.bucket(), get.key(), entry.etag(), info(entry), List.of(), null);
+              get.bucket(), get.key(), entry.etag(), toObjectInfo(entry), List.of(), null);
         });
   }
 
   @Override
-  public Future<ObjectContract.Reading> open(
+  public Future<ObjectContract.ObjectOpened> open(
       S3Exchange exchange, ObjectContract.GetObject request) {
     requireNoVersion(request.versionId());
     return env.bus()
@@ -59,14 +60,14 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
                 request.first(),
                 request.last(),
                 request.suffixBytes(),
-                request.into()))
+                request.destination()))
         .map(opened -> {
-          announce(exchange, opened.silent());
-          exchange.announce("x-kintsugi-served-from", opened.servedFrom());
+          addCompletenessHeaders(exchange, opened.unreachable());
+          exchange.addResponseHeader("x-kintsugi-served-from", opened.servedFrom());
           var entry = opened.entry();
-          return new ObjectContract.Reading(
+          return new ObjectContract.ObjectOpened(
               entry.etag(),
-              info(entry),
+              toObjectInfo(entry),
               opened.offset(),
               opened.lengthBytes(),
               null,
@@ -80,16 +81,18 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
     }
   }
 
-  static void announce(S3Exchange exchange, List<Silent> silent) {
-    exchange.announce(COMPLETE, Boolean.toString(silent.isEmpty()));
-    exchange.announce(
-        SILENT,
-        silent.isEmpty()
+  static void addCompletenessHeaders(S3Exchange exchange, List<UnreachableOrigin> unreachable) {
+    exchange.addResponseHeader(COMPLETE_HEADER, Boolean.toString(unreachable.isEmpty()));
+    exchange.addResponseHeader(
+        UNREACHABLE_ORIGINS_HEADER,
+        unreachable.isEmpty()
             ? null
-            : silent.stream().map(Silent::originId).collect(Collectors.joining(",")));
+            : unreachable.stream()
+                .map(UnreachableOrigin::originId)
+                .collect(Collectors.joining(",")));
   }
 
-  static ObjectInfo info(Entry entry) {
+  static ObjectInfo toObjectInfo(Entry entry) {
     return new ObjectInfo(
         entry.stamp().sizeBytes(),
         entry.etag(),

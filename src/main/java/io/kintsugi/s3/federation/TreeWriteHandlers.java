@@ -31,35 +31,40 @@ import java.util.Map;
 /// Handles puts and deletes in federated buckets. Files cannot store a content type or user
 /// metadata; a response header reports discarded metadata.
 public final class TreeWriteHandlers {
-  private static final int DOCUMENT_BYTES_MAX = 4 * 1024 * 1024;
+  private static final int MAX_DOCUMENT_BYTES = 4 * 1024 * 1024;
 
   private final RuntimeEnvironment env;
-  private final PutHandlers stores;
+  private final PutHandlers putHandlers;
 
-  public TreeWriteHandlers(RuntimeEnvironment env, PutHandlers stores) {
+  public TreeWriteHandlers(RuntimeEnvironment env, PutHandlers putHandlers) {
     this.env = env;
-    this.stores = stores;
+    this.putHandlers = putHandlers;
   }
 
-  Future<Void> put(S3RequestContext requested, S3Operation.PutObject put) {
-    var head = requested.head();
-    ObjectHeaders.refuseUnkept(head);
-    long size = requested.payloadBytes();
-    tellUnkept(requested);
-    return stores
+  Future<Void> put(S3RequestContext context, S3Operation.PutObject put) {
+    var head = context.head();
+    ObjectHeaders.rejectUnsupported(head);
+    long size = context.payloadBytes();
+    flagDiscardedMetadata(context);
+    return putHandlers
         .store(
-            requested,
+            context,
             size,
             sink ->
-                send(sink, put.bucket(), put.key(), size, ReadPreconditions.ofTarget(head))
+                send(
+                        sink,
+                        put.bucket(),
+                        put.key(),
+                        size,
+                        ReadPreconditions.parseWriteCondition(head))
                     .map(stored -> stored.entry().etag()))
         .mapEmpty();
   }
 
-  static void tellUnkept(S3RequestContext requested) {
-    boolean metadata =
-        requested.head().headers().keySet().stream().anyMatch(n -> n.startsWith("x-amz-meta-"));
-    requested.exchange().announce("x-kintsugi-not-kept", metadata ? "metadata" : null);
+  static void flagDiscardedMetadata(S3RequestContext context) {
+    boolean hasMetadata =
+        context.head().headers().keySet().stream().anyMatch(n -> n.startsWith("x-amz-meta-"));
+    context.exchange().addResponseHeader("x-kintsugi-not-kept", hasMetadata ? "metadata" : null);
   }
 
   Future<StoredEntry> send(
@@ -71,28 +76,28 @@ public final class TreeWriteHandlers {
             new PutEntry(bucket, key, sizeBytes, condition, sink.offer()));
   }
 
-  Future<Void> delete(S3RequestContext requested, S3Operation.DeleteObject delete) {
+  Future<Void> delete(S3RequestContext context, S3Operation.DeleteObject delete) {
     TreeObjectSource.requireNoVersion(delete.versionId());
-    var condition = DeleteHandlers.condition(requested.head());
+    var condition = DeleteHandlers.parseCondition(context.head());
     return delete(delete.bucket(), List.of(new DeleteEntry(delete.key(), condition)))
         .compose(deleted -> {
           for (var outcome : deleted.entries()) {
-            if (outcome.failedCode() != null) {
-              return Future.failedFuture(error(outcome, outcome.failedCode()));
+            if (outcome.errorCode() != null) {
+              return Future.failedFuture(toError(outcome, outcome.errorCode()));
             }
           }
-          requested.exchange().answer(204);
+          context.exchange().respond(204);
           return Future.succeededFuture();
         });
   }
 
-  Future<Void> deleteMany(S3RequestContext requested, String bucket) {
-    if (!requested.isProtected()) {
+  Future<Void> deleteMany(S3RequestContext context, String bucket) {
+    if (!context.hasIntegrityCheck()) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST, "Missing required header for this request: Content-MD5");
     }
-    return BufferedRequestBody.read(env, requested, DOCUMENT_BYTES_MAX, true)
-        .map(XmlRequestParser::delete)
+    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
+        .map(XmlRequestParser::parseDelete)
         .compose(document -> {
           var entries = new LinkedHashMap<String, DeleteEntry>();
           for (var key : document.keys()) {
@@ -101,7 +106,7 @@ public final class TreeWriteHandlers {
           }
           return delete(bucket, List.copyOf(entries.values()))
               .onSuccess(
-                  deleted -> requested.exchange().answer(200, result(deleted, document.quiet())));
+                  deleted -> context.exchange().respond(200, toXml(deleted, document.quiet())));
         })
         .mapEmpty();
   }
@@ -110,15 +115,15 @@ public final class TreeWriteHandlers {
     return env.bus().request(TreeWriteContract.DELETE_ENTRIES, new DeleteEntries(bucket, entries));
   }
 
-  private static XmlWriter result(DeletedEntries deleted, boolean quiet) {
+  private static XmlWriter toXml(DeletedEntries deleted, boolean quiet) {
     var xml = XmlWriter.document("DeleteResult");
     for (var outcome : deleted.entries()) {
-      var code = outcome.failedCode();
+      var code = outcome.errorCode();
       if (code != null) {
-        var error = error(outcome, code);
+        var error = toError(outcome, code);
         xml.open("Error")
             .put("Key", outcome.key())
-            .put("Code", error.code().word())
+            .put("Code", error.code().wireName())
             .put("Message", error.text())
             .close();
       } else if (!quiet) {
@@ -128,9 +133,10 @@ public final class TreeWriteHandlers {
     return xml;
   }
 
-  private static S3GatewayException error(DeletedEntry outcome, String code) {
-    var text = outcome.failedText() == null ? "The file was not deleted." : outcome.failedText();
-    var what = outcome.failedWhat();
+  private static S3GatewayException toError(DeletedEntry outcome, String code) {
+    var text =
+        outcome.errorMessage() == null ? "The file was not deleted." : outcome.errorMessage();
+    var what = outcome.errorReason();
     return S3GatewayException.from(
         new KintsugiException(
             FailureCode.valueOf(code), text, what == null ? Map.of() : Map.of("what", what)));

@@ -17,64 +17,65 @@ import java.util.Map;
 
 /// Handles creating, listing and deleting buckets, and queries for their configuration.
 public final class BucketHandlers {
-  private static final int DOCUMENT_BYTES_MAX = 64 * 1024;
+  private static final int MAX_DOCUMENT_BYTES = 64 * 1024;
   private static final String DEFAULT_REGION = "us-east-1";
 
   private final RuntimeEnvironment env;
   private final String region;
-  private final FederatedBucketCache mounts;
+  private final FederatedBucketCache federatedBuckets;
 
-  public BucketHandlers(RuntimeEnvironment env, String region, FederatedBucketCache mounts) {
+  public BucketHandlers(
+      RuntimeEnvironment env, String region, FederatedBucketCache federatedBuckets) {
     this.env = env;
     this.region = region;
-    this.mounts = mounts;
+    this.federatedBuckets = federatedBuckets;
   }
 
-  public Future<Void> list(S3RequestContext requested) {
+  public Future<Void> list(S3RequestContext context) {
     return env.bus()
         .request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets())
-        .onSuccess(found -> {
+        .onSuccess(response -> {
           var xml = XmlWriter.document("ListAllMyBucketsResult");
-          ListResponseWriter.owner(xml, "Owner");
+          ListResponseWriter.writeOwner(xml, "Owner");
           xml.open("Buckets");
-          var made = mounts.all();
-          for (var bucket : found.buckets()) {
+          var creationTimes = federatedBuckets.creationTimes();
+          for (var bucket : response.buckets()) {
             // Hide internal buckets. Their names start with a dot, which is invalid in S3.
             if (!bucket.name().startsWith(".")) {
-              made.put(bucket.name(), bucket.created());
+              creationTimes.put(bucket.name(), bucket.created());
             }
           }
-          made.forEach((name, created) ->
+          creationTimes.forEach((name, created) ->
               xml.open("Bucket").put("Name", name).put("CreationDate", created).close());
-          requested.exchange().answer(200, xml);
+          context.exchange().respond(200, xml);
         })
         .mapEmpty();
   }
 
-  public Future<Void> create(S3RequestContext requested, S3Operation.CreateBucket create) {
-    if ("true".equalsIgnoreCase(requested.head().header("x-amz-bucket-object-lock-enabled"))) {
+  public Future<Void> create(S3RequestContext context, S3Operation.CreateBucket create) {
+    if ("true".equalsIgnoreCase(context.head().header("x-amz-bucket-object-lock-enabled"))) {
       throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "Object Lock is not implemented.");
     }
-    return BufferedRequestBody.read(env, requested, DOCUMENT_BYTES_MAX, true)
+    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
         .compose(document ->
             env.bus()
                 .request(
                     CatalogContract.CREATE_BUCKET,
                     new CatalogContract.CreateBucket(
-                        create.bucket(), null, null, XmlRequestParser.location(document))))
-        .onSuccess(_ -> requested.exchange().answer(200, Map.of("Location", "/" + create.bucket())))
+                        create.bucket(), null, null, XmlRequestParser.parseLocation(document))))
+        .onSuccess(_ -> context.exchange().respond(200, Map.of("Location", "/" + create.bucket())))
         .mapEmpty();
   }
 
-  public Future<Void> head(S3RequestContext requested, String bucket) {
+  public Future<Void> head(S3RequestContext context, String bucket) {
     return find(bucket)
-        .onSuccess(_ -> requested.exchange().answer(200, Map.of("x-amz-bucket-region", region)))
+        .onSuccess(_ -> context.exchange().respond(200, Map.of("x-amz-bucket-region", region)))
         .mapEmpty();
   }
 
-  public Future<Void> location(S3RequestContext requested, String bucket) {
+  public Future<Void> getLocation(S3RequestContext context, String bucket) {
     return find(bucket)
-        .onSuccess(_ -> requested.exchange().answer(200, locationXml(region)))
+        .onSuccess(_ -> context.exchange().respond(200, locationXml(region)))
         .mapEmpty();
   }
 
@@ -83,27 +84,27 @@ public final class BucketHandlers {
     return region.equals(DEFAULT_REGION) ? xml : xml.text(region);
   }
 
-  public Future<Void> delete(S3RequestContext requested, String bucket) {
+  public Future<Void> delete(S3RequestContext context, String bucket) {
     return env.bus()
         .request(CatalogContract.DELETE_BUCKET, new CatalogContract.DeleteBucket(bucket))
-        .onSuccess(_ -> requested.exchange().answer(204))
+        .onSuccess(_ -> context.exchange().respond(204))
         .mapEmpty();
   }
 
-  public Future<Void> setting(S3RequestContext requested, S3Operation.GetBucketSetting get) {
+  public Future<Void> getSetting(S3RequestContext context, S3Operation.GetBucketSetting get) {
     return find(get.bucket())
-        .onSuccess(_ -> answer(requested.exchange(), get.setting(), false))
+        .onSuccess(_ -> respondWithSetting(context.exchange(), get.setting(), false))
         .mapEmpty();
   }
 
   /// Tags are not supported, so this only checks that the object exists.
   public Future<Void> deleteTagging(
-      S3RequestContext requested, S3Operation.DeleteObjectTagging delete) {
+      S3RequestContext context, S3Operation.DeleteObjectTagging delete) {
     return env.bus()
         .request(
             CatalogContract.HEAD_OBJECT,
             new CatalogContract.HeadObject(delete.bucket(), delete.key(), delete.versionId()))
-        .onSuccess(_ -> requested.exchange().answer(204))
+        .onSuccess(_ -> context.exchange().respond(204))
         .mapEmpty();
   }
 
@@ -111,29 +112,32 @@ public final class BucketHandlers {
     return env.bus().request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(bucket));
   }
 
-  public static void answer(S3Exchange exchange, S3Operation.Setting setting, boolean ofObject) {
-    if (setting == S3Operation.Setting.TAGGING && ofObject) {
-      exchange.answer(200, XmlWriter.document("Tagging").open("TagSet").close());
+  public static void respondWithSetting(
+      S3Exchange exchange, S3Operation.Setting setting, boolean forObject) {
+    if (setting == S3Operation.Setting.TAGGING && forObject) {
+      exchange.respond(200, XmlWriter.document("Tagging").open("TagSet").close());
       return;
     }
-    var document = setting.document();
-    var absence = setting.absence();
+    var document = setting.rootElement();
+    var notFoundError = setting.notFoundError();
     if (document == null) {
-      exchange.fail(S3GatewayException.of(absence == null ? S3ErrorCode.NOT_IMPLEMENTED : absence));
+      exchange.fail(
+          S3GatewayException.of(
+              notFoundError == null ? S3ErrorCode.NOT_IMPLEMENTED : notFoundError));
       return;
     }
     var xml = XmlWriter.document(document);
     switch (setting) {
-      case ACL -> acl(xml);
+      case ACL -> writeAcl(xml);
       case REQUEST_PAYMENT -> xml.put("Payer", "BucketOwner");
       default -> {}
     }
-    exchange.answer(200, xml);
+    exchange.respond(200, xml);
   }
 
-  private static void acl(XmlWriter xml) {
-    ListResponseWriter.owner(xml, "Owner");
-    xml.open("AccessControlList").open("Grant").ownerAsGrantee();
+  private static void writeAcl(XmlWriter xml) {
+    ListResponseWriter.writeOwner(xml, "Owner");
+    xml.open("AccessControlList").open("Grant").putOwnerGrantee();
     xml.put("Permission", "FULL_CONTROL").close().close();
   }
 }

@@ -25,57 +25,57 @@ import org.jspecify.annotations.Nullable;
 
 /// Handles CopyObject and UploadPartCopy between regular buckets.
 public final class CopyHandlers {
-  private static final String SOURCE_CONDITIONS = "x-amz-copy-source-";
+  private static final String SOURCE_CONDITION_PREFIX = "x-amz-copy-source-";
   private static final String SOURCE_VERSION_ID = "x-amz-copy-source-version-id";
 
   private final RuntimeEnvironment env;
-  private final KeepAliveResponse timeout;
+  private final KeepAliveResponse keepAlive;
 
-  public CopyHandlers(RuntimeEnvironment env, KeepAliveResponse timeout) {
+  public CopyHandlers(RuntimeEnvironment env, KeepAliveResponse keepAlive) {
     this.env = env;
-    this.timeout = timeout;
+    this.keepAlive = keepAlive;
   }
 
-  public Future<Void> object(S3RequestContext requested, S3Operation.CopyObject copy) {
-    var head = requested.head();
-    ObjectHeaders.refuseUnkept(head);
-    boolean replaces = ObjectHeaders.replacesMetadata(head);
+  public Future<Void> copyObject(S3RequestContext context, S3Operation.CopyObject copy) {
+    var head = context.head();
+    ObjectHeaders.rejectUnsupported(head);
+    boolean replacesMetadata = ObjectHeaders.replacesMetadata(head);
     var source = copy.source();
-    boolean ofItself =
+    boolean selfCopy =
         source.versionId() == null
             && source.bucket().equals(copy.bucket())
             && source.key().equals(copy.key());
-    if (!replaces && ofItself) {
+    if (!replacesMetadata && selfCopy) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST,
           "This copy request is illegal because it is trying to copy an object to itself without"
               + " changing the object's metadata, storage class, website redirect location or"
               + " encryption attributes.");
     }
-    var info = replaces ? ObjectHeaders.info(head, 0, env.clock().instant()) : null;
+    var info = replacesMetadata ? ObjectHeaders.parseInfo(head, 0, env.clock().instant()) : null;
     var response =
-        sourceCondition(head, source)
-            .compose(condition -> ask(requested, copy, condition, info))
+        checkSourceConditions(head, source)
+            .compose(condition -> requestCopy(context, copy, condition, info))
             .map(stored -> {
-              var exchange = requested.exchange();
-              exchange.announce(PutHandlers.VERSION_ID, stored.publicId());
-              exchange.announce(SOURCE_VERSION_ID, stored.sourcePublicId());
+              var exchange = context.exchange();
+              exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, stored.publicId());
+              exchange.addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
               return XmlWriter.document("CopyObjectResult")
                   .put("LastModified", stored.info().created())
-                  .put("ETag", ObjectHeaders.quoted(stored.info().etag()));
+                  .put("ETag", ObjectHeaders.quote(stored.info().etag()));
             })
-            .recover(CopyHandlers::ofMarker);
-    return timeout.answer(requested.exchange(), response);
+            .recover(CopyHandlers::translateDeleteMarker);
+    return keepAlive.respond(context.exchange(), response);
   }
 
-  private Future<ObjectContract.Stored> ask(
-      S3RequestContext requested,
+  private Future<ObjectContract.ObjectStored> requestCopy(
+      S3RequestContext context,
       S3Operation.CopyObject copy,
       WritePrecondition condition,
       @Nullable ObjectInfo info) {
     var source = copy.source();
-    return askWhileAwaited(
-        requested.exchange(),
+    return requestCancellable(
+        context.exchange(),
         ObjectContract.COPY_OBJECT,
         new ObjectContract.CopyObject(
             source.bucket(),
@@ -85,21 +85,21 @@ public final class CopyHandlers {
             copy.bucket(),
             copy.key(),
             info,
-            ReadPreconditions.ofTarget(requested.head()),
-            requested.exchange().id()));
+            ReadPreconditions.parseWriteCondition(context.head()),
+            context.exchange().id()));
   }
 
-  public Future<Void> part(S3RequestContext requested, S3Operation.UploadPartCopy copy) {
-    var head = requested.head();
-    ObjectHeaders.refuseUnkept(head);
+  public Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
+    var head = context.head();
+    ObjectHeaders.rejectUnsupported(head);
     var text = head.header("x-amz-copy-source-range");
-    var range = text == null ? null : ByteRange.parseOfCopy(text);
+    var range = text == null ? null : ByteRange.parseCopyRange(text);
     var source = copy.source();
     var response =
-        sourceCondition(head, source)
+        checkSourceConditions(head, source)
             .compose(condition ->
-                askWhileAwaited(
-                    requested.exchange(),
+                requestCancellable(
+                    context.exchange(),
                     ObjectContract.COPY_PART,
                     new ObjectContract.CopyPart(
                         source.bucket(),
@@ -112,33 +112,34 @@ public final class CopyHandlers {
                         copy.key(),
                         copy.uploadId(),
                         copy.number(),
-                        requested.exchange().id())))
+                        context.exchange().id())))
             .map(stored -> {
-              requested.exchange().announce(SOURCE_VERSION_ID, stored.sourcePublicId());
+              context.exchange().addResponseHeader(SOURCE_VERSION_ID, stored.sourcePublicId());
               return XmlWriter.document("CopyPartResult")
                   .put("LastModified", env.clock().instant())
-                  .put("ETag", ObjectHeaders.quoted(stored.etag()));
+                  .put("ETag", ObjectHeaders.quote(stored.etag()));
             })
-            .recover(CopyHandlers::ofMarker);
-    return timeout.answer(requested.exchange(), response);
+            .recover(CopyHandlers::translateDeleteMarker);
+    return keepAlive.respond(context.exchange(), response);
   }
 
   /// Abandons the copy if the client gives up, so that it cannot overwrite the client's next write.
-  private <Q extends Record, A extends Record> Future<A> askWhileAwaited(
-      S3Exchange exchange, RpcMethod<Q, A> call, Q request) {
-    var response = env.bus().request(call, request);
-    exchange.onGivenUp(
+  private <Q extends Record, A extends Record> Future<A> requestCancellable(
+      S3Exchange exchange, RpcMethod<Q, A> method, Q request) {
+    var response = env.bus().request(method, request);
+    exchange.onAbandoned(
         response,
         () ->
             env.bus()
                 .publish(
-                    ObjectContract.COPY_FORSAKEN, new ObjectContract.CopyForsaken(exchange.id())));
+                    ObjectContract.COPY_ABANDONED,
+                    new ObjectContract.CopyAbandoned(exchange.id())));
     return response;
   }
 
   /// Reports a delete marker at the source without the marker headers, which clients would
   /// attribute to the target.
-  private static Future<XmlWriter> ofMarker(Throwable cause) {
+  private static Future<XmlWriter> translateDeleteMarker(Throwable cause) {
     var failure = KintsugiException.from(cause);
     if (!failure.is(FailureCode.NOT_FOUND) || failure.detail("marker") == null) {
       return Future.failedFuture(cause);
@@ -153,8 +154,8 @@ public final class CopyHandlers {
   }
 
   /// Evaluates the source conditions, including dates, and pins the copy to the evaluated ETag.
-  private Future<WritePrecondition> sourceCondition(S3RequestHead head, CopySource source) {
-    var conditions = ReadPreconditions.of(head, SOURCE_CONDITIONS);
+  private Future<WritePrecondition> checkSourceConditions(S3RequestHead head, CopySource source) {
+    var conditions = ReadPreconditions.parse(head, SOURCE_CONDITION_PREFIX);
     if (conditions.isEmpty()) {
       return Future.succeededFuture(WritePrecondition.NONE);
     }
@@ -163,7 +164,7 @@ public final class CopyHandlers {
             CatalogContract.HEAD_OBJECT,
             new CatalogContract.HeadObject(source.bucket(), source.key(), source.versionId()))
         .compose(found ->
-            conditions.judge(found.info()) == ReadPreconditions.Verdict.GO_ON
+            conditions.evaluate(found.info()) == ReadPreconditions.Result.GO_ON
                 ? Future.succeededFuture(new WritePrecondition(found.info().etag(), null))
                 : Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED)));
   }

@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Handles DeleteObject and DeleteObjects.
 public final class DeleteHandlers {
-  private static final int DOCUMENT_BYTES_MAX = 4 * 1024 * 1024;
+  private static final int MAX_DOCUMENT_BYTES = 4 * 1024 * 1024;
 
   private final RuntimeEnvironment env;
 
@@ -31,81 +31,82 @@ public final class DeleteHandlers {
     this.env = env;
   }
 
-  public Future<Void> one(S3RequestContext requested, S3Operation.DeleteObject delete) {
-    var condition = condition(requested.head());
+  public Future<Void> deleteObject(S3RequestContext context, S3Operation.DeleteObject delete) {
+    var condition = parseCondition(context.head());
     var key = new CatalogContract.DeleteKey(delete.key(), delete.versionId(), condition);
     return delete(delete.bucket(), List.of(key))
         .compose(deleted -> {
           for (var outcome : deleted.keys()) {
             var code = outcome.failedCode();
             if (code != null) {
-              return Future.failedFuture(error(code));
+              return Future.failedFuture(toError(code));
             }
-            tell(requested.exchange(), outcome);
+            addVersionHeaders(context.exchange(), outcome);
           }
-          requested.exchange().answer(204);
+          context.exchange().respond(204);
           return Future.succeededFuture();
         });
   }
 
   /// Rejects unsupported conditions, because ignoring one could delete data that the client meant
   /// to protect.
-  public static WritePrecondition condition(S3RequestHead head) {
-    ObjectHeaders.refuseUnkept(head);
+  public static WritePrecondition parseCondition(S3RequestHead head) {
+    ObjectHeaders.rejectUnsupported(head);
     if (head.header("if-none-match") != null) {
       throw S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED);
     }
     var match = head.header("if-match");
     return match == null
         ? WritePrecondition.NONE
-        : new WritePrecondition(ReadPreconditions.etag(match), null);
+        : new WritePrecondition(ReadPreconditions.unquote(match), null);
   }
 
-  private static void tell(S3Exchange exchange, CatalogContract.DeletedKey outcome) {
-    var named = outcome.versionId();
+  private static void addVersionHeaders(S3Exchange exchange, CatalogContract.DeletedKey outcome) {
+    var versionId = outcome.versionId();
     var marker = outcome.markerId();
-    exchange.announce(PutHandlers.VERSION_ID, named == null ? marker : named);
-    exchange.announce("x-amz-delete-marker", marker == null ? null : "true");
+    exchange.addResponseHeader(
+        PutHandlers.VERSION_ID_HEADER, versionId == null ? marker : versionId);
+    exchange.addResponseHeader("x-amz-delete-marker", marker == null ? null : "true");
   }
 
-  public Future<Void> many(S3RequestContext requested, String bucket) {
-    if (!requested.isProtected()) {
+  public Future<Void> deleteObjects(S3RequestContext context, String bucket) {
+    if (!context.hasIntegrityCheck()) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST, "Missing required header for this request: Content-MD5");
     }
-    return BufferedRequestBody.read(env, requested, DOCUMENT_BYTES_MAX, true)
-        .map(XmlRequestParser::delete)
+    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
+        .map(XmlRequestParser::parseDelete)
         .compose(document ->
             delete(bucket, distinct(document.keys()))
                 .onSuccess(
-                    deleted -> requested.exchange().answer(200, result(deleted, document.quiet()))))
+                    deleted -> context.exchange().respond(200, toXml(deleted, document.quiet()))))
         .mapEmpty();
   }
 
-  private Future<CatalogContract.Deleted> delete(
+  private Future<CatalogContract.DeleteResult> delete(
       String bucket, List<CatalogContract.DeleteKey> keys) {
     return env.bus()
         .request(CatalogContract.DELETE_OBJECTS, new CatalogContract.DeleteObjects(bucket, keys));
   }
 
-  private record Named(String key, @Nullable String versionId) {}
+  private record VersionedKey(String key, @Nullable String versionId) {}
 
   private static List<CatalogContract.DeleteKey> distinct(List<CatalogContract.DeleteKey> keys) {
-    var byName = new LinkedHashMap<Named, CatalogContract.DeleteKey>();
-    keys.forEach(key -> byName.putIfAbsent(new Named(key.key(), key.versionId()), key));
+    var byName = new LinkedHashMap<VersionedKey, CatalogContract.DeleteKey>();
+    keys.forEach(key -> byName.putIfAbsent(new VersionedKey(key.key(), key.versionId()), key));
     return List.copyOf(byName.values());
   }
 
-  private static XmlWriter result(CatalogContract.Deleted deleted, boolean quiet) {
+  private static XmlWriter toXml(CatalogContract.DeleteResult deleted, boolean quiet) {
     var xml = XmlWriter.document("DeleteResult");
     for (var outcome : deleted.keys()) {
       var code = outcome.failedCode();
       if (code != null) {
-        var error = error(code);
+        var error = toError(code);
         xml.open("Error")
             .put("Key", outcome.key())
             .put("VersionId", outcome.versionId())
-            .put("Code", error.code().word())
+            .put("Code", error.code().wireName())
             .put("Message", error.text())
             .close();
       } else if (!quiet) {
@@ -121,7 +122,7 @@ public final class DeleteHandlers {
     return xml;
   }
 
-  private static S3GatewayException error(String failureCode) {
+  private static S3GatewayException toError(String failureCode) {
     for (var code : FailureCode.values()) {
       if (code.name().equals(failureCode)) {
         return S3GatewayException.from(KintsugiException.of(code, "The object was not deleted."));

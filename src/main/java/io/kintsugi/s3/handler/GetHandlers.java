@@ -31,85 +31,88 @@ import org.jspecify.annotations.Nullable;
 /// Handles GetObject, HeadObject and GetObjectAttributes, including ranges and preconditions.
 public final class GetHandlers {
   /// A read restarts if the object changes between the metadata lookup and opening the data.
-  private static final int TRIES_MAX = 3;
+  private static final int MAX_ATTEMPTS = 3;
 
   /// The resolved parameters of a read.
   ///
   /// @param expectedVersionId the version that the range was computed for, or null for any
   /// @param partCount the object's number of parts, if one part is requested
-  private record Plan(
+  private record ReadPlan(
       S3Operation.GetObject get,
       @Nullable ByteRange range,
-      @Nullable String ofVersion,
-      @Nullable Integer parts) {
+      @Nullable String expectedVersionId,
+      @Nullable Integer partCount) {
     /// An empty part has no range, but must not be treated as a read of the entire object.
-    boolean isEmpty() {
+    boolean isEmptyPart() {
       return get.partNumber() != null && range == null;
     }
   }
 
   private final RuntimeEnvironment env;
-  private final ObjectSource supply;
+  private final ObjectSource objectSource;
 
-  public GetHandlers(RuntimeEnvironment env, ObjectSource supply) {
+  public GetHandlers(RuntimeEnvironment env, ObjectSource objectSource) {
     this.env = env;
-    this.supply = supply;
+    this.objectSource = objectSource;
   }
 
-  public Future<Void> get(S3RequestContext requested, S3Operation.GetObject get) {
+  public Future<Void> get(S3RequestContext context, S3Operation.GetObject get) {
     if (get.headOnly()) {
-      return find(requested, get).map(found -> head(requested, get, found)).mapEmpty();
+      return find(context, get).map(object -> sendHeaders(context, get, object)).mapEmpty();
     }
-    return read(requested, get, 1).recover(cause -> missed(requested, get, cause));
+    return read(context, get, 1).recover(cause -> onReadFailed(context, get, cause));
   }
 
   /// Unmet preconditions take precedence over an unsatisfiable range.
-  private Future<Void> missed(
-      S3RequestContext requested, S3Operation.GetObject get, Throwable cause) {
-    var conditions = ReadPreconditions.of(requested.head(), "");
+  private Future<Void> onReadFailed(
+      S3RequestContext context, S3Operation.GetObject get, Throwable cause) {
+    var conditions = ReadPreconditions.parse(context.head(), "");
     if (conditions.isEmpty() || !KintsugiException.from(cause).is(FailureCode.INVALID_RANGE)) {
       return Future.failedFuture(cause);
     }
-    return find(requested, get)
-        .compose(found -> {
-          var verdict = conditions.judge(found.info());
-          if (verdict == ReadPreconditions.Verdict.GO_ON) {
+    return find(context, get)
+        .compose(object -> {
+          var result = conditions.evaluate(object.info());
+          if (result == ReadPreconditions.Result.GO_ON) {
             return Future.failedFuture(cause);
           }
-          refuse(requested.exchange(), verdict, found.info());
+          respondToUnmetCondition(context.exchange(), result, object.info());
           return Future.succeededFuture();
         });
   }
 
-  public Future<Void> attributes(S3RequestContext requested, S3Operation.GetObjectAttributes get) {
-    var plain = new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true);
-    return find(requested, plain)
-        .onSuccess(found -> {
-          var info = found.info();
+  public Future<Void> getAttributes(S3RequestContext context, S3Operation.GetObjectAttributes get) {
+    var headRequest =
+        new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true);
+    return find(context, headRequest)
+        .onSuccess(object -> {
+          var info = object.info();
           var xml =
               XmlWriter.document("GetObjectAttributesResponse")
                   .put("ETag", info.etag())
                   .put("StorageClass", "STANDARD")
                   .put("ObjectSize", info.sizeBytes());
-          checksum(xml, info);
-          if (!found.partSizes().isEmpty()) {
-            xml.open("ObjectParts").put("PartsCount", found.partSizes().size()).close();
+          writeChecksum(xml, info);
+          if (!object.partSizes().isEmpty()) {
+            xml.open("ObjectParts").put("PartsCount", object.partSizes().size()).close();
           }
-          var exchange = requested.exchange();
-          exchange.response().putHeader("Last-Modified", HttpHeaderFormat.date(info.created()));
-          exchange.announce(PutHandlers.VERSION_ID, found.publicId());
-          exchange.answer(200, xml);
+          var exchange = context.exchange();
+          exchange
+              .response()
+              .putHeader("Last-Modified", HttpHeaderFormat.formatDate(info.created()));
+          exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
+          exchange.respond(200, xml);
         })
         .mapEmpty();
   }
 
-  private static void checksum(XmlWriter xml, ObjectInfo info) {
+  private static void writeChecksum(XmlWriter xml, ObjectInfo info) {
     info.headers()
-        .forEach((name, sum) -> {
-          var kind = RunningChecksum.Kind.of(name);
+        .forEach((name, checksum) -> {
+          var kind = RunningChecksum.Algorithm.fromHeader(name);
           if (kind != null) {
             xml.open("Checksum")
-                .put("Checksum" + kind, sum)
+                .put("Checksum" + kind, checksum)
                 .put("ChecksumType", "FULL_OBJECT")
                 .close();
           }
@@ -117,49 +120,52 @@ public final class GetHandlers {
   }
 
   /// Handles object sub-resources such as `acl` and `tagging`.
-  public Future<Void> setting(S3RequestContext requested, S3Operation.GetObjectSetting get) {
-    var plain = new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true);
-    return find(requested, plain)
-        .onSuccess(_ -> BucketHandlers.answer(requested.exchange(), get.setting(), true))
+  public Future<Void> getSetting(S3RequestContext context, S3Operation.GetObjectSetting get) {
+    var headRequest =
+        new S3Operation.GetObject(get.bucket(), get.key(), get.versionId(), null, true);
+    return find(context, headRequest)
+        .onSuccess(_ -> BucketHandlers.respondWithSetting(context.exchange(), get.setting(), true))
         .mapEmpty();
   }
 
   private Future<CatalogContract.ObjectHead> find(
-      S3RequestContext requested, S3Operation.GetObject get) {
-    return supply.head(requested.exchange(), get);
+      S3RequestContext context, S3Operation.GetObject get) {
+    return objectSource.head(context.exchange(), get);
   }
 
-  private Future<Void> read(S3RequestContext requested, S3Operation.GetObject get, int attempt) {
-    var range = ByteRange.parse(requested.head().header("range"));
-    boolean headFirst =
-        get.partNumber() != null || (range != null && requested.head().header("if-range") != null);
-    return headFirst
-        ? find(requested, get)
-            .compose(found -> {
-              var plan = plan(requested.head(), get, range, found);
-              return plan.isEmpty()
-                  ? Future.succeededFuture(head(requested, get, found))
-                  : open(requested, plan, attempt);
+  private Future<Void> read(S3RequestContext context, S3Operation.GetObject get, int attempt) {
+    var range = ByteRange.parse(context.head().header("range"));
+    boolean needsMetadata =
+        get.partNumber() != null || (range != null && context.head().header("if-range") != null);
+    return needsMetadata
+        ? find(context, get)
+            .compose(object -> {
+              var plan = planRead(context.head(), get, range, object);
+              return plan.isEmptyPart()
+                  ? Future.succeededFuture(sendHeaders(context, get, object))
+                  : open(context, plan, attempt);
             })
-        : open(requested, new Plan(get, range, null, null), attempt);
+        : open(context, new ReadPlan(get, range, null, null), attempt);
   }
 
-  private static Plan plan(
+  private static ReadPlan planRead(
       S3RequestHead head,
       S3Operation.GetObject get,
       @Nullable ByteRange range,
-      CatalogContract.ObjectHead found) {
+      CatalogContract.ObjectHead object) {
     var number = get.partNumber();
     if (number != null) {
-      var part = part(found.partSizes(), found.info().sizeBytes(), number);
-      int parts = found.partSizes().size();
-      return new Plan(get, part, found.versionId(), parts == 0 ? null : Integer.valueOf(parts));
+      var part = partRange(object.partSizes(), object.info().sizeBytes(), number);
+      int partCount = object.partSizes().size();
+      return new ReadPlan(
+          get, part, object.versionId(), partCount == 0 ? null : Integer.valueOf(partCount));
     }
-    return new Plan(get, stillHolds(head, found.info()) ? range : null, found.versionId(), null);
+    return new ReadPlan(
+        get, matchesIfRange(head, object.info()) ? range : null, object.versionId(), null);
   }
 
   /// Returns the byte range of a part, or null if it is empty.
-  private static @Nullable ByteRange part(List<Long> sizes, long sizeBytes, int number) {
+  private static @Nullable ByteRange partRange(List<Long> sizes, long sizeBytes, int number) {
     if (number > Math.max(1, sizes.size())) {
       throw S3GatewayException.of(S3ErrorCode.INVALID_PART_NUMBER);
     }
@@ -168,23 +174,23 @@ public final class GetHandlers {
     return length == 0 ? null : new ByteRange(offset, offset + length - 1, null);
   }
 
-  private static boolean stillHolds(S3RequestHead head, ObjectInfo info) {
+  private static boolean matchesIfRange(S3RequestHead head, ObjectInfo info) {
     var text = head.header("if-range");
     if (text == null) {
       return true;
     }
-    var date = SigV4Signature.httpDate(text);
+    var date = SigV4Signature.parseHttpDate(text);
     return date == null
-        ? ReadPreconditions.etag(text).equals(info.etag())
-        : HttpHeaderFormat.date(info.created()).equals(text.strip());
+        ? ReadPreconditions.unquote(text).equals(info.etag())
+        : HttpHeaderFormat.formatDate(info.created()).equals(text.strip());
   }
 
-  private Future<Void> open(S3RequestContext requested, Plan plan, int attempt) {
-    var exchange = requested.exchange();
-    var source = env.streams().await(StreamTransport.OBJECT_WINDOW_BYTES);
+  private Future<Void> open(S3RequestContext context, ReadPlan plan, int attempt) {
+    var exchange = context.exchange();
+    var source = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     source.pause();
-    exchange.onGone(
-        () -> source.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
+    exchange.onDisconnect(() ->
+        source.cancel(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected")));
     var get = plan.get();
     var range = plan.range();
     var request =
@@ -196,77 +202,78 @@ public final class GetHandlers {
             range == null ? null : range.last(),
             range == null ? null : range.suffixBytes(),
             source.ticket());
-    return supply
+    return objectSource
         .open(exchange, request)
-        .compose(reading -> {
-          var version = plan.ofVersion();
-          if (version == null || version.equals(reading.versionId())) {
-            begin(requested, plan, reading, source);
+        .compose(opened -> {
+          var version = plan.expectedVersionId();
+          if (version == null || version.equals(opened.versionId())) {
+            sendBody(context, plan, opened, source);
             return Future.<Void>succeededFuture();
           }
           source.cancel(
               KintsugiException.of(FailureCode.CANCELLED, "The object changed during the read"));
-          return attempt < TRIES_MAX
-              ? read(requested, get, attempt + 1)
+          return attempt < MAX_ATTEMPTS
+              ? read(context, get, attempt + 1)
               : Future.<Void>failedFuture(S3GatewayException.of(S3ErrorCode.OPERATION_ABORTED));
         })
         .onFailure(cause -> source.cancel(KintsugiException.from(cause)));
   }
 
-  private static void begin(
-      S3RequestContext requested,
-      Plan plan,
-      ObjectContract.Reading reading,
+  private static void sendBody(
+      S3RequestContext context,
+      ReadPlan plan,
+      ObjectContract.ObjectOpened opened,
       ByteStreamSource source) {
-    var exchange = requested.exchange();
-    exchange.announce(PutHandlers.VERSION_ID, reading.publicId());
-    var verdict = ReadPreconditions.of(requested.head(), "").judge(reading.info());
-    if (verdict != ReadPreconditions.Verdict.GO_ON) {
+    var exchange = context.exchange();
+    exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, opened.publicId());
+    var result = ReadPreconditions.parse(context.head(), "").evaluate(opened.info());
+    if (result != ReadPreconditions.Result.GO_ON) {
       source.cancel(KintsugiException.of(FailureCode.CANCELLED, "A precondition is not met"));
-      refuse(exchange, verdict, reading.info());
+      respondToUnmetCondition(exchange, result, opened.info());
       return;
     }
-    var slice = new ByteRange.Slice(reading.offset(), reading.lengthBytes());
-    var headers = headers(requested.head(), reading.info(), plan.range() != null, slice);
-    if (plan.parts() != null) {
-      headers.put("x-amz-mp-parts-count", plan.parts().toString());
+    var slice = new ByteRange.Slice(opened.offset(), opened.lengthBytes());
+    var headers = responseHeaders(context.head(), opened.info(), plan.range() != null, slice);
+    if (plan.partCount() != null) {
+      headers.put("x-amz-mp-parts-count", plan.partCount().toString());
     }
-    if (reading.copied() != null) {
+    if (opened.cachedAt() != null) {
       headers.put("x-kintsugi-served-from", "cache");
-      headers.put("x-kintsugi-cached-at", HttpHeaderFormat.date(reading.copied()));
+      headers.put("x-kintsugi-cached-at", HttpHeaderFormat.formatDate(opened.cachedAt()));
     }
     new ResponseBodyStreamer(
             exchange, source, plan.range() == null ? 200 : 206, headers, slice.lengthBytes())
         .start();
   }
 
-  private static Void head(
-      S3RequestContext requested, S3Operation.GetObject get, CatalogContract.ObjectHead found) {
-    var exchange = requested.exchange();
-    var info = found.info();
-    exchange.announce(PutHandlers.VERSION_ID, found.publicId());
-    var verdict = ReadPreconditions.of(requested.head(), "").judge(info);
-    if (verdict != ReadPreconditions.Verdict.GO_ON) {
-      refuse(exchange, verdict, info);
+  private static Void sendHeaders(
+      S3RequestContext context, S3Operation.GetObject get, CatalogContract.ObjectHead object) {
+    var exchange = context.exchange();
+    var info = object.info();
+    exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
+    var result = ReadPreconditions.parse(context.head(), "").evaluate(info);
+    if (result != ReadPreconditions.Result.GO_ON) {
+      respondToUnmetCondition(exchange, result, info);
       return null;
     }
     var plan =
-        plan(requested.head(), get, ByteRange.parse(requested.head().header("range")), found);
+        planRead(context.head(), get, ByteRange.parse(context.head().header("range")), object);
     var range = plan.range();
-    long wholeBytes = plan.isEmpty() ? 0 : info.sizeBytes();
-    var slice = range == null ? new ByteRange.Slice(0, wholeBytes) : range.within(info.sizeBytes());
-    var headers = headers(requested.head(), info, range != null, slice);
+    long totalBytes = plan.isEmptyPart() ? 0 : info.sizeBytes();
+    var slice =
+        range == null ? new ByteRange.Slice(0, totalBytes) : range.resolve(info.sizeBytes());
+    var headers = responseHeaders(context.head(), info, range != null, slice);
     headers.put("content-length", Long.toString(slice.lengthBytes()));
-    if (plan.parts() != null) {
-      headers.put("x-amz-mp-parts-count", plan.parts().toString());
+    if (plan.partCount() != null) {
+      headers.put("x-amz-mp-parts-count", plan.partCount().toString());
     }
-    exchange.answer(range == null ? 200 : 206, headers);
+    exchange.respond(range == null ? 200 : 206, headers);
     return null;
   }
 
-  private static Map<String, String> headers(
+  private static Map<String, String> responseHeaders(
       S3RequestHead head, ObjectInfo info, boolean partial, ByteRange.Slice slice) {
-    var headers = new LinkedHashMap<>(ObjectHeaders.of(info, head, !partial));
+    var headers = new LinkedHashMap<>(ObjectHeaders.forResponse(info, head, !partial));
     if (partial) {
       long last = slice.offset() + slice.lengthBytes() - 1;
       headers.put("content-range", "bytes " + slice.offset() + "-" + last + "/" + info.sizeBytes());
@@ -274,10 +281,10 @@ public final class GetHandlers {
     return headers;
   }
 
-  private static void refuse(
-      S3Exchange exchange, ReadPreconditions.Verdict verdict, ObjectInfo info) {
-    if (verdict == ReadPreconditions.Verdict.NOT_MODIFIED) {
-      exchange.answer(304, ObjectHeaders.validators(info));
+  private static void respondToUnmetCondition(
+      S3Exchange exchange, ReadPreconditions.Result result, ObjectInfo info) {
+    if (result == ReadPreconditions.Result.NOT_MODIFIED) {
+      exchange.respond(304, ObjectHeaders.validators(info));
     } else {
       exchange.fail(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED));
     }

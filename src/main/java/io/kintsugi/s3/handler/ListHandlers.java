@@ -16,43 +16,43 @@ public final class ListHandlers {
     this.env = env;
   }
 
-  public Future<Void> v1(S3RequestContext requested, S3Operation.ListObjectsV1 list) {
-    return page(list.bucket(), list.window(), list.marker())
-        .onSuccess(page -> requested.exchange().answer(200, ListResponseWriter.v1(list, page)))
+  public Future<Void> listV1(S3RequestContext context, S3Operation.ListObjectsV1 list) {
+    return fetchPage(list.bucket(), list.listOptions(), list.marker())
+        .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV1(list, page)))
         .mapEmpty();
   }
 
-  public Future<Void> v2(S3RequestContext requested, S3Operation.ListObjectsV2 list) {
+  public Future<Void> listV2(S3RequestContext context, S3Operation.ListObjectsV2 list) {
     var token = list.token();
-    var after = token == null ? list.startAfter() : ListResponseWriter.afterOf(token);
-    return page(list.bucket(), list.window(), after)
-        .onSuccess(page -> requested.exchange().answer(200, ListResponseWriter.v2(list, page)))
+    var after = token == null ? list.startAfter() : ListResponseWriter.decodeToken(token);
+    return fetchPage(list.bucket(), list.listOptions(), after)
+        .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV2(list, page)))
         .mapEmpty();
   }
 
-  public Future<Void> versions(S3RequestContext requested, S3Operation.ListObjectVersions list) {
-    var window = list.window();
+  public Future<Void> listVersions(S3RequestContext context, S3Operation.ListObjectVersions list) {
+    var listOptions = list.listOptions();
     return env.bus()
         .request(
             CatalogContract.LIST_VERSIONS,
             new CatalogContract.ListVersions(
                 list.bucket(),
-                window.prefix(),
-                window.delimiter(),
+                listOptions.prefix(),
+                listOptions.delimiter(),
                 list.keyMarker(),
                 list.versionMarker(),
-                window.max()))
+                listOptions.max()))
         .onSuccess(
-            page -> requested.exchange().answer(200, ListResponseWriter.versions(list, page)))
+            page -> context.exchange().respond(200, ListResponseWriter.writeVersions(list, page)))
         .mapEmpty();
   }
 
-  private Future<CatalogContract.ObjectPage> page(
-      String bucket, S3Operation.Window window, @Nullable String after) {
+  private Future<CatalogContract.ObjectPage> fetchPage(
+      String bucket, S3Operation.ListOptions listOptions, @Nullable String after) {
     return env.bus()
         .request(
             CatalogContract.LIST_OBJECTS,
             new CatalogContract.ListObjects(
-                bucket, window.prefix(), window.delimiter(), after, window.max()));
+                bucket, listOptions.prefix(), listOptions.delimiter(), after, listOptions.max()));
   }
 }

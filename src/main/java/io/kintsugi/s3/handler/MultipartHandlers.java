@@ -21,39 +21,40 @@ import org.jspecify.annotations.Nullable;
 /// Handles creating, completing, aborting and listing multipart uploads. [PutHandlers] receives the
 /// part data.
 public final class MultipartHandlers {
-  private static final int DOCUMENT_BYTES_MAX = 8 * 1024 * 1024;
+  private static final int MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
 
   /// Sorts after every key with the same prefix.
-  private static final String LAST_OF_ALL = Character.toString(Character.MAX_CODE_POINT);
+  private static final String MAX_KEY_SUFFIX = Character.toString(Character.MAX_CODE_POINT);
 
   private final RuntimeEnvironment env;
-  private final KeepAliveResponse timeout;
+  private final KeepAliveResponse keepAlive;
 
-  public MultipartHandlers(RuntimeEnvironment env, KeepAliveResponse timeout) {
+  public MultipartHandlers(RuntimeEnvironment env, KeepAliveResponse keepAlive) {
     this.env = env;
-    this.timeout = timeout;
+    this.keepAlive = keepAlive;
   }
 
-  public Future<Void> create(S3RequestContext requested, S3Operation.CreateUpload create) {
-    ObjectHeaders.refuseUnkept(requested.head());
-    var info = ObjectHeaders.info(requested.head(), 0, env.clock().instant());
+  public Future<Void> create(S3RequestContext context, S3Operation.CreateUpload create) {
+    ObjectHeaders.rejectUnsupported(context.head());
+    var info = ObjectHeaders.parseInfo(context.head(), 0, env.clock().instant());
     return env.bus()
         .request(
             CatalogMultipartContract.CREATE_UPLOAD,
             new CatalogMultipartContract.CreateUpload(create.bucket(), create.key(), info))
-        .onSuccess(upload -> requested.exchange().answer(200, created(create, upload.uploadId())))
+        .onSuccess(
+            upload -> context.exchange().respond(200, initiateResult(create, upload.uploadId())))
         .mapEmpty();
   }
 
-  public static XmlWriter created(S3Operation.CreateUpload create, String uploadId) {
+  public static XmlWriter initiateResult(S3Operation.CreateUpload create, String uploadId) {
     return XmlWriter.document("InitiateMultipartUploadResult")
         .put("Bucket", create.bucket())
         .put("Key", create.key())
         .put("UploadId", uploadId);
   }
 
-  public Future<Void> complete(S3RequestContext requested, S3Operation.CompleteUpload complete) {
-    return listed(requested)
+  public Future<Void> complete(S3RequestContext context, S3Operation.CompleteUpload complete) {
+    return readPartList(context)
         .compose(parts -> {
           var response =
               env.bus()
@@ -64,28 +65,30 @@ public final class MultipartHandlers {
                           complete.key(),
                           complete.uploadId(),
                           parts,
-                          ReadPreconditions.ofTarget(requested.head()),
-                          wholeBytes(requested)))
+                          ReadPreconditions.parseWriteCondition(context.head()),
+                          declaredObjectSize(context)))
                   .map(committed -> {
-                    requested.exchange().announce(PutHandlers.VERSION_ID, committed.publicId());
-                    return completed(requested, complete, committed.info().etag());
+                    context
+                        .exchange()
+                        .addResponseHeader(PutHandlers.VERSION_ID_HEADER, committed.publicId());
+                    return completeResult(context, complete, committed.info().etag());
                   });
-          return timeout.answer(requested.exchange(), response);
+          return keepAlive.respond(context.exchange(), response);
         });
   }
 
-  public static @Nullable Long wholeBytes(S3RequestContext requested) {
-    return PayloadSigningMode.length(requested.head().header("x-amz-mp-object-size"));
+  public static @Nullable Long declaredObjectSize(S3RequestContext context) {
+    return PayloadSigningMode.parseLength(context.head().header("x-amz-mp-object-size"));
   }
 
-  public Future<List<CatalogMultipartContract.PartRef>> listed(S3RequestContext requested) {
-    return BufferedRequestBody.read(env, requested, DOCUMENT_BYTES_MAX, false)
-        .map(XmlRequestParser::complete);
+  public Future<List<CatalogMultipartContract.PartRef>> readPartList(S3RequestContext context) {
+    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, false)
+        .map(XmlRequestParser::parseCompletedParts);
   }
 
-  public static XmlWriter completed(
-      S3RequestContext requested, S3Operation.CompleteUpload complete, String etag) {
-    var host = requested.head().header("host");
+  public static XmlWriter completeResult(
+      S3RequestContext context, S3Operation.CompleteUpload complete, String etag) {
+    var host = context.head().header("host");
     var location =
         "http://"
             + (host == null ? "" : host)
@@ -95,39 +98,40 @@ public final class MultipartHandlers {
         .put("Location", location)
         .put("Bucket", complete.bucket())
         .put("Key", complete.key())
-        .put("ETag", ObjectHeaders.quoted(etag));
+        .put("ETag", ObjectHeaders.quote(etag));
   }
 
-  public Future<Void> abort(S3RequestContext requested, S3Operation.AbortUpload abort) {
+  public Future<Void> abort(S3RequestContext context, S3Operation.AbortUpload abort) {
     return env.bus()
         .request(
             CatalogMultipartContract.ABORT_UPLOAD,
             new CatalogMultipartContract.AbortUpload(abort.bucket(), abort.key(), abort.uploadId()))
-        .onSuccess(_ -> requested.exchange().answer(204))
+        .onSuccess(_ -> context.exchange().respond(204))
         .mapEmpty();
   }
 
-  public Future<Void> parts(S3RequestContext requested, S3Operation.ListParts list) {
-    return parts(requested, list, list.bucket(), list.key());
+  public Future<Void> listParts(S3RequestContext context, S3Operation.ListParts list) {
+    return listParts(context, list, list.bucket(), list.key());
   }
 
   /// Lists parts that are stored under `bucket` and `key`, which may be a staging location.
-  public Future<Void> parts(
-      S3RequestContext requested, S3Operation.ListParts list, String bucket, String key) {
+  public Future<Void> listParts(
+      S3RequestContext context, S3Operation.ListParts list, String bucket, String key) {
     return env.bus()
         .request(
             CatalogMultipartContract.LIST_PARTS,
             new CatalogMultipartContract.ListParts(
                 bucket, key, list.uploadId(), list.afterNumber(), list.max()))
-        .onSuccess(parts -> requested.exchange().answer(200, xml(list, parts)))
+        .onSuccess(parts -> context.exchange().respond(200, toXml(list, parts)))
         .mapEmpty();
   }
 
-  private static XmlWriter xml(S3Operation.ListParts list, CatalogMultipartContract.Parts parts) {
+  private static XmlWriter toXml(
+      S3Operation.ListParts list, CatalogMultipartContract.PartPage parts) {
     var xml =
         XmlWriter.document("ListPartsResult")
             .put("Bucket", list.bucket())
-            .put("Key", ListResponseWriter.text(list.key(), list.urlEncoded()))
+            .put("Key", ListResponseWriter.encodeKey(list.key(), list.urlEncoded()))
             .put("UploadId", list.uploadId())
             .put("PartNumberMarker", list.afterNumber())
             .put("MaxParts", list.max())
@@ -140,88 +144,90 @@ public final class MultipartHandlers {
       xml.open("Part")
           .put("PartNumber", part.number())
           .put("LastModified", part.created())
-          .put("ETag", ObjectHeaders.quoted(part.etag()))
+          .put("ETag", ObjectHeaders.quote(part.etag()))
           .put("Size", part.sizeBytes())
           .close();
     }
-    ListResponseWriter.owner(xml, "Initiator");
-    ListResponseWriter.owner(xml, "Owner");
+    ListResponseWriter.writeOwner(xml, "Initiator");
+    ListResponseWriter.writeOwner(xml, "Owner");
     return xml.put("StorageClass", "STANDARD");
   }
 
-  public Future<Void> list(S3RequestContext requested, S3Operation.ListUploads list) {
+  public Future<Void> listUploads(S3RequestContext context, S3Operation.ListUploads list) {
     return env.bus()
         .request(
             CatalogMultipartContract.LIST_UPLOADS,
             new CatalogMultipartContract.ListUploads(
                 list.bucket(),
-                list.window().prefix(),
+                list.listOptions().prefix(),
                 list.keyMarker(),
                 list.keyMarker() == null ? null : list.uploadIdMarker(),
-                list.window().max()))
-        .onSuccess(uploads -> requested.exchange().answer(200, xml(list, uploads)))
+                list.listOptions().max()))
+        .onSuccess(uploads -> context.exchange().respond(200, toXml(list, uploads)))
         .mapEmpty();
   }
 
-  private static XmlWriter xml(
-      S3Operation.ListUploads list, CatalogMultipartContract.Uploads uploads) {
-    var window = list.window();
-    boolean encoded = window.urlEncoded();
+  private static XmlWriter toXml(
+      S3Operation.ListUploads list, CatalogMultipartContract.UploadPage uploads) {
+    var listOptions = list.listOptions();
+    boolean encoded = listOptions.urlEncoded();
     var marker = list.keyMarker();
     var idMarker = list.uploadIdMarker();
     var xml =
         XmlWriter.document("ListMultipartUploadsResult")
             .put("Bucket", list.bucket())
-            .put("KeyMarker", ListResponseWriter.text(marker == null ? "" : marker, encoded))
+            .put("KeyMarker", ListResponseWriter.encodeKey(marker == null ? "" : marker, encoded))
             .put("UploadIdMarker", idMarker == null ? "" : idMarker)
-            .put("Prefix", ListResponseWriter.text(window.prefix(), encoded))
-            .put("Delimiter", ListResponseWriter.text(window.delimiter(), encoded))
-            .put("MaxUploads", window.max())
+            .put("Prefix", ListResponseWriter.encodeKey(listOptions.prefix(), encoded))
+            .put("Delimiter", ListResponseWriter.encodeKey(listOptions.delimiter(), encoded))
+            .put("MaxUploads", listOptions.max())
             .put("IsTruncated", uploads.truncated())
             .put("EncodingType", encoded ? "url" : null);
     if (uploads.truncated() && !uploads.uploads().isEmpty()) {
-      next(xml, window, uploads.uploads().getLast());
+      writeNextMarkers(xml, listOptions, uploads.uploads().getLast());
     }
     var prefixes = new TreeSet<String>();
     for (var upload : uploads.uploads()) {
-      var group = group(window, upload.key());
-      if (group == null) {
-        upload(xml, upload, encoded);
+      var commonPrefix = commonPrefix(listOptions, upload.key());
+      if (commonPrefix == null) {
+        writeUpload(xml, upload, encoded);
       } else {
-        prefixes.add(group);
+        prefixes.add(commonPrefix);
       }
     }
     for (var prefix : prefixes) {
-      xml.open("CommonPrefixes").put("Prefix", ListResponseWriter.text(prefix, encoded)).close();
+      xml.open("CommonPrefixes")
+          .put("Prefix", ListResponseWriter.encodeKey(prefix, encoded))
+          .close();
     }
     return xml;
   }
 
   /// If a page ends within a common prefix, the next page starts after that prefix.
-  private static void next(
-      XmlWriter xml, S3Operation.Window window, CatalogMultipartContract.Upload last) {
-    var group = group(window, last.key());
-    var key = group == null ? last.key() : group + LAST_OF_ALL;
-    xml.put("NextKeyMarker", ListResponseWriter.text(key, window.urlEncoded()));
-    xml.put("NextUploadIdMarker", group == null ? last.uploadId() : "");
+  private static void writeNextMarkers(
+      XmlWriter xml, S3Operation.ListOptions listOptions, CatalogMultipartContract.Upload last) {
+    var commonPrefix = commonPrefix(listOptions, last.key());
+    var key = commonPrefix == null ? last.key() : commonPrefix + MAX_KEY_SUFFIX;
+    xml.put("NextKeyMarker", ListResponseWriter.encodeKey(key, listOptions.urlEncoded()));
+    xml.put("NextUploadIdMarker", commonPrefix == null ? last.uploadId() : "");
   }
 
-  private static @Nullable String group(S3Operation.Window window, String key) {
-    var delimiter = window.delimiter();
+  private static @Nullable String commonPrefix(S3Operation.ListOptions listOptions, String key) {
+    var delimiter = listOptions.delimiter();
     if (delimiter == null) {
       return null;
     }
-    int at = key.indexOf(delimiter, window.prefix().length());
-    return at < 0 ? null : key.substring(0, at + delimiter.length());
+    int index = key.indexOf(delimiter, listOptions.prefix().length());
+    return index < 0 ? null : key.substring(0, index + delimiter.length());
   }
 
-  private static void upload(
+  private static void writeUpload(
       XmlWriter xml, CatalogMultipartContract.Upload upload, boolean encoded) {
     xml.open("Upload")
-        .put("Key", ListResponseWriter.text(upload.key(), encoded))
+        .put("Key", ListResponseWriter.encodeKey(upload.key(), encoded))
         .put("UploadId", upload.uploadId());
-    ListResponseWriter.owner(xml, "Initiator");
-    ListResponseWriter.owner(xml, "Owner");
+    ListResponseWriter.writeOwner(xml, "Initiator");
+    ListResponseWriter.writeOwner(xml, "Owner");
     xml.put("StorageClass", "STANDARD").put("Initiated", upload.created()).close();
   }
 }

@@ -10,5 +10,5 @@ import io.vertx.core.Future;
 public interface ObjectSource {
   Future<CatalogContract.ObjectHead> head(S3Exchange exchange, S3Operation.GetObject get);
 
-  Future<ObjectContract.Reading> open(S3Exchange exchange, ObjectContract.GetObject request);
+  Future<ObjectContract.ObjectOpened> open(S3Exchange exchange, ObjectContract.GetObject request);
 }

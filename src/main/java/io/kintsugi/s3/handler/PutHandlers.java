@@ -21,9 +21,9 @@ import java.util.function.Function;
 /// Handles PutObject and UploadPart. The stream to storage ends only after the declared length,
 /// signatures and checksums are verified, so an invalid body never becomes visible.
 public final class PutHandlers {
-  public static final String VERSION_ID = "x-amz-version-id";
+  public static final String VERSION_ID_HEADER = "x-amz-version-id";
 
-  private record ToSink(ByteStreamSink sink) implements RequestBodyPump.Target {
+  private record SinkTarget(ByteStreamSink sink) implements RequestBodyPump.Target {
     @Override
     public void write(Buffer bytes) {
       // A failed write fails the stream, which in turn fails the request.
@@ -52,13 +52,13 @@ public final class PutHandlers {
     this.env = env;
   }
 
-  public Future<Void> putObject(S3RequestContext requested, S3Operation.PutObject put) {
-    var head = requested.head();
-    ObjectHeaders.refuseUnkept(head);
-    long size = requested.payloadBytes();
-    var info = ObjectHeaders.infoOfBody(head, size, env.clock().instant());
+  public Future<Void> putObject(S3RequestContext context, S3Operation.PutObject put) {
+    var head = context.head();
+    ObjectHeaders.rejectUnsupported(head);
+    long size = context.payloadBytes();
+    var info = ObjectHeaders.parseInfoWithChecksums(head, size, env.clock().instant());
     return store(
-            requested,
+            context,
             size,
             sink ->
                 env.bus()
@@ -72,19 +72,19 @@ public final class PutHandlers {
                             info.contentType(),
                             info.headers(),
                             info.metadata(),
-                            ReadPreconditions.ofTarget(head),
+                            ReadPreconditions.parseWriteCondition(head),
                             sink.offer()))
                     .map(stored -> {
-                      requested.exchange().announce(VERSION_ID, stored.publicId());
+                      context.exchange().addResponseHeader(VERSION_ID_HEADER, stored.publicId());
                       return stored.info().etag();
                     }))
         .mapEmpty();
   }
 
-  public Future<Void> uploadPart(S3RequestContext requested, S3Operation.UploadPart put) {
-    long size = requested.payloadBytes();
+  public Future<Void> uploadPart(S3RequestContext context, S3Operation.UploadPart put) {
+    long size = context.payloadBytes();
     return store(
-            requested,
+            context,
             size,
             sink ->
                 env.bus()
@@ -106,44 +106,47 @@ public final class PutHandlers {
   ///
   /// @param sendRequest starts the write and returns the resulting ETag
   public Future<Void> store(
-      S3RequestContext requested, long sizeBytes, Function<ByteStreamSink, Future<String>> ask) {
-    var exchange = requested.exchange();
-    var checks = requested.checks(sizeBytes, true);
+      S3RequestContext context,
+      long sizeBytes,
+      Function<ByteStreamSink, Future<String>> sendRequest) {
+    var exchange = context.exchange();
+    var verifier = context.newVerifier(sizeBytes, true);
     var sink = env.streams().offer();
-    var pump = new RequestBodyPump(env, exchange, checks, new ToSink(sink));
-    exchange.onGone(() -> {
+    var pump = new RequestBodyPump(env, exchange, verifier, new SinkTarget(sink));
+    exchange.onDisconnect(() -> {
       pump.stop(KintsugiException.of(FailureCode.CANCELLED, "The client disconnected"));
-      forsake(sink);
+      abandon(sink);
     });
-    var stored = ask.apply(sink);
+    var stored = sendRequest.apply(sink);
     stored.onFailure(cause -> {
       pump.stop(cause);
       if (KintsugiException.from(cause).is(FailureCode.TIMEOUT)) {
-        forsake(sink);
+        abandon(sink);
       }
     });
     var body = pump.run();
-    body.onSuccess(_ -> sink.end()).onFailure(cause -> sink.abort(reason(cause)));
+    body.onSuccess(_ -> sink.end()).onFailure(cause -> sink.abort(toAbortReason(cause)));
     // Report a body failure first, because the storage failure is only its consequence.
-    return body.compose(
-        verified -> stored.onSuccess(etag -> answer(exchange, etag, verified)).mapEmpty());
+    return body.compose(checksumHeaders ->
+        stored.onSuccess(etag -> respond(exchange, etag, checksumHeaders)).mapEmpty());
   }
 
   /// Cancels the write even after the body has ended, when aborting the stream has no effect.
-  private void forsake(ByteStreamSink sink) {
-    env.bus().publish(ObjectContract.PUT_FORSAKEN, new ObjectContract.PutForsaken(sink.offer()));
+  private void abandon(ByteStreamSink sink) {
+    env.bus().publish(ObjectContract.PUT_ABANDONED, new ObjectContract.PutAbandoned(sink.offer()));
   }
 
-  private static KintsugiException reason(Throwable cause) {
+  private static KintsugiException toAbortReason(Throwable cause) {
     return cause instanceof S3GatewayException error
         ? KintsugiException.of(
-            FailureCode.CANCELLED, "The request body was rejected: " + error.code().word())
+            FailureCode.CANCELLED, "The request body was rejected: " + error.code().wireName())
         : KintsugiException.from(cause);
   }
 
-  private static void answer(S3Exchange exchange, String etag, Map<String, String> verified) {
-    var headers = new HashMap<>(verified);
-    headers.put("ETag", ObjectHeaders.quoted(etag));
-    exchange.answer(200, headers);
+  private static void respond(
+      S3Exchange exchange, String etag, Map<String, String> checksumHeaders) {
+    var headers = new HashMap<>(checksumHeaders);
+    headers.put("ETag", ObjectHeaders.quote(etag));
+    exchange.respond(200, headers);
   }
 }

@@ -18,7 +18,7 @@ public record ShardedObjectSource(RuntimeEnvironment env) implements ObjectSourc
   }
 
   @Override
-  public Future<ObjectContract.Reading> open(
+  public Future<ObjectContract.ObjectOpened> open(
       S3Exchange exchange, ObjectContract.GetObject request) {
     return env.bus().request(ObjectContract.GET_OBJECT, request);
   }

@@ -10,7 +10,7 @@ import io.vertx.core.Future;
 
 /// Handles GetBucketVersioning and PutBucketVersioning.
 public final class VersioningHandlers {
-  private static final int DOCUMENT_BYTES_MAX = 64 * 1024;
+  private static final int MAX_DOCUMENT_BYTES = 64 * 1024;
 
   private final RuntimeEnvironment env;
 
@@ -18,31 +18,31 @@ public final class VersioningHandlers {
     this.env = env;
   }
 
-  public Future<Void> get(S3RequestContext requested, String bucket) {
+  public Future<Void> get(S3RequestContext context, String bucket) {
     return env.bus()
         .request(CatalogContract.GET_BUCKET, new CatalogContract.GetBucket(bucket))
         .onSuccess(found ->
-            requested
+            context
                 .exchange()
-                .answer(
+                .respond(
                     200,
                     XmlWriter.document("VersioningConfiguration")
                         .put("Status", found.versioning())))
         .mapEmpty();
   }
 
-  public Future<Void> put(S3RequestContext requested, String bucket) {
-    if (requested.head().header("x-amz-mfa") != null) {
-      throw XmlRequestParser.noMfaDelete();
+  public Future<Void> put(S3RequestContext context, String bucket) {
+    if (context.head().header("x-amz-mfa") != null) {
+      throw XmlRequestParser.mfaDeleteUnsupported();
     }
-    return BufferedRequestBody.read(env, requested, DOCUMENT_BYTES_MAX, true)
-        .map(XmlRequestParser::versioning)
-        .compose(word ->
+    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
+        .map(XmlRequestParser::parseVersioning)
+        .compose(status ->
             env.bus()
                 .request(
-                    CatalogContract.CHANGE_BUCKET,
-                    new CatalogContract.ChangeBucket(bucket, null, null, null, null, null, word)))
-        .onSuccess(_ -> requested.exchange().answer(200))
+                    CatalogContract.UPDATE_BUCKET,
+                    new CatalogContract.UpdateBucket(bucket, null, null, null, null, null, status)))
+        .onSuccess(_ -> context.exchange().respond(200))
         .mapEmpty();
   }
 }

@@ -17,9 +17,9 @@ import org.jspecify.annotations.Nullable;
 /// succeeds.
 @Pure
 final class AwsChunkedDecoder {
-  private static final int HEADER_LENGTH_MAX = 1024;
-  private static final int TRAILER_LENGTH_MAX = 8192;
-  private static final int SIZE_DIGITS_MAX = 15;
+  private static final int MAX_LINE_LENGTH = 1024;
+  private static final int MAX_TRAILER_LENGTH = 8192;
+  private static final int MAX_SIZE_DIGITS = 15;
   private static final String CHUNK_SIGNATURE = "chunk-signature=";
   private static final String TRAILER_SIGNATURE = "x-amz-trailer-signature";
 
@@ -34,12 +34,12 @@ final class AwsChunkedDecoder {
   private final @Nullable ChunkSigner signer;
   private final boolean hasTrailer;
   private final long lengthBytes;
-  private final MessageDigest chunkSha256 = Digests.of("SHA-256");
+  private final MessageDigest chunkSha256 = Digests.newDigest("SHA-256");
   private final StringBuilder line = new StringBuilder();
   private final Map<String, String> trailer = new LinkedHashMap<>();
   private State state = State.CHUNK_HEADER;
-  private long chunkLeftBytes;
-  private long announcedBytes;
+  private long chunkRemainingBytes;
+  private long declaredBytes;
   private long decodedBytes;
   private int trailerLength;
   private String previousSignature;
@@ -52,35 +52,35 @@ final class AwsChunkedDecoder {
     this.signer = signer;
     this.hasTrailer = hasTrailer;
     this.lengthBytes = lengthBytes;
-    previousSignature = signer == null ? "" : signer.seed();
+    previousSignature = signer == null ? "" : signer.seedSignature();
   }
 
   /// Decodes the first `length` bytes in place and returns the payload length.
   int decode(byte[] bytes, int length) {
-    int at = 0;
-    int kept = 0;
-    while (at < length) {
+    int position = 0;
+    int payloadBytes = 0;
+    while (position < length) {
       if (state == State.DATA) {
-        int taken = (int) Math.min(chunkLeftBytes, length - at);
+        int count = (int) Math.min(chunkRemainingBytes, length - position);
         if (signer != null) {
-          chunkSha256.update(bytes, at, taken);
+          chunkSha256.update(bytes, position, count);
         }
-        System.arraycopy(bytes, at, bytes, kept, taken);
-        at += taken;
-        kept += taken;
-        chunkLeftBytes -= taken;
-        if (chunkLeftBytes == 0) {
+        System.arraycopy(bytes, position, bytes, payloadBytes, count);
+        position += count;
+        payloadBytes += count;
+        chunkRemainingBytes -= count;
+        if (chunkRemainingBytes == 0) {
           state = State.CHUNK_END;
         }
       } else {
-        takeFraming((char) (bytes[at++] & 0xff));
+        parseFraming((char) (bytes[position++] & 0xff));
       }
     }
-    decodedBytes += kept;
-    return kept;
+    decodedBytes += payloadBytes;
+    return payloadBytes;
   }
 
-  private void takeFraming(char c) {
+  private void parseFraming(char c) {
     switch (state) {
       case CHUNK_END -> endChunk(c);
       case DONE -> {
@@ -88,7 +88,7 @@ final class AwsChunkedDecoder {
           throw incomplete("The body contains data after the last chunk.");
         }
       }
-      case CHUNK_HEADER, TRAILER -> takeLine(c);
+      case CHUNK_HEADER, TRAILER -> parseLine(c);
       case DATA -> throw new IllegalStateException("Cannot parse framing in state DATA");
     }
   }
@@ -105,10 +105,10 @@ final class AwsChunkedDecoder {
     }
   }
 
-  private void takeLine(char c) {
+  private void parseLine(char c) {
     if (c != '\n') {
       line.append(c);
-      if (line.length() > HEADER_LENGTH_MAX) {
+      if (line.length() > MAX_LINE_LENGTH) {
         throw incomplete("A line of the chunked body is too long.");
       }
       return;
@@ -122,14 +122,14 @@ final class AwsChunkedDecoder {
     if (state == State.CHUNK_HEADER) {
       beginChunk(text);
     } else {
-      takeTrailer(text);
+      parseTrailer(text);
     }
   }
 
   private void beginChunk(String header) {
     int semicolon = header.indexOf(';');
     var digits = (semicolon < 0 ? header : header.substring(0, semicolon)).strip();
-    long size = size(digits);
+    long size = parseSize(digits);
     var extension = semicolon < 0 ? "" : header.substring(semicolon + 1).strip();
     if (signer != null) {
       if (!extension.startsWith(CHUNK_SIGNATURE)) {
@@ -138,7 +138,7 @@ final class AwsChunkedDecoder {
       }
       chunkSignature = extension.substring(CHUNK_SIGNATURE.length());
     }
-    chunkLeftBytes = size;
+    chunkRemainingBytes = size;
     if (size > 0) {
       checkLength(size);
       state = State.DATA;
@@ -151,15 +151,15 @@ final class AwsChunkedDecoder {
   /// Checks the sum of the declared chunk sizes, because `decodedBytes` is updated only once per
   /// buffer.
   private void checkLength(long size) {
-    announcedBytes += size;
-    if (announcedBytes > lengthBytes) {
+    declaredBytes += size;
+    if (declaredBytes > lengthBytes) {
       throw incomplete("The body is longer than x-amz-decoded-content-length.");
     }
   }
 
-  private static long size(String digits) {
+  private static long parseSize(String digits) {
     if (digits.isEmpty()
-        || digits.length() > SIZE_DIGITS_MAX
+        || digits.length() > MAX_SIZE_DIGITS
         || !digits.chars().allMatch(HexFormat::isHexDigit)) {
       throw incomplete("The size of a chunk is not a hexadecimal number.");
     }
@@ -169,15 +169,15 @@ final class AwsChunkedDecoder {
   private void checkChunk() {
     if (signer != null) {
       var sha256 = HexFormat.of().formatHex(chunkSha256.digest());
-      var expected = signer.chunk(previousSignature, sha256);
-      if (!Digests.same(expected, chunkSignature)) {
+      var expected = signer.signChunk(previousSignature, sha256);
+      if (!Digests.constantTimeEquals(expected, chunkSignature)) {
         throw S3GatewayException.of(S3ErrorCode.SIGNATURE_DOES_NOT_MATCH);
       }
       previousSignature = expected;
     }
   }
 
-  private void takeTrailer(String text) {
+  private void parseTrailer(String text) {
     if (text.isEmpty()) {
       // An empty line may separate the trailer from its signature.
       if (!hasTrailer || signer == null || trailerSignature != null) {
@@ -187,7 +187,7 @@ final class AwsChunkedDecoder {
     }
     trailerLength += text.length();
     int colon = text.indexOf(':');
-    if (!hasTrailer || colon < 1 || trailerLength > TRAILER_LENGTH_MAX) {
+    if (!hasTrailer || colon < 1 || trailerLength > MAX_TRAILER_LENGTH) {
       throw S3GatewayException.of(S3ErrorCode.MALFORMED_TRAILER);
     }
     var name = text.substring(0, colon).strip().toLowerCase(Locale.ROOT);
@@ -213,11 +213,11 @@ final class AwsChunkedDecoder {
     return Map.copyOf(trailer);
   }
 
-  private void checkTrailer(ChunkSigner by) {
+  private void checkTrailer(ChunkSigner trailerSigner) {
     var text = new StringBuilder();
     trailer.forEach((name, value) -> text.append(name).append(':').append(value).append('\n'));
-    var expected = by.trailer(previousSignature, Digests.sha256Hex(text.toString()));
-    if (trailerSignature == null || !Digests.same(expected, trailerSignature)) {
+    var expected = trailerSigner.signTrailer(previousSignature, Digests.sha256Hex(text.toString()));
+    if (trailerSignature == null || !Digests.constantTimeEquals(expected, trailerSignature)) {
       throw S3GatewayException.of(S3ErrorCode.SIGNATURE_DOES_NOT_MATCH);
     }
   }

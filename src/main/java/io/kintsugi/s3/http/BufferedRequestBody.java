@@ -8,7 +8,7 @@ import io.vertx.core.buffer.Buffer;
 
 /// Reads a small request body, such as an XML document, into memory.
 public final class BufferedRequestBody implements RequestBodyPump.Target {
-  private final Buffer all = Buffer.buffer();
+  private final Buffer content = Buffer.buffer();
 
   private BufferedRequestBody() {}
 
@@ -16,27 +16,27 @@ public final class BufferedRequestBody implements RequestBodyPump.Target {
   ///
   /// @param verifyChecksum false if `x-amz-checksum-*` describes the object instead of this body
   public static Future<byte[]> read(
-      RuntimeEnvironment env, S3RequestContext requested, int bytesMax, boolean checksumIsOfBody) {
-    var head = requested.head();
+      RuntimeEnvironment env, S3RequestContext context, int maxBytes, boolean verifyChecksum) {
+    var head = context.head();
     boolean hasBody =
         head.header("content-length") != null || head.header("transfer-encoding") != null;
-    long length = hasBody ? requested.payloadBytes() : 0;
-    if (length > bytesMax) {
+    long length = hasBody ? context.payloadBytes() : 0;
+    if (length > maxBytes) {
       throw S3GatewayException.of(
           S3ErrorCode.MALFORMED_XML, "The XML document exceeds the maximum size.");
     }
     var body = new BufferedRequestBody();
-    var checks = requested.checks(length, checksumIsOfBody);
-    var pump = new RequestBodyPump(env, requested.exchange(), checks, body);
-    requested
+    var verifier = context.newVerifier(length, verifyChecksum);
+    var pump = new RequestBodyPump(env, context.exchange(), verifier, body);
+    context
         .exchange()
-        .onGone(() -> pump.stop(S3GatewayException.of(S3ErrorCode.INCOMPLETE_BODY)));
-    return pump.run().map(_ -> body.all.getBytes());
+        .onDisconnect(() -> pump.stop(S3GatewayException.of(S3ErrorCode.INCOMPLETE_BODY)));
+    return pump.run().map(_ -> body.content.getBytes());
   }
 
   @Override
   public void write(Buffer bytes) {
-    all.appendBuffer(bytes);
+    content.appendBuffer(bytes);
   }
 
   @Override

@@ -10,7 +10,7 @@ public final class ChannelAccess {
 
   /// Closes immediately. A normal close waits for pending writes, which never complete if the
   /// client has stopped reading.
-  public static void cut(HttpConnection connection) {
+  public static void forceClose(HttpConnection connection) {
     if (connection instanceof ConnectionBase base) {
       var _ = base.channelHandlerContext().close();
     } else {
@@ -20,7 +20,7 @@ public final class ChannelAccess {
 
   /// Returns the bytes not yet written to the socket. It forces a flush, because the kernel signals
   /// writability only when a third of its buffer, possibly megabytes, is free.
-  static long untakenBytes(HttpConnection connection) {
+  static long pendingWriteBytes(HttpConnection connection) {
     if (!(connection instanceof ConnectionBase base)) {
       return 0;
     }
@@ -28,7 +28,7 @@ public final class ChannelAccess {
     if (channel instanceof NioUnsafe nio) {
       nio.forceFlush();
     }
-    var waiting = channel.outboundBuffer();
-    return waiting == null ? 0 : waiting.totalPendingWriteBytes() - waiting.currentProgress();
+    var outbound = channel.outboundBuffer();
+    return outbound == null ? 0 : outbound.totalPendingWriteBytes() - outbound.currentProgress();
   }
 }

@@ -9,34 +9,34 @@ public final class ConnectionIdleTracker {
   private final RuntimeEnvironment env;
   private final HttpConnection connection;
   private Runnable onIdle;
-  private boolean ours;
-  private long touchedNanos;
-  private long untakenBytes;
+  private boolean serverBusy;
+  private long lastActivityNanos;
+  private long pendingWriteBytes;
 
   public ConnectionIdleTracker(RuntimeEnvironment env, HttpConnection connection) {
     this.env = env;
     this.connection = connection;
     onIdle = this::close;
-    touchedNanos = env.nanos();
+    lastActivityNanos = env.nanos();
   }
 
   private void close() {
-    ChannelAccess.cut(connection);
+    ChannelAccess.forceClose(connection);
   }
 
   /// Suspends the timer while the server is working.
-  public void ours() {
-    ours = true;
+  public void suspend() {
+    serverBusy = true;
   }
 
   /// Restarts the timer when the server begins to wait for the client.
-  void theirs() {
-    ours = false;
-    touchedNanos = env.nanos();
+  void restart() {
+    serverBusy = false;
+    lastActivityNanos = env.nanos();
   }
 
-  void touch() {
-    touchedNanos = env.nanos();
+  void recordActivity() {
+    lastActivityNanos = env.nanos();
   }
 
   /// Sets the action for the next timeout. Later timeouts close the connection.
@@ -44,17 +44,17 @@ public final class ConnectionIdleTracker {
     onIdle = task;
   }
 
-  public void look(long nowNanos, long idleNanos) {
-    long untaken = ChannelAccess.untakenBytes(connection);
-    if (untaken != untakenBytes) {
+  public void checkIdle(long nowNanos, long idleNanos) {
+    long pendingBytes = ChannelAccess.pendingWriteBytes(connection);
+    if (pendingBytes != pendingWriteBytes) {
       // A client that reads its response slowly is not idle.
-      untakenBytes = untaken;
-      touchedNanos = nowNanos;
+      pendingWriteBytes = pendingBytes;
+      lastActivityNanos = nowNanos;
     }
-    if (!ours && nowNanos - touchedNanos > idleNanos) {
+    if (!serverBusy && nowNanos - lastActivityNanos > idleNanos) {
       var task = onIdle;
       onIdle = this::close;
-      touchedNanos = nowNanos;
+      lastActivityNanos = nowNanos;
       task.run();
     }
   }

@@ -10,18 +10,18 @@ import java.time.Duration;
 /// operations expect it.
 public final class KeepAliveResponse {
   private final RuntimeEnvironment env;
-  private final Duration quiet;
+  private final Duration interval;
 
-  public KeepAliveResponse(RuntimeEnvironment env, Duration quiet) {
+  public KeepAliveResponse(RuntimeEnvironment env, Duration interval) {
     this.env = env;
-    this.quiet = quiet;
+    this.interval = interval;
   }
 
-  public Future<Void> answer(S3Exchange exchange, Future<XmlWriter> document) {
-    var timer = env.every(quiet, exchange::keepAlive);
+  public Future<Void> respond(S3Exchange exchange, Future<XmlWriter> document) {
+    var timer = env.every(interval, exchange::sendKeepAlive);
     return document
         .onComplete(_ -> timer.cancel())
-        .onSuccess(xml -> exchange.answer(200, xml))
+        .onSuccess(xml -> exchange.respond(200, xml))
         .mapEmpty();
   }
 }

@@ -28,30 +28,30 @@ public final class RequestBodyPump {
   }
 
   /// @param checksumHeaders the verified checksums for the last batch, otherwise null
-  private record Fed(Buffer payload, @Nullable Map<String, String> verified) {}
+  private record DecodedBatch(Buffer payload, @Nullable Map<String, String> checksumHeaders) {}
 
-  private static final int BATCH_BYTES_MIN = 64 * 1024;
-  private static final int WAITING_BYTES_MAX = 512 * 1024;
+  private static final int MIN_BATCH_BYTES = 64 * 1024;
+  private static final int MAX_BUFFERED_BYTES = 512 * 1024;
 
   /// Smaller batches are hashed inline, which is cheaper than switching threads.
-  private static final int INLINE_BYTES_MAX = 16 * 1024;
+  private static final int MAX_INLINE_BYTES = 16 * 1024;
 
   private final RuntimeEnvironment env;
   private final S3Exchange exchange;
-  private final RequestBodyVerifier checks;
+  private final RequestBodyVerifier verifier;
   private final Target target;
   private final Promise<Map<String, String>> done = Promise.promise();
-  private List<Buffer> waiting = new ArrayList<>();
-  private int waitingBytes;
-  private boolean held;
+  private List<Buffer> buffered = new ArrayList<>();
+  private int bufferedBytes;
+  private boolean paused;
   private boolean busy;
   private boolean ended;
 
   public RequestBodyPump(
-      RuntimeEnvironment env, S3Exchange exchange, RequestBodyVerifier checks, Target target) {
+      RuntimeEnvironment env, S3Exchange exchange, RequestBodyVerifier verifier, Target target) {
     this.env = env;
     this.exchange = exchange;
-    this.checks = checks;
+    this.verifier = verifier;
     this.target = target;
   }
 
@@ -59,129 +59,129 @@ public final class RequestBodyPump {
   /// end the target.
   public Future<Map<String, String>> run() {
     var request = exchange.request();
-    request.handler(this::arrived);
-    request.endHandler(_ -> end());
-    exchange.activity().onIdle(() -> stop(S3GatewayException.of(S3ErrorCode.REQUEST_TIMEOUT)));
+    request.handler(this::onData);
+    request.endHandler(_ -> onEnd());
+    exchange.idleTracker().onIdle(() -> stop(S3GatewayException.of(S3ErrorCode.REQUEST_TIMEOUT)));
     if (!exchange.awaitsContinue()) {
-      begin();
+      resumeRequest();
     } else if (target.isFull()) {
       // Delay 100 Continue until the target can accept data.
-      target.onDrain(this::invite);
+      target.onDrain(this::sendContinue);
     } else {
-      invite();
+      sendContinue();
     }
     return done.future();
   }
 
   public void stop(Throwable cause) {
-    waiting.clear();
+    buffered.clear();
     done.tryFail(cause);
   }
 
-  private boolean isOver() {
+  private boolean isDone() {
     return done.future().isComplete();
   }
 
-  private void invite() {
+  private void sendContinue() {
     // Some clients drop an error that immediately follows 100 Continue, and then hang.
-    if (!isOver() && !target.hasFailed()) {
-      exchange.inviteBody();
-      begin();
+    if (!isDone() && !target.hasFailed()) {
+      exchange.sendContinue();
+      resumeRequest();
     }
   }
 
-  private void begin() {
-    exchange.activity().theirs();
+  private void resumeRequest() {
+    exchange.idleTracker().restart();
     exchange.request().resume();
   }
 
-  private void arrived(Buffer bytes) {
-    if (isOver()) {
+  private void onData(Buffer bytes) {
+    if (isDone()) {
       return;
     }
-    exchange.activity().touch();
-    waiting.add(bytes);
-    waitingBytes += bytes.length();
-    if (waitingBytes >= WAITING_BYTES_MAX && !held) {
-      held = true;
-      exchange.activity().ours();
+    exchange.idleTracker().recordActivity();
+    buffered.add(bytes);
+    bufferedBytes += bytes.length();
+    if (bufferedBytes >= MAX_BUFFERED_BYTES && !paused) {
+      paused = true;
+      exchange.idleTracker().suspend();
       exchange.request().pause();
     }
     pump();
   }
 
-  private void end() {
+  private void onEnd() {
     ended = true;
-    exchange.activity().ours();
+    exchange.idleTracker().suspend();
     pump();
   }
 
   private void pump() {
-    if (isOver() || busy || (waitingBytes < BATCH_BYTES_MIN && !ended)) {
+    if (isDone() || busy || (bufferedBytes < MIN_BATCH_BYTES && !ended)) {
       return;
     }
     if (target.isFull()) {
       target.onDrain(this::pump);
       return;
     }
-    var batch = waiting;
-    int batchBytes = waitingBytes;
+    var batch = buffered;
+    int batchBytes = bufferedBytes;
     boolean last = ended;
-    waiting = new ArrayList<>();
-    waitingBytes = 0;
-    release();
-    if (batchBytes <= INLINE_BYTES_MAX) {
-      feedHere(batch, batchBytes, last);
+    buffered = new ArrayList<>();
+    bufferedBytes = 0;
+    resumeIfPaused();
+    if (batchBytes <= MAX_INLINE_BYTES) {
+      decodeInline(batch, batchBytes, last);
       return;
     }
     busy = true;
-    env.compute(() -> feed(batch, batchBytes, last))
+    env.compute(() -> decode(batch, batchBytes, last))
         .onFailure(this::stop)
-        .onSuccess(fed -> {
+        .onSuccess(decoded -> {
           busy = false;
-          pass(fed);
+          forward(decoded);
         });
   }
 
-  private void feedHere(List<Buffer> batch, int batchBytes, boolean last) {
-    Fed fed;
+  private void decodeInline(List<Buffer> batch, int batchBytes, boolean last) {
+    DecodedBatch decoded;
     try {
-      fed = feed(batch, batchBytes, last);
+      decoded = decode(batch, batchBytes, last);
     } catch (S3GatewayException error) {
       stop(error);
       return;
     }
-    pass(fed);
+    forward(decoded);
   }
 
-  private void release() {
-    if (held && !ended) {
-      held = false;
-      begin();
+  private void resumeIfPaused() {
+    if (paused && !ended) {
+      paused = false;
+      resumeRequest();
     }
   }
 
-  private Fed feed(List<Buffer> batch, int batchBytes, boolean last) {
+  private DecodedBatch decode(List<Buffer> batch, int batchBytes, boolean last) {
     var bytes = new byte[batchBytes];
-    int at = 0;
+    int position = 0;
     for (var buffer : batch) {
-      buffer.getBytes(bytes, at);
-      at += buffer.length();
+      buffer.getBytes(bytes, position);
+      position += buffer.length();
     }
-    int kept = checks.feed(bytes, batchBytes);
-    var payload = ZeroCopyBuffers.of(bytes, 0, kept);
-    return new Fed(payload, last ? checks.finish() : null);
+    int payloadBytes = verifier.update(bytes, batchBytes);
+    var payload = ZeroCopyBuffers.wrap(bytes, 0, payloadBytes);
+    return new DecodedBatch(payload, last ? verifier.finish() : null);
   }
 
-  private void pass(Fed fed) {
-    if (isOver()) {
+  private void forward(DecodedBatch decoded) {
+    if (isDone()) {
       return;
     }
-    if (fed.payload().length() > 0) {
-      target.write(fed.payload());
+    if (decoded.payload().length() > 0) {
+      target.write(decoded.payload());
     }
-    if (fed.verified() != null) {
-      done.tryComplete(fed.verified());
+    if (decoded.checksumHeaders() != null) {
+      done.tryComplete(decoded.checksumHeaders());
     } else {
       pump();
     }

@@ -24,11 +24,11 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public final class RequestBodyVerifier {
   /// @param expected the Base64 value, or null if it is sent in the trailer
-  private record Declared(
-      RunningChecksum.Kind kind, RunningChecksum sum, @Nullable String expected) {}
+  private record DeclaredChecksum(
+      RunningChecksum.Algorithm algorithm, RunningChecksum checksum, @Nullable String expected) {}
 
   /// Headers with the checksum prefix that do not contain a checksum.
-  private static final Set<String> NO_SUMS =
+  private static final Set<String> CHECKSUM_OPTION_HEADERS =
       Set.of("x-amz-checksum-algorithm", "x-amz-checksum-mode", "x-amz-checksum-type");
 
   private final long lengthBytes;
@@ -37,25 +37,25 @@ public final class RequestBodyVerifier {
   private final @Nullable MessageDigest sha256;
   private final @Nullable MessageDigest md5;
   private final byte @Nullable [] expectedMd5;
-  private final @Nullable Declared declared;
-  private long passedBytes;
+  private final @Nullable DeclaredChecksum declared;
+  private long receivedBytes;
 
   private RequestBodyVerifier(
       S3RequestHead head,
       PayloadSigningMode payload,
       @Nullable ChunkSigner signer,
       long lengthBytes,
-      boolean checksumIsOfBody) {
+      boolean verifyChecksum) {
     this.lengthBytes = lengthBytes;
     this.payload = payload;
     chunked =
         payload instanceof PayloadSigningMode.Streaming(var signed, var trailer)
             ? new AwsChunkedDecoder(signed ? signer : null, trailer, lengthBytes)
             : null;
-    sha256 = payload instanceof PayloadSigningMode.Hashed ? Digests.of("SHA-256") : null;
-    expectedMd5 = md5(head);
-    md5 = expectedMd5 == null ? null : Digests.of("MD5");
-    declared = checksumIsOfBody ? declared(head, payload) : null;
+    sha256 = payload instanceof PayloadSigningMode.Hashed ? Digests.newDigest("SHA-256") : null;
+    expectedMd5 = parseContentMd5(head);
+    md5 = expectedMd5 == null ? null : Digests.newDigest("MD5");
+    declared = verifyChecksum ? parseDeclaredChecksum(head, payload) : null;
   }
 
   /// @param verifyChecksum false if `x-amz-checksum-*` describes the object instead of this body
@@ -64,7 +64,7 @@ public final class RequestBodyVerifier {
       PayloadSigningMode payload,
       @Nullable ChunkSigner signer,
       long lengthBytes,
-      boolean checksumIsOfBody) {
+      boolean verifyChecksum) {
     var encoding = head.header("content-encoding");
     if (encoding != null
         && encoding.toLowerCase(Locale.ROOT).contains("aws-chunked")
@@ -73,40 +73,40 @@ public final class RequestBodyVerifier {
           S3ErrorCode.INVALID_REQUEST,
           "Content-Encoding aws-chunked needs a STREAMING- form of x-amz-content-sha256.");
     }
-    return new RequestBodyVerifier(head, payload, signer, lengthBytes, checksumIsOfBody);
+    return new RequestBodyVerifier(head, payload, signer, lengthBytes, verifyChecksum);
   }
 
   /// Decodes the first `length` bytes in place, hashes the payload and returns its length.
-  int feed(byte[] bytes, int length) {
-    int kept = chunked == null ? length : chunked.decode(bytes, length);
-    passedBytes += kept;
-    if (passedBytes > lengthBytes) {
+  int update(byte[] bytes, int length) {
+    int payloadBytes = chunked == null ? length : chunked.decode(bytes, length);
+    receivedBytes += payloadBytes;
+    if (receivedBytes > lengthBytes) {
       throw S3GatewayException.of(S3ErrorCode.INCOMPLETE_BODY);
     }
     if (sha256 != null) {
-      sha256.update(bytes, 0, kept);
+      sha256.update(bytes, 0, payloadBytes);
     }
     if (md5 != null) {
-      md5.update(bytes, 0, kept);
+      md5.update(bytes, 0, payloadBytes);
     }
     if (declared != null) {
-      declared.sum().update(bytes, 0, kept);
+      declared.checksum().update(bytes, 0, payloadBytes);
     }
-    return kept;
+    return payloadBytes;
   }
 
   /// Returns the checksum headers for the response. Throws [S3GatewayException] on any mismatch.
   Map<String, String> finish() {
     var trailer = chunked == null ? Map.<String, String>of() : chunked.finish();
-    if (passedBytes != lengthBytes) {
+    if (receivedBytes != lengthBytes) {
       throw S3GatewayException.of(S3ErrorCode.INCOMPLETE_BODY);
     }
     if (sha256 != null && payload instanceof PayloadSigningMode.Hashed(var expected)) {
       var actual = HexFormat.of().formatHex(sha256.digest());
-      if (!Digests.same(actual, expected)) {
+      if (!Digests.constantTimeEquals(actual, expected)) {
         throw new S3GatewayException(
             S3ErrorCode.SHA256_MISMATCH,
-            S3ErrorCode.SHA256_MISMATCH.sentence(),
+            S3ErrorCode.SHA256_MISMATCH.defaultMessage(),
             Map.of("ClientComputedContentSHA256", expected, "S3ComputedContentSHA256", actual));
       }
     }
@@ -114,34 +114,35 @@ public final class RequestBodyVerifier {
       throw S3GatewayException.of(
           S3ErrorCode.BAD_DIGEST, "The Content-MD5 you specified did not match what was received.");
     }
-    return declared == null ? Map.of() : checksum(declared, trailer);
+    return declared == null ? Map.of() : verifyDeclaredChecksum(declared, trailer);
   }
 
-  private static Map<String, String> checksum(Declared declared, Map<String, String> trailer) {
-    var header = declared.kind().header();
+  private static Map<String, String> verifyDeclaredChecksum(
+      DeclaredChecksum declared, Map<String, String> trailer) {
+    var header = declared.algorithm().header();
     var expected = declared.expected();
     if (expected == null) {
       var value = trailer.get(header);
       if (value == null) {
         throw S3GatewayException.of(S3ErrorCode.MALFORMED_TRAILER);
       }
-      expected = base64(value, header, declared.kind().widthBytes());
+      expected = normalizeBase64(value, header, declared.algorithm().widthBytes());
     }
-    var actual = Base64.getEncoder().encodeToString(declared.sum().value());
-    if (!Digests.same(actual, expected)) {
+    var actual = Base64.getEncoder().encodeToString(declared.checksum().value());
+    if (!Digests.constantTimeEquals(actual, expected)) {
       throw S3GatewayException.of(
           S3ErrorCode.BAD_DIGEST,
-          "The " + declared.kind() + " you specified did not match the calculated checksum.");
+          "The " + declared.algorithm() + " you specified did not match the calculated checksum.");
     }
     return Map.of(header, actual);
   }
 
-  private static byte @Nullable [] md5(S3RequestHead head) {
+  private static byte @Nullable [] parseContentMd5(S3RequestHead head) {
     var text = head.header("content-md5");
     if (text == null) {
       return null;
     }
-    var bytes = decoded(text);
+    var bytes = decodeBase64(text);
     if (bytes == null || bytes.length != 16) {
       throw S3GatewayException.of(S3ErrorCode.INVALID_DIGEST);
     }
@@ -149,31 +150,34 @@ public final class RequestBodyVerifier {
   }
 
   /// Returns the checksums in the request headers, by header name.
-  public static Map<String, String> sentAhead(S3RequestHead head) {
-    var sums = new HashMap<String, String>();
+  public static Map<String, String> checksumHeaders(S3RequestHead head) {
+    var checksums = new HashMap<String, String>();
     for (var header : head.headers().entrySet()) {
       var name = header.getKey();
-      if (name.startsWith("x-amz-checksum-") && !NO_SUMS.contains(name)) {
-        var kind = kind(name);
-        sums.put(kind.header(), base64(header.getValue(), name, kind.widthBytes()));
+      if (name.startsWith("x-amz-checksum-") && !CHECKSUM_OPTION_HEADERS.contains(name)) {
+        var algorithm = parseAlgorithm(name);
+        checksums.put(
+            algorithm.header(), normalizeBase64(header.getValue(), name, algorithm.widthBytes()));
       }
     }
-    return sums;
+    return checksums;
   }
 
-  private static @Nullable Declared declared(S3RequestHead head, PayloadSigningMode payload) {
-    var found = new EnumMap<RunningChecksum.Kind, Declared>(RunningChecksum.Kind.class);
-    sentAhead(head)
-        .forEach((header, sum) -> {
-          var kind = kind(header);
-          found.put(kind, new Declared(kind, kind.start(), sum));
+  private static @Nullable DeclaredChecksum parseDeclaredChecksum(
+      S3RequestHead head, PayloadSigningMode payload) {
+    var found =
+        new EnumMap<RunningChecksum.Algorithm, DeclaredChecksum>(RunningChecksum.Algorithm.class);
+    checksumHeaders(head)
+        .forEach((header, checksum) -> {
+          var algorithm = parseAlgorithm(header);
+          found.put(algorithm, new DeclaredChecksum(algorithm, algorithm.newChecksum(), checksum));
         });
     var trailer = head.header("x-amz-trailer");
     if (trailer != null
-        && payload instanceof PayloadSigningMode.Streaming(_, var announced)
-        && announced) {
-      var kind = kind(trailer.strip());
-      found.put(kind, new Declared(kind, kind.start(), null));
+        && payload instanceof PayloadSigningMode.Streaming(_, var hasTrailer)
+        && hasTrailer) {
+      var algorithm = parseAlgorithm(trailer.strip());
+      found.put(algorithm, new DeclaredChecksum(algorithm, algorithm.newChecksum(), null));
     }
     if (found.size() > 1) {
       throw S3GatewayException.of(
@@ -183,17 +187,17 @@ public final class RequestBodyVerifier {
     return found.isEmpty() ? null : found.values().iterator().next();
   }
 
-  private static RunningChecksum.Kind kind(String header) {
-    var kind = RunningChecksum.Kind.of(header);
-    if (kind == null) {
+  private static RunningChecksum.Algorithm parseAlgorithm(String header) {
+    var algorithm = RunningChecksum.Algorithm.fromHeader(header);
+    if (algorithm == null) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST, "The checksum " + header + " is not supported.");
     }
-    return kind;
+    return algorithm;
   }
 
-  private static String base64(String text, String header, int widthBytes) {
-    var bytes = decoded(text);
+  private static String normalizeBase64(String text, String header, int widthBytes) {
+    var bytes = decodeBase64(text);
     if (bytes == null || bytes.length != widthBytes) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_REQUEST, "Value for " + header + " header is invalid.");
@@ -201,7 +205,7 @@ public final class RequestBodyVerifier {
     return Base64.getEncoder().encodeToString(bytes);
   }
 
-  private static byte @Nullable [] decoded(String text) {
+  private static byte @Nullable [] decodeBase64(String text) {
     try {
       return Base64.getDecoder().decode(text.strip());
     } catch (IllegalArgumentException e) {

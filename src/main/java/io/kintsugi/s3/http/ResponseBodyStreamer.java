@@ -17,7 +17,7 @@ public final class ResponseBodyStreamer {
   private final Map<String, String> headers;
   private final long lengthBytes;
   private long sentBytes;
-  private boolean begun;
+  private boolean headersSent;
 
   public ResponseBodyStreamer(
       S3Exchange exchange,
@@ -35,60 +35,60 @@ public final class ResponseBodyStreamer {
   public void start() {
     // Set this first: an already failed source ends the response as soon as it has an exception
     // handler.
-    exchange.response().drainHandler(_ -> drained());
+    exchange.response().drainHandler(_ -> onDrain());
     source.exceptionHandler(exchange::fail);
-    source.endHandler(_ -> end());
-    source.handler(this::pass);
+    source.endHandler(_ -> onEnd());
+    source.handler(this::onData);
     source.resume();
   }
 
-  private void begin() {
-    if (!begun) {
-      begun = true;
-      if (exchange.begin(status)) {
-        headers.forEach(exchange::header);
-        exchange.header("Content-Length", Long.toString(lengthBytes));
+  private void sendHeadersOnce() {
+    if (!headersSent) {
+      headersSent = true;
+      if (exchange.tryStartResponse(status)) {
+        headers.forEach(exchange::putHeader);
+        exchange.putHeader("Content-Length", Long.toString(lengthBytes));
       }
     }
   }
 
-  private void pass(Buffer bytes) {
-    if (exchange.isGone()) {
+  private void onData(Buffer bytes) {
+    if (exchange.isDisconnected()) {
       return;
     }
-    begin();
+    sendHeadersOnce();
     sentBytes += bytes.length();
     if (sentBytes > lengthBytes) {
-      breakOff("The object stream is longer than its declared length");
+      abort("The object stream is longer than its declared length");
       return;
     }
-    exchange.response().write(bytes).onSuccess(_ -> BufferLease.giveBack(bytes));
+    exchange.response().write(bytes).onSuccess(_ -> BufferLease.release(bytes));
     if (exchange.response().writeQueueFull()) {
       source.pause();
-      exchange.activity().theirs();
+      exchange.idleTracker().restart();
     }
   }
 
-  private void drained() {
-    exchange.activity().ours();
+  private void onDrain() {
+    exchange.idleTracker().suspend();
     source.resume();
   }
 
-  private void end() {
-    if (exchange.isGone()) {
+  private void onEnd() {
+    if (exchange.isDisconnected()) {
       return;
     }
-    begin();
+    sendHeadersOnce();
     if (sentBytes != lengthBytes) {
-      breakOff("The object stream is shorter than its declared length");
+      abort("The object stream is shorter than its declared length");
       return;
     }
-    exchange.activity().theirs();
+    exchange.idleTracker().restart();
     exchange.response().end();
   }
 
-  private void breakOff(String why) {
-    var failure = KintsugiException.of(FailureCode.INTERNAL_ERROR, why);
+  private void abort(String reason) {
+    var failure = KintsugiException.of(FailureCode.INTERNAL_ERROR, reason);
     source.cancel(failure);
     exchange.fail(failure);
   }

@@ -29,45 +29,45 @@ public final class S3Exchange {
 
   /// How long the body of a rejected request is drained. Many clients read the response only after
   /// sending everything.
-  private static final Duration LINGER = Duration.ofSeconds(5);
+  private static final Duration DRAIN_TIMEOUT = Duration.ofSeconds(5);
 
-  private static final int OUR_FAULT = 500;
+  private static final int MIN_SERVER_ERROR_STATUS = 500;
 
   private final RuntimeEnvironment env;
   private final HttpServerRequest request;
-  private final ConnectionIdleTracker activity;
-  private final HttpRequestMetrics tally;
+  private final ConnectionIdleTracker idleTracker;
+  private final HttpRequestMetrics metrics;
   private final String id;
   private final long startNanos;
   private final boolean expectsContinue;
   private @Nullable S3Operation operation;
-  private Runnable onGone = () -> {};
-  private boolean continued;
-  private boolean answered;
-  private boolean stretched;
-  private boolean gone;
+  private Runnable disconnectHandler = () -> {};
+  private boolean continueSent;
+  private boolean responseStarted;
+  private boolean keepAliveStarted;
+  private boolean disconnected;
 
   /// The status for metrics if the response failed after its headers were sent, otherwise 0.
-  private int failedLate;
+  private int lateErrorStatus;
 
   public S3Exchange(
       RuntimeEnvironment env,
       HttpServerRequest request,
-      ConnectionIdleTracker activity,
-      HttpRequestMetrics tally) {
+      ConnectionIdleTracker idleTracker,
+      HttpRequestMetrics metrics) {
     this.env = env;
     this.request = request;
-    this.activity = activity;
-    this.tally = tally;
+    this.idleTracker = idleTracker;
+    this.metrics = metrics;
     id = "%016X".formatted(env.random().nextLong());
     // The request id doubles as the trace id, so it finds all log lines of the request.
     TraceContext.set(id);
     startNanos = env.nanos();
     expectsContinue = "100-continue".equalsIgnoreCase(request.getHeader("Expect"));
-    request.exceptionHandler(_ -> leave());
-    request.response().exceptionHandler(_ -> leave());
-    request.response().closeHandler(_ -> leave());
-    request.response().endHandler(_ -> count());
+    request.exceptionHandler(_ -> handleDisconnect());
+    request.response().exceptionHandler(_ -> handleDisconnect());
+    request.response().closeHandler(_ -> handleDisconnect());
+    request.response().endHandler(_ -> recordMetrics());
   }
 
   public HttpServerRequest request() {
@@ -78,12 +78,12 @@ public final class S3Exchange {
     return request.response();
   }
 
-  ConnectionIdleTracker activity() {
-    return activity;
+  ConnectionIdleTracker idleTracker() {
+    return idleTracker;
   }
 
-  public void asks(S3Operation what) {
-    operation = what;
+  public void setOperation(S3Operation parsed) {
+    operation = parsed;
   }
 
   public String id() {
@@ -91,17 +91,17 @@ public final class S3Exchange {
   }
 
   /// Sets the task to run if the client disconnects before the response is complete.
-  public void onGone(Runnable task) {
-    onGone = task;
-    if (gone) {
+  public void onDisconnect(Runnable task) {
+    disconnectHandler = task;
+    if (disconnected) {
       task.run();
     }
   }
 
   /// Runs the task if the client disconnects or `work` times out. In both cases the work may still
   /// be running.
-  public void onGivenUp(Future<?> work, Runnable task) {
-    onGone(task);
+  public void onAbandoned(Future<?> work, Runnable task) {
+    onDisconnect(task);
     work.onFailure(cause -> {
       if (KintsugiException.from(cause).is(FailureCode.TIMEOUT)) {
         task.run();
@@ -111,83 +111,83 @@ public final class S3Exchange {
 
   /// Returns whether the client is waiting for 100 Continue.
   boolean awaitsContinue() {
-    return expectsContinue && !continued;
+    return expectsContinue && !continueSent;
   }
 
-  void inviteBody() {
-    continued = true;
+  void sendContinue() {
+    continueSent = true;
     response().writeContinue();
   }
 
-  boolean isGone() {
-    return gone;
+  boolean isDisconnected() {
+    return disconnected;
   }
 
-  private void leave() {
-    if (!gone && !response().ended()) {
-      gone = true;
-      onGone.run();
+  private void handleDisconnect() {
+    if (!disconnected && !response().ended()) {
+      disconnected = true;
+      disconnectHandler.run();
     }
   }
 
-  private void count() {
-    int status = failedLate == 0 ? response().getStatusCode() : failedLate;
-    tally.request(request.method().name(), status, env.nanos() - startNanos);
-    tally.bytes(request.bytesRead(), response().bytesWritten());
+  private void recordMetrics() {
+    int status = lateErrorStatus == 0 ? response().getStatusCode() : lateErrorStatus;
+    metrics.recordRequest(request.method().name(), status, env.nanos() - startNanos);
+    metrics.recordBytes(request.bytesRead(), response().bytesWritten());
   }
 
   /// Returns false if a response has already started or the client has disconnected.
-  boolean begin(int status) {
-    if (answered || gone) {
+  boolean tryStartResponse(int status) {
+    if (responseStarted || disconnected) {
       return false;
     }
-    answered = true;
+    responseStarted = true;
     var response = response().setStatusCode(status);
     response.putHeader("x-amz-request-id", id).putHeader("Server", "Kintsugi");
-    response.putHeader("Date", HttpHeaderFormat.date(env.clock().instant()));
+    response.putHeader("Date", HttpHeaderFormat.formatDate(env.clock().instant()));
     return true;
   }
 
-  void header(String name, @Nullable String value) {
+  void putHeader(String name, @Nullable String value) {
     if (value != null) {
-      response().putHeader(name, HttpHeaderFormat.wire(value));
+      response().putHeader(name, HttpHeaderFormat.encodeValue(value));
     }
   }
 
   /// Adds a header unless the value is null or the response has already started.
-  public void announce(String name, @Nullable String value) {
-    if (!answered && !gone) {
-      header(name, value);
+  public void addResponseHeader(String name, @Nullable String value) {
+    if (!responseStarted && !disconnected) {
+      putHeader(name, value);
     }
   }
 
-  public void answer(int status) {
-    answer(status, Map.of());
+  public void respond(int status) {
+    respond(status, Map.of());
   }
 
-  public void answer(int status, Map<String, String> headers) {
-    if (begin(status)) {
-      headers.forEach(this::header);
+  public void respond(int status, Map<String, String> headers) {
+    if (tryStartResponse(status)) {
+      headers.forEach(this::putHeader);
       end(new byte[0]);
     }
   }
 
   /// Sends status 200 on the first call and a space on each later one.
-  void keepAlive() {
-    if (begin(200)) {
-      stretched = true;
-      header("Content-Type", "application/xml");
+  void sendKeepAlive() {
+    if (tryStartResponse(200)) {
+      keepAliveStarted = true;
+      putHeader("Content-Type", "application/xml");
       response().setChunked(true).write(XmlWriter.PROLOGUE);
-    } else if (stretched && !gone) {
+    } else if (keepAliveStarted && !disconnected) {
       response().write(" ");
     }
   }
 
-  public void answer(int status, XmlWriter document) {
-    if (stretched) {
-      finish(document);
-    } else if (begin(status)) {
-      header("Content-Type", "application/xml");
+  public void respond(int status, XmlWriter document) {
+    if (keepAliveStarted) {
+      finishKeepAlive(document);
+    } else if (tryStartResponse(status)) {
+      putHeader("Content-Type", "application/xml");
       end(document.toString().getBytes(StandardCharsets.UTF_8));
     }
   }
@@ -195,72 +195,72 @@ public final class S3Exchange {
   /// Sends an S3 error, or closes the connection if object data is already being sent.
   public void fail(Throwable cause) {
     var error = S3GatewayException.from(cause);
-    tell(error, cause);
-    if (answered && !gone && !response().ended()) {
-      failedLate = error.code().status();
+    logServerError(error, cause);
+    if (responseStarted && !disconnected && !response().ended()) {
+      lateErrorStatus = error.code().status();
     }
-    if (stretched) {
-      finish(document(error));
-    } else if (begin(error.code().status())) {
-      error.elements().forEach(this::errorHeader);
-      header("Content-Type", "application/xml");
-      end(document(error).toString().getBytes(StandardCharsets.UTF_8));
+    if (keepAliveStarted) {
+      finishKeepAlive(errorDocument(error));
+    } else if (tryStartResponse(error.code().status())) {
+      error.elements().forEach(this::putErrorHeader);
+      putHeader("Content-Type", "application/xml");
+      end(errorDocument(error).toString().getBytes(StandardCharsets.UTF_8));
     } else if (!response().ended()) {
-      breakOff();
+      abort();
     }
   }
 
   /// Logs 5xx errors only.
-  private void tell(S3GatewayException error, Throwable cause) {
+  private void logServerError(S3GatewayException error, Throwable cause) {
     int status = error.code().status();
-    if (status < OUR_FAULT) {
+    if (status < MIN_SERVER_ERROR_STATUS) {
       return;
     }
-    boolean ours = cause instanceof S3GatewayException;
+    boolean fromGateway = cause instanceof S3GatewayException;
     var failure = KintsugiException.from(cause);
     boolean unexpected = error.code() == S3ErrorCode.INTERNAL_ERROR;
     var event = unexpected ? LOG.atError().setCause(cause) : LOG.atWarn();
     event
         .addKeyValue("bucket", operation == null ? null : operation.bucket())
         .addKeyValue("object", operation == null ? null : operation.key())
-        .addKeyValue("code", ours ? error.code().word() : failure.code())
+        .addKeyValue("code", fromGateway ? error.code().wireName() : failure.code())
         .log(
             "S3 request failed method={} status={} error={}",
             request.method(),
             status,
-            ours ? error.text() : failure.text());
+            fromGateway ? error.text() : failure.text());
   }
 
-  private void finish(XmlWriter document) {
-    if (!gone && !response().ended()) {
-      activity.theirs();
+  private void finishKeepAlive(XmlWriter document) {
+    if (!disconnected && !response().ended()) {
+      idleTracker.restart();
       response().end(document.body());
     }
   }
 
-  private void errorHeader(String element, String value) {
+  private void putErrorHeader(String element, String value) {
     if (element.equals("ActualObjectSize")) {
-      header("Content-Range", "bytes */" + value);
+      putHeader("Content-Range", "bytes */" + value);
     } else if (element.equals("Region")) {
-      header("x-amz-bucket-region", value);
+      putHeader("x-amz-bucket-region", value);
     } else if (element.equals(S3GatewayException.DELETE_MARKER)) {
-      header("x-amz-delete-marker", "true");
-      header("x-amz-version-id", value);
+      putHeader("x-amz-delete-marker", "true");
+      putHeader("x-amz-version-id", value);
       if (response().getStatusCode() == S3ErrorCode.METHOD_NOT_ALLOWED.status()) {
-        header("Allow", "DELETE");
+        putHeader("Allow", "DELETE");
       }
     }
   }
 
-  private XmlWriter document(S3GatewayException error) {
-    var xml = XmlWriter.error().put("Code", error.code().word()).put("Message", error.text());
+  private XmlWriter errorDocument(S3GatewayException error) {
+    var xml = XmlWriter.error().put("Code", error.code().wireName()).put("Message", error.text());
     error.elements().forEach(xml::put);
     return xml.put("Resource", request.path()).put("RequestId", id).put("HostId", env.node());
   }
 
   /// Closes the connection so that the client cannot mistake a partial response for a complete one.
-  void breakOff() {
-    ChannelAccess.cut(request.connection());
+  void abort() {
+    ChannelAccess.forceClose(request.connection());
   }
 
   private void end(byte[] body) {
@@ -271,31 +271,31 @@ public final class S3Exchange {
       response.putHeader("Content-Length", Integer.toString(body.length));
     }
     // Without 100 Continue the declared body never arrives, so the connection cannot be reused.
-    boolean last = awaitsContinue();
-    if (last) {
+    boolean mustClose = awaitsContinue();
+    if (mustClose) {
       response.putHeader("Connection", "close");
     } else if (!request.isEnded()) {
-      linger();
+      drainRequest();
     }
-    activity.theirs();
+    idleTracker.restart();
     var sent = hasBody && body.length > 0 ? response.end(Buffer.buffer(body)) : response.end();
-    if (last) {
+    if (mustClose) {
       sent.onComplete(_ -> request.connection().close());
     }
   }
 
   /// Discards the remaining body, so that a TCP reset does not destroy the response.
-  private void linger() {
-    activity.onIdle(this::breakOff);
+  private void drainRequest() {
+    idleTracker.onIdle(this::abort);
     request.handler(_ -> {});
-    request.endHandler(_ -> activity.theirs());
+    request.endHandler(_ -> idleTracker.restart());
     request.resume();
-    env.after(LINGER, this::closeUnlessRead);
+    env.after(DRAIN_TIMEOUT, this::closeUnlessRead);
   }
 
   private void closeUnlessRead() {
     if (!request.isEnded()) {
-      breakOff();
+      abort();
     }
   }
 }

@@ -9,44 +9,44 @@ import io.kintsugi.s3.protocol.S3RequestHead;
 import org.jspecify.annotations.Nullable;
 
 /// An authenticated request and its HTTP exchange, as passed to the handlers.
-public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest admission) {
-  private static final long PUT_BYTES_MAX = 5L * 1024 * 1024 * 1024;
+public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest authenticated) {
+  private static final long MAX_PUT_BYTES = 5L * 1024 * 1024 * 1024;
 
   public S3RequestHead head() {
-    return admission.head();
+    return authenticated.head();
   }
 
   /// Returns the declared payload length. Throws if it is missing or exceeds 5 GiB.
   public long payloadBytes() {
-    var length = PayloadSigningMode.lengthBytes(head(), admission.payload());
+    var length = PayloadSigningMode.lengthBytes(head(), authenticated.payload());
     if (length == null) {
       throw S3GatewayException.of(S3ErrorCode.MISSING_CONTENT_LENGTH);
     }
-    if (length > PUT_BYTES_MAX) {
+    if (length > MAX_PUT_BYTES) {
       throw new S3GatewayException(
           S3ErrorCode.ENTITY_TOO_LARGE,
-          S3ErrorCode.ENTITY_TOO_LARGE.sentence(),
+          S3ErrorCode.ENTITY_TOO_LARGE.defaultMessage(),
           java.util.Map.of(
               "ProposedSize", Long.toString(length),
-              "MaxSizeAllowed", Long.toString(PUT_BYTES_MAX)));
+              "MaxSizeAllowed", Long.toString(MAX_PUT_BYTES)));
     }
     return length;
   }
 
-  public RequestBodyVerifier checks(long lengthBytes, boolean checksumIsOfBody) {
+  public RequestBodyVerifier newVerifier(long lengthBytes, boolean verifyChecksum) {
     return RequestBodyVerifier.of(
-        head(), admission.payload(), admission.signer(), lengthBytes, checksumIsOfBody);
+        head(), authenticated.payload(), authenticated.signer(), lengthBytes, verifyChecksum);
   }
 
   /// Returns whether a signature, MD5 or checksum covers the body.
-  public boolean isProtected() {
-    return !(admission.payload() instanceof PayloadSigningMode.Unsigned)
+  public boolean hasIntegrityCheck() {
+    return !(authenticated.payload() instanceof PayloadSigningMode.Unsigned)
         || head().header("content-md5") != null
-        || hasChecksum() != null;
+        || findChecksumHeader() != null;
   }
 
-  private @Nullable String hasChecksum() {
-    for (var kind : RunningChecksum.Kind.values()) {
+  private @Nullable String findChecksumHeader() {
+    for (var kind : RunningChecksum.Algorithm.values()) {
       if (head().header(kind.header()) != null) {
         return kind.header();
       }

@@ -34,7 +34,7 @@ public record ByteRange(@Nullable Long first, @Nullable Long last, @Nullable Lon
   }
 
   /// Parses `x-amz-copy-source-range`, which requires both bounds.
-  public static ByteRange parseOfCopy(String header) {
+  public static ByteRange parseCopyRange(String header) {
     var range = parse(header);
     if (range == null || range.first() == null || range.last() == null) {
       throw S3GatewayException.of(
@@ -52,7 +52,7 @@ public record ByteRange(@Nullable Long first, @Nullable Long last, @Nullable Lon
     }
   }
 
-  public Slice within(long sizeBytes) {
+  public Slice resolve(long sizeBytes) {
     if (suffixBytes != null) {
       long length = Math.min(suffixBytes, sizeBytes);
       if (length == 0) {
@@ -71,7 +71,7 @@ public record ByteRange(@Nullable Long first, @Nullable Long last, @Nullable Lon
   private static S3GatewayException unsatisfiable(long sizeBytes) {
     return S3GatewayException.of(
         S3ErrorCode.INVALID_RANGE,
-        S3ErrorCode.INVALID_RANGE.sentence(),
+        S3ErrorCode.INVALID_RANGE.defaultMessage(),
         "ActualObjectSize",
         Long.toString(sizeBytes));
   }

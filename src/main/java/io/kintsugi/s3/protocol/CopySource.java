@@ -7,9 +7,9 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public record CopySource(String bucket, String key, @Nullable String versionId) {
   static CopySource parse(String header) {
-    int mark = header.lastIndexOf("?versionId=");
-    var path = mark < 0 ? header : header.substring(0, mark);
-    var version = mark < 0 ? null : header.substring(mark + "?versionId=".length());
+    int queryStart = header.lastIndexOf("?versionId=");
+    var path = queryStart < 0 ? header : header.substring(0, queryStart);
+    var version = queryStart < 0 ? null : header.substring(queryStart + "?versionId=".length());
     var decoded = UriEncoding.decode(path, false);
     var text = decoded.startsWith("/") ? decoded.substring(1) : decoded;
     int slash = text.indexOf('/');
@@ -18,8 +18,8 @@ public record CopySource(String bucket, String key, @Nullable String versionId) 
           S3ErrorCode.INVALID_ARGUMENT, "Copy Source must mention the source bucket and key.");
     }
     return new CopySource(
-        S3NameValidator.bucket(text.substring(0, slash)),
-        S3NameValidator.key(text.substring(slash + 1)),
-        S3OperationParser.versionId(version));
+        S3NameValidator.validateBucket(text.substring(0, slash)),
+        S3NameValidator.validateKey(text.substring(slash + 1)),
+        S3OperationParser.parseVersionId(version));
   }
 }

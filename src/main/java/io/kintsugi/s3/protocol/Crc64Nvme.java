@@ -8,11 +8,11 @@ import java.util.zip.Checksum;
 @Pure
 public final class Crc64Nvme implements Checksum {
   private static final long POLYNOMIAL_REFLECTED = 0x9a6c9329ac4bc9b5L;
-  private static final long[][] TABLES = tables();
+  private static final long[][] TABLES = buildTables();
 
   private long state = -1L;
 
-  private static long[][] tables() {
+  private static long[][] buildTables() {
     var tables = new long[8][256];
     for (int i = 0; i < 256; i++) {
       long value = i;
@@ -23,8 +23,8 @@ public final class Crc64Nvme implements Checksum {
     }
     for (int i = 0; i < 256; i++) {
       for (int t = 1; t < 8; t++) {
-        long before = tables[t - 1][i];
-        tables[t][i] = tables[0][(int) (before & 0xff)] ^ (before >>> 8);
+        long previous = tables[t - 1][i];
+        tables[t][i] = tables[0][(int) (previous & 0xff)] ^ (previous >>> 8);
       }
     }
     return tables;
@@ -37,20 +37,20 @@ public final class Crc64Nvme implements Checksum {
 
   @Override
   public void update(byte[] bytes, int from, int length) {
-    int at = from;
+    int position = from;
     int end = from + length;
-    for (; end - at >= 8; at += 8) {
+    for (; end - position >= 8; position += 8) {
       long word = state;
       for (int i = 0; i < 8; i++) {
-        word ^= (bytes[at + i] & 0xffL) << (8 * i);
+        word ^= (bytes[position + i] & 0xffL) << (8 * i);
       }
       state = 0;
       for (int i = 0; i < 8; i++) {
         state ^= TABLES[7 - i][(int) ((word >>> (8 * i)) & 0xff)];
       }
     }
-    for (; at < end; at++) {
-      update(bytes[at]);
+    for (; position < end; position++) {
+      update(bytes[position]);
     }
   }
 

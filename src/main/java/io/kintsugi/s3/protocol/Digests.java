@@ -12,12 +12,12 @@ import javax.crypto.spec.SecretKeySpec;
 /// Helpers for the digest and HMAC algorithms that every JDK provides.
 @Pure
 public final class Digests {
-  public static final String SHA256_OF_NOTHING =
+  public static final String EMPTY_SHA256 =
       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
   private Digests() {}
 
-  public static MessageDigest of(String algorithm) {
+  public static MessageDigest newDigest(String algorithm) {
     try {
       return MessageDigest.getInstance(algorithm);
     } catch (NoSuchAlgorithmException e) {
@@ -26,7 +26,8 @@ public final class Digests {
   }
 
   public static String sha256Hex(String text) {
-    return HexFormat.of().formatHex(of("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8)));
+    return HexFormat.of()
+        .formatHex(newDigest("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8)));
   }
 
   public static byte[] hmacSha256(byte[] key, String text) {
@@ -39,8 +40,8 @@ public final class Digests {
     }
   }
 
-  public static boolean same(String expected, String given) {
+  public static boolean constantTimeEquals(String expected, String actual) {
     return MessageDigest.isEqual(
-        expected.getBytes(StandardCharsets.UTF_8), given.getBytes(StandardCharsets.UTF_8));
+        expected.getBytes(StandardCharsets.UTF_8), actual.getBytes(StandardCharsets.UTF_8));
   }
 }

@@ -21,24 +21,24 @@ public final class HttpHeaderFormat {
 
   private HttpHeaderFormat() {}
 
-  public static String date(Instant at) {
-    return DATE.format(at);
+  public static String formatDate(Instant instant) {
+    return DATE.format(instant);
   }
 
   /// Rejects an `x-amz-*` or `response-*` query parameter that would not be a valid header.
-  static void requireHeader(S3RequestHead.Param param) {
+  static void validateHeaderParam(S3RequestHead.Param param) {
     var name = param.name().toLowerCase(Locale.ROOT);
     if (name.startsWith("x-amz-") || name.startsWith("response-")) {
       if (!NAME.matcher(name).matches()) {
         throw S3GatewayException.of(
             S3ErrorCode.INVALID_ARGUMENT, "Invalid header name: " + name + ".");
       }
-      wire(param.value());
+      encodeValue(param.value());
     }
   }
 
   /// Encodes a value as UTF-8 with one char per byte, the form in which Netty writes headers.
-  public static String wire(String value) {
+  public static String encodeValue(String value) {
     if (value.chars().anyMatch(c -> (c < ' ' && c != '\t') || c == DELETE)) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_ARGUMENT, "A header value has control characters in it.");

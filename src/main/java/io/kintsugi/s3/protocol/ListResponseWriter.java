@@ -12,24 +12,24 @@ import org.jspecify.annotations.Nullable;
 public final class ListResponseWriter {
   private ListResponseWriter() {}
 
-  public static void owner(XmlWriter xml, String element) {
+  public static void writeOwner(XmlWriter xml, String element) {
     xml.open(element).put("ID", XmlWriter.OWNER).put("DisplayName", XmlWriter.OWNER).close();
   }
 
   /// URL-encodes a key or prefix if requested. A space becomes `%20`, which all clients decode.
-  public static @Nullable String text(@Nullable String value, boolean urlEncoded) {
+  public static @Nullable String encodeKey(@Nullable String value, boolean urlEncoded) {
     return value == null || !urlEncoded ? value : UriEncoding.encode(value, true);
   }
 
-  static String token(String after) {
+  static String encodeToken(String after) {
     return Base64.getUrlEncoder()
         .withoutPadding()
         .encodeToString(after.getBytes(StandardCharsets.UTF_8));
   }
 
-  public static String afterOf(String token) {
+  public static String decodeToken(String token) {
     try {
-      return S3NameValidator.text(
+      return S3NameValidator.rejectNul(
           new String(Base64.getUrlDecoder().decode(token), StandardCharsets.UTF_8));
     } catch (IllegalArgumentException e) {
       throw S3GatewayException.of(
@@ -40,95 +40,97 @@ public final class ListResponseWriter {
     }
   }
 
-  public static XmlWriter v1(S3Operation.ListObjectsV1 list, CatalogContract.ObjectPage page) {
-    var window = list.window();
-    boolean encoded = window.urlEncoded();
+  public static XmlWriter writeV1(S3Operation.ListObjectsV1 list, CatalogContract.ObjectPage page) {
+    var listOptions = list.listOptions();
+    boolean encoded = listOptions.urlEncoded();
     var marker = list.marker();
-    var xml = begin("ListBucketResult", list.bucket(), window);
-    xml.put("Marker", text(marker == null ? "" : marker, encoded));
-    xml.put("NextMarker", text(page.nextAfter(), encoded));
+    var xml = startDocument("ListBucketResult", list.bucket(), listOptions);
+    xml.put("Marker", encodeKey(marker == null ? "" : marker, encoded));
+    xml.put("NextMarker", encodeKey(page.nextAfter(), encoded));
     xml.put("IsTruncated", page.nextAfter() != null);
     for (var object : page.objects()) {
       xml.open("Contents");
-      object(xml, object, encoded);
-      owner(xml, "Owner");
+      writeObject(xml, object, encoded);
+      writeOwner(xml, "Owner");
       xml.close();
     }
-    return prefixes(xml, page.commonPrefixes(), encoded);
+    return writePrefixes(xml, page.commonPrefixes(), encoded);
   }
 
-  public static XmlWriter v2(S3Operation.ListObjectsV2 list, CatalogContract.ObjectPage page) {
-    var window = list.window();
-    boolean encoded = window.urlEncoded();
+  public static XmlWriter writeV2(S3Operation.ListObjectsV2 list, CatalogContract.ObjectPage page) {
+    var listOptions = list.listOptions();
+    boolean encoded = listOptions.urlEncoded();
     var next = page.nextAfter();
-    var xml = begin("ListBucketResult", list.bucket(), window);
+    var xml = startDocument("ListBucketResult", list.bucket(), listOptions);
     xml.put("KeyCount", page.objects().size() + page.commonPrefixes().size());
     xml.put("ContinuationToken", list.token());
-    xml.put("NextContinuationToken", next == null ? null : token(next));
-    xml.put("StartAfter", text(list.startAfter(), encoded));
+    xml.put("NextContinuationToken", next == null ? null : encodeToken(next));
+    xml.put("StartAfter", encodeKey(list.startAfter(), encoded));
     xml.put("IsTruncated", next != null);
     for (var object : page.objects()) {
       xml.open("Contents");
-      object(xml, object, encoded);
+      writeObject(xml, object, encoded);
       if (list.fetchOwner()) {
-        owner(xml, "Owner");
+        writeOwner(xml, "Owner");
       }
       xml.close();
     }
-    return prefixes(xml, page.commonPrefixes(), encoded);
+    return writePrefixes(xml, page.commonPrefixes(), encoded);
   }
 
-  public static XmlWriter versions(
+  public static XmlWriter writeVersions(
       S3Operation.ListObjectVersions list, CatalogContract.VersionPage page) {
-    var window = list.window();
-    boolean encoded = window.urlEncoded();
+    var listOptions = list.listOptions();
+    boolean encoded = listOptions.urlEncoded();
     var marker = list.keyMarker();
     var versionMarker = list.versionMarker();
     var next = page.nextKey();
-    var xml = begin("ListVersionsResult", list.bucket(), window);
-    xml.put("KeyMarker", text(marker == null ? "" : marker, encoded));
+    var xml = startDocument("ListVersionsResult", list.bucket(), listOptions);
+    xml.put("KeyMarker", encodeKey(marker == null ? "" : marker, encoded));
     xml.put("VersionIdMarker", versionMarker == null ? "" : versionMarker);
-    xml.put("NextKeyMarker", text(next, encoded));
+    xml.put("NextKeyMarker", encodeKey(next, encoded));
     xml.put("NextVersionIdMarker", page.nextVersion());
     xml.put("IsTruncated", next != null);
     for (var version : page.versions()) {
-      xml.open(version.marker() ? "DeleteMarker" : "Version")
-          .put("Key", text(version.key(), encoded))
+      xml.open(version.deleteMarker() ? "DeleteMarker" : "Version")
+          .put("Key", encodeKey(version.key(), encoded))
           .put("VersionId", version.publicId())
           .put("IsLatest", version.latest())
           .put("LastModified", version.created());
-      if (!version.marker()) {
-        xml.put("ETag", ObjectHeaders.quoted(version.etag()))
+      if (!version.deleteMarker()) {
+        xml.put("ETag", ObjectHeaders.quote(version.etag()))
             .put("Size", version.sizeBytes())
             .put("StorageClass", "STANDARD");
       }
-      owner(xml, "Owner");
+      writeOwner(xml, "Owner");
       xml.close();
     }
-    return prefixes(xml, page.commonPrefixes(), encoded);
+    return writePrefixes(xml, page.commonPrefixes(), encoded);
   }
 
-  private static XmlWriter begin(String root, String bucket, S3Operation.Window window) {
-    boolean encoded = window.urlEncoded();
+  private static XmlWriter startDocument(
+      String root, String bucket, S3Operation.ListOptions listOptions) {
+    boolean encoded = listOptions.urlEncoded();
     return XmlWriter.document(root)
         .put("Name", bucket)
-        .put("Prefix", text(window.prefix(), encoded))
-        .put("Delimiter", text(window.delimiter(), encoded))
-        .put("MaxKeys", window.max())
+        .put("Prefix", encodeKey(listOptions.prefix(), encoded))
+        .put("Delimiter", encodeKey(listOptions.delimiter(), encoded))
+        .put("MaxKeys", listOptions.max())
         .put("EncodingType", encoded ? "url" : null);
   }
 
-  private static void object(XmlWriter xml, CatalogContract.ListedObject object, boolean encoded) {
-    xml.put("Key", text(object.key(), encoded))
+  private static void writeObject(
+      XmlWriter xml, CatalogContract.ListedObject object, boolean encoded) {
+    xml.put("Key", encodeKey(object.key(), encoded))
         .put("LastModified", object.created())
-        .put("ETag", ObjectHeaders.quoted(object.etag()))
+        .put("ETag", ObjectHeaders.quote(object.etag()))
         .put("Size", object.sizeBytes())
         .put("StorageClass", "STANDARD");
   }
 
-  private static XmlWriter prefixes(XmlWriter xml, List<String> prefixes, boolean encoded) {
+  private static XmlWriter writePrefixes(XmlWriter xml, List<String> prefixes, boolean encoded) {
     for (var prefix : prefixes) {
-      xml.open("CommonPrefixes").put("Prefix", text(prefix, encoded)).close();
+      xml.open("CommonPrefixes").put("Prefix", encodeKey(prefix, encoded)).close();
     }
     return xml;
   }

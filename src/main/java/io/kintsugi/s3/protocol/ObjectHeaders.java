@@ -15,10 +15,10 @@ import java.util.Set;
 /// Converts between object metadata and S3 request and response headers.
 @Pure
 public final class ObjectHeaders {
-  private static final String METADATA = "x-amz-meta-";
-  private static final int METADATA_BYTES_MAX = 2048;
+  private static final String METADATA_PREFIX = "x-amz-meta-";
+  private static final int MAX_METADATA_BYTES = 2048;
   private static final String DEFAULT_TYPE = "binary/octet-stream";
-  private static final List<String> STORED =
+  private static final List<String> STORED_HEADERS =
       List.of(
           "cache-control",
           "content-disposition",
@@ -37,7 +37,7 @@ public final class ObjectHeaders {
           "expires");
 
   /// Headers of unsupported features are rejected instead of ignored.
-  private static final List<String> REFUSED =
+  private static final List<String> UNSUPPORTED_PREFIXES =
       List.of(
           "x-amz-server-side-encryption",
           "x-amz-object-lock-",
@@ -59,10 +59,10 @@ public final class ObjectHeaders {
 
   private ObjectHeaders() {}
 
-  public static void refuseUnkept(S3RequestHead head) {
+  public static void rejectUnsupported(S3RequestHead head) {
     for (var name : head.headers().keySet()) {
-      for (var refused : REFUSED) {
-        if (name.startsWith(refused) && !name.equals("x-amz-tagging-directive")) {
+      for (var prefix : UNSUPPORTED_PREFIXES) {
+        if (name.startsWith(prefix) && !name.equals("x-amz-tagging-directive")) {
           throw S3GatewayException.of(
               S3ErrorCode.NOT_IMPLEMENTED,
               "A header you provided implies functionality that is not implemented.",
@@ -79,23 +79,28 @@ public final class ObjectHeaders {
 
   /// Like [#parseInfo], but also stores checksum headers. The body is verified against them before
   /// the commit.
-  public static ObjectInfo infoOfBody(S3RequestHead head, long sizeBytes, Instant now) {
-    var info = info(head, sizeBytes, now);
+  public static ObjectInfo parseInfoWithChecksums(S3RequestHead head, long sizeBytes, Instant now) {
+    var info = parseInfo(head, sizeBytes, now);
     var headers = new LinkedHashMap<>(info.headers());
-    headers.putAll(RequestBodyVerifier.sentAhead(head));
+    headers.putAll(RequestBodyVerifier.checksumHeaders(head));
     return new ObjectInfo(
         sizeBytes, info.etag(), info.contentType(), headers, info.metadata(), info.created());
   }
 
   /// Returns the metadata that a request specifies for a new object.
-  public static ObjectInfo info(S3RequestHead head, long sizeBytes, Instant now) {
+  public static ObjectInfo parseInfo(S3RequestHead head, long sizeBytes, Instant now) {
     return new ObjectInfo(
-        sizeBytes, "", head.header("content-type"), stored(head), metadata(head), now);
+        sizeBytes,
+        "",
+        head.header("content-type"),
+        parseStoredHeaders(head),
+        parseMetadata(head),
+        now);
   }
 
-  private static Map<String, String> stored(S3RequestHead head) {
+  private static Map<String, String> parseStoredHeaders(S3RequestHead head) {
     var headers = new LinkedHashMap<String, String>();
-    for (var name : STORED) {
+    for (var name : STORED_HEADERS) {
       var value = head.header(name);
       if (value != null && name.equals("content-encoding")) {
         value = withoutChunked(value);
@@ -109,31 +114,31 @@ public final class ObjectHeaders {
 
   /// `aws-chunked` describes the transfer and is not stored with the object.
   private static String withoutChunked(String encoding) {
-    var kept = new ArrayList<String>();
+    var encodings = new ArrayList<String>();
     for (var part : encoding.split(",", -1)) {
       if (!part.strip().equalsIgnoreCase("aws-chunked") && !part.isBlank()) {
-        kept.add(part.strip());
+        encodings.add(part.strip());
       }
     }
-    return String.join(", ", kept);
+    return String.join(", ", encodings);
   }
 
-  private static Map<String, String> metadata(S3RequestHead head) {
+  private static Map<String, String> parseMetadata(S3RequestHead head) {
     var metadata = new LinkedHashMap<String, String>();
     int bytes = 0;
     for (var header : head.headers().entrySet()) {
-      if (header.getKey().startsWith(METADATA)) {
-        var name = header.getKey().substring(METADATA.length());
+      if (header.getKey().startsWith(METADATA_PREFIX)) {
+        var name = header.getKey().substring(METADATA_PREFIX.length());
         metadata.put(name, header.getValue());
         bytes += name.length() + header.getValue().getBytes(StandardCharsets.UTF_8).length;
       }
     }
-    if (bytes > METADATA_BYTES_MAX) {
+    if (bytes > MAX_METADATA_BYTES) {
       throw S3GatewayException.of(
           S3ErrorCode.METADATA_TOO_LARGE,
-          S3ErrorCode.METADATA_TOO_LARGE.sentence(),
+          S3ErrorCode.METADATA_TOO_LARGE.defaultMessage(),
           "MaxSizeAllowed",
-          Integer.toString(METADATA_BYTES_MAX));
+          Integer.toString(MAX_METADATA_BYTES));
     }
     return metadata;
   }
@@ -141,15 +146,16 @@ public final class ObjectHeaders {
   /// Returns the response headers for GET and HEAD.
   ///
   /// @param fullObject false for range responses, which omit the object checksum
-  public static Map<String, String> of(ObjectInfo info, S3RequestHead head, boolean whole) {
+  public static Map<String, String> forResponse(
+      ObjectInfo info, S3RequestHead head, boolean fullObject) {
     var headers = new LinkedHashMap<String, String>();
     var type = info.contentType();
     headers.put("content-type", type == null ? DEFAULT_TYPE : type);
     headers.putAll(info.headers());
-    if (!whole || !"ENABLED".equalsIgnoreCase(head.header("x-amz-checksum-mode"))) {
-      headers.keySet().removeIf(name -> RunningChecksum.Kind.of(name) != null);
+    if (!fullObject || !"ENABLED".equalsIgnoreCase(head.header("x-amz-checksum-mode"))) {
+      headers.keySet().removeIf(name -> RunningChecksum.Algorithm.fromHeader(name) != null);
     }
-    info.metadata().forEach((name, value) -> headers.put(METADATA + name, value));
+    info.metadata().forEach((name, value) -> headers.put(METADATA_PREFIX + name, value));
     for (var name : OVERRIDES) {
       var value = head.param("response-" + name);
       if (value != null) {
@@ -164,10 +170,10 @@ public final class ObjectHeaders {
   /// Returns the HTTP cache validators.
   public static Map<String, String> validators(ObjectInfo info) {
     return Map.of(
-        "etag", quoted(info.etag()), "last-modified", HttpHeaderFormat.date(info.created()));
+        "etag", quote(info.etag()), "last-modified", HttpHeaderFormat.formatDate(info.created()));
   }
 
-  public static String quoted(String etag) {
+  public static String quote(String etag) {
     return "\"" + etag + "\"";
   }
 

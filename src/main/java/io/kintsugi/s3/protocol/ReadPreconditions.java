@@ -19,19 +19,19 @@ public record ReadPreconditions(
     @Nullable List<String> ifNoneMatch,
     @Nullable Instant ifModifiedSince,
     @Nullable Instant ifUnmodifiedSince) {
-  public enum Verdict {
+  public enum Result {
     GO_ON,
     NOT_MODIFIED,
     FAILED
   }
 
   /// @param prefix the header name prefix: empty, or `x-amz-copy-source-`
-  public static ReadPreconditions of(S3RequestHead head, String prefix) {
+  public static ReadPreconditions parse(S3RequestHead head, String prefix) {
     return new ReadPreconditions(
-        etags(head.header(prefix + "if-match")),
-        etags(head.header(prefix + "if-none-match")),
-        SigV4Signature.httpDate(head.header(prefix + "if-modified-since")),
-        SigV4Signature.httpDate(head.header(prefix + "if-unmodified-since")));
+        parseEtags(head.header(prefix + "if-match")),
+        parseEtags(head.header(prefix + "if-none-match")),
+        SigV4Signature.parseHttpDate(head.header(prefix + "if-modified-since")),
+        SigV4Signature.parseHttpDate(head.header(prefix + "if-unmodified-since")));
   }
 
   public boolean isEmpty() {
@@ -43,40 +43,40 @@ public record ReadPreconditions(
 
   /// ETag conditions take precedence over the corresponding dates, which are compared in whole
   /// seconds.
-  public Verdict judge(ObjectInfo info) {
+  public Result evaluate(ObjectInfo info) {
     var modified = info.created().truncatedTo(ChronoUnit.SECONDS);
     if (ifMatch != null) {
       if (!matches(ifMatch, info.etag())) {
-        return Verdict.FAILED;
+        return Result.FAILED;
       }
     } else if (ifUnmodifiedSince != null && modified.isAfter(ifUnmodifiedSince)) {
-      return Verdict.FAILED;
+      return Result.FAILED;
     }
     if (ifNoneMatch != null) {
-      return matches(ifNoneMatch, info.etag()) ? Verdict.NOT_MODIFIED : Verdict.GO_ON;
+      return matches(ifNoneMatch, info.etag()) ? Result.NOT_MODIFIED : Result.GO_ON;
     }
     return ifModifiedSince != null && !modified.isAfter(ifModifiedSince)
-        ? Verdict.NOT_MODIFIED
-        : Verdict.GO_ON;
+        ? Result.NOT_MODIFIED
+        : Result.GO_ON;
   }
 
   private static boolean matches(List<String> etags, String etag) {
     return etags.contains("*") || etags.contains(etag);
   }
 
-  private static @Nullable List<String> etags(@Nullable String header) {
+  private static @Nullable List<String> parseEtags(@Nullable String header) {
     if (header == null) {
       return null;
     }
     var etags = new ArrayList<String>();
     for (var part : header.split(",", -1)) {
-      etags.add(etag(part));
+      etags.add(unquote(part));
     }
     return List.copyOf(etags);
   }
 
   /// Strips the quotes and the weak prefix from an ETag.
-  public static String etag(String text) {
+  public static String unquote(String text) {
     var etag = text.strip();
     if (etag.startsWith("W/")) {
       etag = etag.substring(2);
@@ -87,12 +87,12 @@ public record ReadPreconditions(
   }
 
   /// Returns the conditions on the key that the request writes.
-  public static WritePrecondition ofTarget(S3RequestHead head) {
+  public static WritePrecondition parseWriteCondition(S3RequestHead head) {
     var match = head.header("if-match");
-    var none = head.header("if-none-match");
-    return match == null && none == null
+    var noneMatch = head.header("if-none-match");
+    return match == null && noneMatch == null
         ? WritePrecondition.NONE
         : new WritePrecondition(
-            match == null ? null : etag(match), none == null ? null : etag(none));
+            match == null ? null : unquote(match), noneMatch == null ? null : unquote(noneMatch));
   }
 }

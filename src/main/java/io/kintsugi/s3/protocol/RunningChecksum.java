@@ -37,36 +37,36 @@ public sealed interface RunningChecksum {
 
     @Override
     public byte[] value() {
-      var all = ByteBuffer.allocate(Long.BYTES).putLong(crc.getValue()).array();
-      return Arrays.copyOfRange(all, Long.BYTES - widthBytes, Long.BYTES);
+      var bytes = ByteBuffer.allocate(Long.BYTES).putLong(crc.getValue()).array();
+      return Arrays.copyOfRange(bytes, Long.BYTES - widthBytes, Long.BYTES);
     }
   }
 
   /// The algorithms of the `x-amz-checksum-<name>` headers.
-  enum Kind {
+  enum Algorithm {
     CRC32("crc32", 4),
     CRC32C("crc32c", 4),
     CRC64NVME("crc64nvme", 8),
     SHA1("sha1", 20),
     SHA256("sha256", 32);
 
-    private final String word;
+    private final String headerSuffix;
     private final int widthBytes;
 
-    Kind(String word, int widthBytes) {
-      this.word = word;
+    Algorithm(String headerSuffix, int widthBytes) {
+      this.headerSuffix = headerSuffix;
       this.widthBytes = widthBytes;
     }
 
     public String header() {
-      return "x-amz-checksum-" + word;
+      return "x-amz-checksum-" + headerSuffix;
     }
 
     /// Returns null if the header does not name a supported checksum.
-    public static @Nullable Kind of(String header) {
-      for (var kind : values()) {
-        if (kind.header().equalsIgnoreCase(header)) {
-          return kind;
+    public static @Nullable Algorithm fromHeader(String header) {
+      for (var algorithm : values()) {
+        if (algorithm.header().equalsIgnoreCase(header)) {
+          return algorithm;
         }
       }
       return null;
@@ -76,13 +76,13 @@ public sealed interface RunningChecksum {
       return widthBytes;
     }
 
-    public RunningChecksum start() {
+    public RunningChecksum newChecksum() {
       return switch (this) {
         case CRC32 -> new Crc(new CRC32(), widthBytes);
         case CRC32C -> new Crc(new CRC32C(), widthBytes);
         case CRC64NVME -> new Crc(new Crc64Nvme(), widthBytes);
-        case SHA1 -> new Digest(Digests.of("SHA-1"));
-        case SHA256 -> new Digest(Digests.of("SHA-256"));
+        case SHA1 -> new Digest(Digests.newDigest("SHA-1"));
+        case SHA256 -> new Digest(Digests.newDigest("SHA-256"));
       };
     }
   }

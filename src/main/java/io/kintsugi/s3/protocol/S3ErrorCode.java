@@ -12,7 +12,8 @@ public enum S3ErrorCode {
   BAD_DIGEST(
       400,
       "BadDigest",
-      "The Content-MD5 or checksum value that you specified did not match what the server received."),
+      "The Content-MD5 or checksum value that you specified did not match what the server"
+          + " received."),
   BUCKET_ALREADY_OWNED_BY_YOU(
       409,
       "BucketAlreadyOwnedByYou",
@@ -45,7 +46,8 @@ public enum S3ErrorCode {
   INVALID_PART(
       400,
       "InvalidPart",
-      "One or more of the specified parts could not be found. The part might not have been uploaded, or the specified entity tag might not have matched the part's entity tag."),
+      "One or more of the specified parts could not be found. The part might not have been"
+          + " uploaded, or the specified entity tag might not have matched the part's entity tag."),
   INVALID_PART_NUMBER(416, "InvalidPartNumber", "The requested part number is not satisfiable."),
   INVALID_PART_ORDER(
       400,
@@ -56,19 +58,18 @@ public enum S3ErrorCode {
   INVALID_STORAGE_CLASS(
       400, "InvalidStorageClass", "The storage class that you specified is not valid."),
   INVALID_URI(400, "InvalidURI", "The specified URI could not be parsed."),
-  KEY_IS_FOLDER(
-      409,
-      "KeyIsFolder",
-      "A directory with this name exists on a target origin."),
+  KEY_IS_FOLDER(409, "KeyIsFolder", "A directory with this name exists on a target origin."),
   KEY_TOO_LONG(400, "KeyTooLongError", "Your key is too long."),
   MALFORMED_TRAILER(
       400,
       "MalformedTrailerError",
-      "The request contained trailing data that was not well-formed or did not conform to what was declared."),
+      "The request contained trailing data that was not well-formed or did not conform to what was"
+          + " declared."),
   MALFORMED_XML(
       400,
       "MalformedXML",
-      "The XML that you provided was not well formed or did not validate against our published schema."),
+      "The XML that you provided was not well formed or did not validate against our published"
+          + " schema."),
   METADATA_TOO_LARGE(
       400, "MetadataTooLarge", "Your metadata headers exceed the maximum allowed metadata size."),
   METHOD_NOT_ALLOWED(
@@ -105,7 +106,8 @@ public enum S3ErrorCode {
   NO_SUCH_UPLOAD(
       404,
       "NoSuchUpload",
-      "The specified multipart upload does not exist. The upload ID might be invalid, or the multipart upload might have been aborted or completed."),
+      "The specified multipart upload does not exist. The upload ID might be invalid, or the"
+          + " multipart upload might have been aborted or completed."),
   NO_SUCH_VERSION(
       404,
       "NoSuchVersion",
@@ -121,11 +123,10 @@ public enum S3ErrorCode {
   OPERATION_ABORTED(
       409,
       "OperationAborted",
-      "A conflicting conditional operation is currently in progress against this resource. Try again."),
+      "A conflicting conditional operation is currently in progress against this resource. Try"
+          + " again."),
   PARENT_IS_FILE(
-      409,
-      "ParentIsFile",
-      "A parent directory of this key is a file on a target origin."),
+      409, "ParentIsFile", "A parent directory of this key is a file on a target origin."),
   PRECONDITION_FAILED(
       412,
       "PreconditionFailed",
@@ -137,7 +138,8 @@ public enum S3ErrorCode {
   REQUEST_TIMEOUT(
       400,
       "RequestTimeout",
-      "Your socket connection to the server was not read from or written to within the timeout period."),
+      "Your socket connection to the server was not read from or written to within the timeout"
+          + " period."),
   SERVICE_UNAVAILABLE(
       503, "ServiceUnavailable", "Service is unable to handle the request now. Please try again."),
   SHA256_MISMATCH(
@@ -147,28 +149,29 @@ public enum S3ErrorCode {
   SIGNATURE_DOES_NOT_MATCH(
       403,
       "SignatureDoesNotMatch",
-      "The request signature that the server calculated does not match the signature that you provided. Check your secret access key and signing method."),
+      "The request signature that the server calculated does not match the signature that you"
+          + " provided. Check your secret access key and signing method."),
   SLOW_DOWN(503, "SlowDown", "Please reduce your request rate.");
 
   private final int status;
-  private final String word;
-  private final String sentence;
+  private final String wireName;
+  private final String defaultMessage;
 
-  S3ErrorCode(int status, String word, String sentence) {
+  S3ErrorCode(int status, String wireName, String defaultMessage) {
     this.status = status;
-    this.word = word;
-    this.sentence = sentence;
+    this.wireName = wireName;
+    this.defaultMessage = defaultMessage;
   }
 
   public int status() {
     return status;
   }
 
-  public String word() {
-    return word;
+  public String wireName() {
+    return wireName;
   }
 
-  public String sentence() {
-    return sentence;
+  public String defaultMessage() {
+    return defaultMessage;
   }
 }

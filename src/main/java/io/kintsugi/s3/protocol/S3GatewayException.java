@@ -20,7 +20,7 @@ public final class S3GatewayException extends RuntimeException {
   }
 
   public static S3GatewayException of(S3ErrorCode code) {
-    return new S3GatewayException(code, code.sentence(), Map.of());
+    return new S3GatewayException(code, code.defaultMessage(), Map.of());
   }
 
   public static S3GatewayException of(S3ErrorCode code, String message) {
@@ -38,7 +38,7 @@ public final class S3GatewayException extends RuntimeException {
 
   public String text() {
     var message = getMessage();
-    return message == null ? code.sentence() : message;
+    return message == null ? code.defaultMessage() : message;
   }
 
   public Map<String, String> elements() {
@@ -53,7 +53,7 @@ public final class S3GatewayException extends RuntimeException {
   private static S3GatewayException of(KintsugiException failure) {
     var what = failure.detail("what");
     return switch (failure.code()) {
-      case NOT_FOUND -> missing(what, failure);
+      case NOT_FOUND -> notFound(what, failure);
       case CONFLICT -> conflict(what, failure.text());
       case PRECONDITION_FAILED -> of(S3ErrorCode.PRECONDITION_FAILED);
       case INVALID_RANGE -> {
@@ -62,7 +62,7 @@ public final class S3GatewayException extends RuntimeException {
             ? of(S3ErrorCode.INVALID_RANGE)
             : of(
                 S3ErrorCode.INVALID_RANGE,
-                S3ErrorCode.INVALID_RANGE.sentence(),
+                S3ErrorCode.INVALID_RANGE.defaultMessage(),
                 "ActualObjectSize",
                 size);
       }
@@ -86,17 +86,17 @@ public final class S3GatewayException extends RuntimeException {
   }
 
   /// A key hidden by a delete marker is NoSuchKey. Reading the marker itself is MethodNotAllowed.
-  private static S3GatewayException missing(@Nullable String what, KintsugiException failure) {
+  private static S3GatewayException notFound(@Nullable String what, KintsugiException failure) {
     var marker = failure.detail("marker");
     if (marker == null) {
-      return of(missing(what));
+      return of(notFoundCode(what));
     }
     var code =
         "delete-marker".equals(what) ? S3ErrorCode.METHOD_NOT_ALLOWED : S3ErrorCode.NO_SUCH_KEY;
-    return of(code, code.sentence(), DELETE_MARKER, marker);
+    return of(code, code.defaultMessage(), DELETE_MARKER, marker);
   }
 
-  private static S3ErrorCode missing(@Nullable String what) {
+  private static S3ErrorCode notFoundCode(@Nullable String what) {
     return switch (what) {
       case "bucket" -> S3ErrorCode.NO_SUCH_BUCKET;
       case "upload" -> S3ErrorCode.NO_SUCH_UPLOAD;

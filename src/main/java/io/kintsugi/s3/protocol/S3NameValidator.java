@@ -7,40 +7,40 @@ import java.util.regex.Pattern;
 /// Validates bucket names and object keys according to the S3 naming rules.
 @Pure
 public final class S3NameValidator {
-  static final int KEY_BYTES_MAX = 1024;
+  static final int MAX_KEY_BYTES = 1024;
   private static final Pattern BUCKET = Pattern.compile("[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]");
-  private static final Pattern ADDRESS = Pattern.compile("\\d+\\.\\d+\\.\\d+\\.\\d+");
+  private static final Pattern IP_ADDRESS = Pattern.compile("\\d+\\.\\d+\\.\\d+\\.\\d+");
 
   private S3NameValidator() {}
 
-  static String bucket(String name) {
+  static String validateBucket(String name) {
     if (!BUCKET.matcher(name).matches()
         || name.contains("..")
         || name.contains(".-")
         || name.contains("-.")
-        || ADDRESS.matcher(name).matches()) {
+        || IP_ADDRESS.matcher(name).matches()) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_BUCKET_NAME,
-          S3ErrorCode.INVALID_BUCKET_NAME.sentence(),
+          S3ErrorCode.INVALID_BUCKET_NAME.defaultMessage(),
           "BucketName",
           name);
     }
     return name;
   }
 
-  public static String key(String key) {
-    if (key.getBytes(StandardCharsets.UTF_8).length > KEY_BYTES_MAX) {
+  public static String validateKey(String key) {
+    if (key.getBytes(StandardCharsets.UTF_8).length > MAX_KEY_BYTES) {
       throw S3GatewayException.of(
           S3ErrorCode.KEY_TOO_LONG,
-          S3ErrorCode.KEY_TOO_LONG.sentence(),
+          S3ErrorCode.KEY_TOO_LONG.defaultMessage(),
           "MaxSizeAllowed",
-          Integer.toString(KEY_BYTES_MAX));
+          Integer.toString(MAX_KEY_BYTES));
     }
-    return text(key);
+    return rejectNul(key);
   }
 
   /// PostgreSQL does not accept NUL characters in text.
-  static String text(String text) {
+  static String rejectNul(String text) {
     if (text.indexOf('\0') >= 0) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_ARGUMENT, "The character NUL is not allowed.");

@@ -33,21 +33,24 @@ public sealed interface S3Operation {
   /// The parameters common to all listings.
   ///
   /// @param urlEncoded whether keys in the response are percent-encoded
-  record Window(String prefix, @Nullable String delimiter, int max, boolean urlEncoded) {}
+  record ListOptions(String prefix, @Nullable String delimiter, int max, boolean urlEncoded) {}
 
-  record ListObjectsV1(String bucket, Window window, @Nullable String marker)
+  record ListObjectsV1(String bucket, ListOptions listOptions, @Nullable String marker)
       implements S3Operation {}
 
   record ListObjectsV2(
       String bucket,
-      Window window,
+      ListOptions listOptions,
       @Nullable String token,
       @Nullable String startAfter,
       boolean fetchOwner)
       implements S3Operation {}
 
   record ListObjectVersions(
-      String bucket, Window window, @Nullable String keyMarker, @Nullable String versionMarker)
+      String bucket,
+      ListOptions listOptions,
+      @Nullable String keyMarker,
+      @Nullable String versionMarker)
       implements S3Operation {}
 
   record GetBucketVersioning(String bucket) implements S3Operation {}
@@ -55,7 +58,10 @@ public sealed interface S3Operation {
   record PutBucketVersioning(String bucket) implements S3Operation {}
 
   record ListUploads(
-      String bucket, Window window, @Nullable String keyMarker, @Nullable String uploadIdMarker)
+      String bucket,
+      ListOptions listOptions,
+      @Nullable String keyMarker,
+      @Nullable String uploadIdMarker)
       implements S3Operation {}
 
   record DeleteObjects(String bucket) implements S3Operation {}
@@ -123,16 +129,16 @@ public sealed interface S3Operation {
     TAGGING("tagging", null, S3ErrorCode.NO_SUCH_TAG_SET),
     WEBSITE("website", null, S3ErrorCode.NO_SUCH_WEBSITE);
 
-    static final List<Setting> OF_OBJECT = List.of(ACL, TAGGING, LEGAL_HOLD, RETENTION);
+    static final List<Setting> OBJECT_SETTINGS = List.of(ACL, TAGGING, LEGAL_HOLD, RETENTION);
 
     private final String param;
-    private final @Nullable String document;
-    private final @Nullable S3ErrorCode absence;
+    private final @Nullable String rootElement;
+    private final @Nullable S3ErrorCode notFoundError;
 
-    Setting(String param, @Nullable String document, @Nullable S3ErrorCode absence) {
+    Setting(String param, @Nullable String rootElement, @Nullable S3ErrorCode notFoundError) {
       this.param = param;
-      this.document = document;
-      this.absence = absence;
+      this.rootElement = rootElement;
+      this.notFoundError = notFoundError;
     }
 
     String param() {
@@ -140,12 +146,12 @@ public sealed interface S3Operation {
     }
 
     /// Returns the root element of the default document, or null if there is none.
-    public @Nullable String document() {
-      return document;
+    public @Nullable String rootElement() {
+      return rootElement;
     }
 
-    public @Nullable S3ErrorCode absence() {
-      return absence;
+    public @Nullable S3ErrorCode notFoundError() {
+      return notFoundError;
     }
   }
 }

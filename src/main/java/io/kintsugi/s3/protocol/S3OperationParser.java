@@ -8,8 +8,8 @@ import org.jspecify.annotations.Nullable;
 /// Determines the [S3Operation] of a request from its method, path and query.
 @Pure
 public final class S3OperationParser {
-  private static final int PAGE_MAX = 1000;
-  private static final int PART_NUMBER_MAX = 10_000;
+  private static final int MAX_PAGE_SIZE = 1000;
+  private static final int MAX_PART_NUMBER = 10_000;
 
   /// Query parameters that select a different operation. An unsupported one must never be treated
   /// as a plain GET or PUT.
@@ -59,168 +59,173 @@ public final class S3OperationParser {
   /// @param hostBucket the bucket of a virtual-hosted-style request, or null for path style
   public static S3Operation parse(S3RequestHead head, @Nullable String hostBucket) {
     for (var param : head.params()) {
-      S3NameValidator.text(param.value());
-      HttpHeaderFormat.requireHeader(param);
+      S3NameValidator.rejectNul(param.value());
+      HttpHeaderFormat.validateHeaderParam(param);
     }
     var path = head.path().substring(1);
     if (hostBucket == null && path.isEmpty()) {
-      return ofService(head);
+      return parseServiceOperation(head);
     }
     int slash = path.indexOf('/');
     var bucket = hostBucket != null ? hostBucket : slash < 0 ? path : path.substring(0, slash);
     var key = hostBucket != null ? path : slash < 0 ? "" : path.substring(slash + 1);
-    S3NameValidator.bucket(bucket);
-    return key.isEmpty() ? ofBucket(head, bucket) : ofKey(head, bucket, S3NameValidator.key(key));
+    S3NameValidator.validateBucket(bucket);
+    return key.isEmpty()
+        ? parseBucketOperation(head, bucket)
+        : parseObjectOperation(head, bucket, S3NameValidator.validateKey(key));
   }
 
-  private static S3Operation ofService(S3RequestHead head) {
-    if (head.method().equals("GET") && sub(head) == null) {
+  private static S3Operation parseServiceOperation(S3RequestHead head) {
+    if (head.method().equals("GET") && findSubResource(head) == null) {
       return new S3Operation.ListBuckets();
     }
     throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
   }
 
-  private static S3Operation ofBucket(S3RequestHead head, String bucket) {
-    var sub = sub(head);
+  private static S3Operation parseBucketOperation(S3RequestHead head, String bucket) {
+    var subResource = findSubResource(head);
     return switch (head.method()) {
-      case "GET" -> getBucket(head, bucket, sub);
-      case "HEAD" -> plain(sub, new S3Operation.HeadBucket(bucket));
+      case "GET" -> parseBucketGet(head, bucket, subResource);
+      case "HEAD" -> requireNoSubResource(subResource, new S3Operation.HeadBucket(bucket));
       case "PUT" ->
-          "versioning".equals(sub)
+          "versioning".equals(subResource)
               ? new S3Operation.PutBucketVersioning(bucket)
-              : plain(sub, new S3Operation.CreateBucket(bucket));
-      case "DELETE" -> plain(sub, new S3Operation.DeleteBucket(bucket));
+              : requireNoSubResource(subResource, new S3Operation.CreateBucket(bucket));
+      case "DELETE" -> requireNoSubResource(subResource, new S3Operation.DeleteBucket(bucket));
       case "POST" -> {
-        if ("delete".equals(sub)) {
+        if ("delete".equals(subResource)) {
           yield new S3Operation.DeleteObjects(bucket);
         }
-        throw notImplemented(sub);
+        throw notImplemented(subResource);
       }
       default -> throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
     };
   }
 
-  private static S3Operation plain(@Nullable String sub, S3Operation operation) {
-    if (sub != null) {
-      throw notImplemented(sub);
+  private static S3Operation requireNoSubResource(
+      @Nullable String subResource, S3Operation operation) {
+    if (subResource != null) {
+      throw notImplemented(subResource);
     }
     return operation;
   }
 
-  private static S3Operation getBucket(S3RequestHead head, String bucket, @Nullable String sub) {
-    return switch (sub) {
-      case null -> listObjects(head, bucket);
+  private static S3Operation parseBucketGet(
+      S3RequestHead head, String bucket, @Nullable String subResource) {
+    return switch (subResource) {
+      case null -> parseListObjects(head, bucket);
       case "location" -> new S3Operation.GetBucketLocation(bucket);
       case "versions" ->
           new S3Operation.ListObjectVersions(
               bucket,
-              window(head, "max-keys"),
-              nonEmpty(head.param("key-marker")),
-              versionMarker(head));
+              parseListOptions(head, "max-keys"),
+              emptyToNull(head.param("key-marker")),
+              parseVersionMarker(head));
       case "versioning" -> new S3Operation.GetBucketVersioning(bucket);
       case "uploads" ->
           new S3Operation.ListUploads(
               bucket,
-              window(head, "max-uploads"),
-              nonEmpty(head.param("key-marker")),
-              nonEmpty(head.param("upload-id-marker")));
+              parseListOptions(head, "max-uploads"),
+              emptyToNull(head.param("key-marker")),
+              emptyToNull(head.param("upload-id-marker")));
       default ->
           new S3Operation.GetBucketSetting(
-              bucket, setting(sub, List.of(S3Operation.Setting.values())));
+              bucket, parseSetting(subResource, List.of(S3Operation.Setting.values())));
     };
   }
 
-  private static S3Operation listObjects(S3RequestHead head, String bucket) {
-    var window = window(head, "max-keys");
+  private static S3Operation parseListObjects(S3RequestHead head, String bucket) {
+    var listOptions = parseListOptions(head, "max-keys");
     if ("2".equals(head.param("list-type"))) {
       return new S3Operation.ListObjectsV2(
           bucket,
-          window,
+          listOptions,
           head.param("continuation-token"),
-          nonEmpty(head.param("start-after")),
+          emptyToNull(head.param("start-after")),
           "true".equals(head.param("fetch-owner")));
     }
-    return new S3Operation.ListObjectsV1(bucket, window, nonEmpty(head.param("marker")));
+    return new S3Operation.ListObjectsV1(bucket, listOptions, emptyToNull(head.param("marker")));
   }
 
-  private static S3Operation ofKey(S3RequestHead head, String bucket, String key) {
-    var sub = sub(head);
+  private static S3Operation parseObjectOperation(S3RequestHead head, String bucket, String key) {
+    var subResource = findSubResource(head);
     return switch (head.method()) {
-      case "GET", "HEAD" -> getKey(head, bucket, key, sub);
-      case "PUT" -> putKey(head, bucket, key, sub);
-      case "POST" -> postKey(head, bucket, key, sub);
-      case "DELETE" -> deleteKey(head, bucket, key, sub);
+      case "GET", "HEAD" -> parseObjectGet(head, bucket, key, subResource);
+      case "PUT" -> parseObjectPut(head, bucket, key, subResource);
+      case "POST" -> parseObjectPost(head, bucket, key, subResource);
+      case "DELETE" -> parseObjectDelete(head, bucket, key, subResource);
       default -> throw S3GatewayException.of(S3ErrorCode.METHOD_NOT_ALLOWED);
     };
   }
 
-  private static S3Operation getKey(
-      S3RequestHead head, String bucket, String key, @Nullable String sub) {
-    var version = versionId(head);
+  private static S3Operation parseObjectGet(
+      S3RequestHead head, String bucket, String key, @Nullable String subResource) {
+    var version = parseVersionId(head);
     boolean headOnly = head.method().equals("HEAD");
-    if (sub == null || sub.equals("partNumber")) {
-      var number = sub == null ? null : Integer.valueOf(partNumber(head));
+    if (subResource == null || subResource.equals("partNumber")) {
+      var number = subResource == null ? null : Integer.valueOf(parsePartNumber(head));
       return new S3Operation.GetObject(bucket, key, version, number, headOnly);
     }
     if (headOnly) {
-      throw notImplemented(sub);
+      throw notImplemented(subResource);
     }
-    return switch (sub) {
+    return switch (subResource) {
       case "uploadId" ->
           new S3Operation.ListParts(
               bucket,
               key,
-              uploadId(head),
-              number(head, "part-number-marker", 0, Integer.MAX_VALUE),
-              Math.min(PAGE_MAX, number(head, "max-parts", PAGE_MAX, Integer.MAX_VALUE)),
+              parseUploadId(head),
+              parseInt(head, "part-number-marker", 0, Integer.MAX_VALUE),
+              Math.min(
+                  MAX_PAGE_SIZE, parseInt(head, "max-parts", MAX_PAGE_SIZE, Integer.MAX_VALUE)),
               urlEncoded(head));
       case "attributes" -> new S3Operation.GetObjectAttributes(bucket, key, version);
       default ->
           new S3Operation.GetObjectSetting(
-              bucket, key, version, setting(sub, S3Operation.Setting.OF_OBJECT));
+              bucket, key, version, parseSetting(subResource, S3Operation.Setting.OBJECT_SETTINGS));
     };
   }
 
-  private static S3Operation putKey(
-      S3RequestHead head, String bucket, String key, @Nullable String sub) {
+  private static S3Operation parseObjectPut(
+      S3RequestHead head, String bucket, String key, @Nullable String subResource) {
     var source = head.header("x-amz-copy-source");
-    if (sub == null) {
+    if (subResource == null) {
       return source == null
           ? new S3Operation.PutObject(bucket, key)
           : new S3Operation.CopyObject(bucket, key, CopySource.parse(source));
     }
-    if (!head.has("uploadId") || !head.has("partNumber")) {
-      throw notImplemented(sub);
+    if (!head.hasParam("uploadId") || !head.hasParam("partNumber")) {
+      throw notImplemented(subResource);
     }
-    var uploadId = uploadId(head);
-    int number = partNumber(head);
+    var uploadId = parseUploadId(head);
+    int number = parsePartNumber(head);
     return source == null
         ? new S3Operation.UploadPart(bucket, key, uploadId, number)
         : new S3Operation.UploadPartCopy(bucket, key, uploadId, number, CopySource.parse(source));
   }
 
-  private static S3Operation postKey(
-      S3RequestHead head, String bucket, String key, @Nullable String sub) {
-    return switch (sub) {
+  private static S3Operation parseObjectPost(
+      S3RequestHead head, String bucket, String key, @Nullable String subResource) {
+    return switch (subResource) {
       case "uploads" -> new S3Operation.CreateUpload(bucket, key);
-      case "uploadId" -> new S3Operation.CompleteUpload(bucket, key, uploadId(head));
-      case null, default -> throw notImplemented(sub);
+      case "uploadId" -> new S3Operation.CompleteUpload(bucket, key, parseUploadId(head));
+      case null, default -> throw notImplemented(subResource);
     };
   }
 
-  private static S3Operation deleteKey(
-      S3RequestHead head, String bucket, String key, @Nullable String sub) {
-    return switch (sub) {
-      case null -> new S3Operation.DeleteObject(bucket, key, versionId(head));
-      case "uploadId" -> new S3Operation.AbortUpload(bucket, key, uploadId(head));
-      case "tagging" -> new S3Operation.DeleteObjectTagging(bucket, key, versionId(head));
-      default -> throw notImplemented(sub);
+  private static S3Operation parseObjectDelete(
+      S3RequestHead head, String bucket, String key, @Nullable String subResource) {
+    return switch (subResource) {
+      case null -> new S3Operation.DeleteObject(bucket, key, parseVersionId(head));
+      case "uploadId" -> new S3Operation.AbortUpload(bucket, key, parseUploadId(head));
+      case "tagging" -> new S3Operation.DeleteObjectTagging(bucket, key, parseVersionId(head));
+      default -> throw notImplemented(subResource);
     };
   }
 
   /// `uploadId` takes precedence over `partNumber`.
-  private static @Nullable String sub(S3RequestHead head) {
-    if (head.has("uploadId")) {
+  private static @Nullable String findSubResource(S3RequestHead head) {
+    if (head.hasParam("uploadId")) {
       return "uploadId";
     }
     for (var param : head.params()) {
@@ -231,14 +236,15 @@ public final class S3OperationParser {
     return null;
   }
 
-  private static S3GatewayException notImplemented(@Nullable String sub) {
-    return sub == null
+  private static S3GatewayException notImplemented(@Nullable String subResource) {
+    return subResource == null
         ? S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED)
         : S3GatewayException.of(
-            S3ErrorCode.NOT_IMPLEMENTED, "The sub-resource " + sub + " is not implemented.");
+            S3ErrorCode.NOT_IMPLEMENTED,
+            "The sub-resource " + subResource + " is not implemented.");
   }
 
-  private static S3Operation.Setting setting(String param, List<S3Operation.Setting> known) {
+  private static S3Operation.Setting parseSetting(String param, List<S3Operation.Setting> known) {
     for (var setting : known) {
       if (setting.param().equals(param)) {
         return setting;
@@ -247,12 +253,12 @@ public final class S3OperationParser {
     throw notImplemented(param);
   }
 
-  private static S3Operation.Window window(S3RequestHead head, String maxParam) {
+  private static S3Operation.ListOptions parseListOptions(S3RequestHead head, String maxParam) {
     var prefix = head.param("prefix");
-    return new S3Operation.Window(
-        prefix == null ? "" : S3NameValidator.key(prefix),
-        nonEmpty(head.param("delimiter")),
-        Math.min(PAGE_MAX, number(head, maxParam, PAGE_MAX, Integer.MAX_VALUE)),
+    return new S3Operation.ListOptions(
+        prefix == null ? "" : S3NameValidator.validateKey(prefix),
+        emptyToNull(head.param("delimiter")),
+        Math.min(MAX_PAGE_SIZE, parseInt(head, maxParam, MAX_PAGE_SIZE, Integer.MAX_VALUE)),
         urlEncoded(head));
   }
 
@@ -268,10 +274,10 @@ public final class S3OperationParser {
     return true;
   }
 
-  private static int number(S3RequestHead head, String param, int otherwise, int max) {
+  private static int parseInt(S3RequestHead head, String param, int defaultValue, int max) {
     var text = head.param(param);
     if (text == null || text.isEmpty()) {
-      return otherwise;
+      return defaultValue;
     }
     try {
       int number = Integer.parseInt(text);
@@ -292,19 +298,19 @@ public final class S3OperationParser {
         param);
   }
 
-  private static int partNumber(S3RequestHead head) {
-    int number = number(head, "partNumber", 0, Integer.MAX_VALUE);
-    if (number < 1 || number > PART_NUMBER_MAX) {
+  private static int parsePartNumber(S3RequestHead head) {
+    int number = parseInt(head, "partNumber", 0, Integer.MAX_VALUE);
+    if (number < 1 || number > MAX_PART_NUMBER) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_ARGUMENT,
-          "Part number must be an integer between 1 and " + PART_NUMBER_MAX + ", inclusive.",
+          "Part number must be an integer between 1 and " + MAX_PART_NUMBER + ", inclusive.",
           "ArgumentName",
           "partNumber");
     }
     return number;
   }
 
-  private static String uploadId(S3RequestHead head) {
+  private static String parseUploadId(S3RequestHead head) {
     var id = head.param("uploadId");
     if (id == null || !id.matches("[0-9a-f]{32}")) {
       throw S3GatewayException.of(S3ErrorCode.NO_SUCH_UPLOAD);
@@ -313,29 +319,29 @@ public final class S3OperationParser {
   }
 
   /// Rejects an empty id. Treating it as absent could delete the wrong version.
-  private static @Nullable String versionId(S3RequestHead head) {
+  private static @Nullable String parseVersionId(S3RequestHead head) {
     var text = head.param("versionId");
     if (text != null && text.isEmpty()) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_ARGUMENT, "Version id cannot be the empty string.");
     }
-    return versionId(text);
+    return parseVersionId(text);
   }
 
-  private static @Nullable String versionMarker(S3RequestHead head) {
-    var marker = nonEmpty(head.param("version-id-marker"));
-    if (marker != null && nonEmpty(head.param("key-marker")) == null) {
+  private static @Nullable String parseVersionMarker(S3RequestHead head) {
+    var marker = emptyToNull(head.param("version-id-marker"));
+    if (marker != null && emptyToNull(head.param("key-marker")) == null) {
       throw S3GatewayException.of(
           S3ErrorCode.INVALID_ARGUMENT,
           "A version-id marker cannot be specified without a key marker.",
           "ArgumentName",
           "version-id-marker");
     }
-    return versionId(marker);
+    return parseVersionId(marker);
   }
 
   /// Accepts the literal `null`, which identifies objects written without versioning.
-  static @Nullable String versionId(@Nullable String text) {
+  static @Nullable String parseVersionId(@Nullable String text) {
     if (text == null || text.isEmpty()) {
       return null;
     }
@@ -345,7 +351,7 @@ public final class S3OperationParser {
     return text;
   }
 
-  private static @Nullable String nonEmpty(@Nullable String text) {
+  private static @Nullable String emptyToNull(@Nullable String text) {
     return text == null || text.isEmpty() ? null : text;
   }
 }

@@ -27,20 +27,20 @@ public record S3RequestHead(
     headers = Map.copyOf(headers);
   }
 
-  public static S3RequestHead of(
+  public static S3RequestHead parse(
       String method, String target, Iterable<? extends Map.Entry<String, String>> headers) {
     var uri = withoutAuthority(target);
-    int mark = uri.indexOf('?');
-    var path = mark < 0 ? uri : uri.substring(0, mark);
-    var query = mark < 0 ? "" : uri.substring(mark + 1);
+    int queryStart = uri.indexOf('?');
+    var path = queryStart < 0 ? uri : uri.substring(0, queryStart);
+    var query = queryStart < 0 ? "" : uri.substring(queryStart + 1);
     var byName = new LinkedHashMap<String, String>();
     for (var header : headers) {
       byName.merge(
           header.getKey().toLowerCase(Locale.ROOT),
-          text(header.getValue()),
+          decodeHeaderValue(header.getValue()),
           (first, next) -> first + "," + next);
     }
-    return new S3RequestHead(method, UriEncoding.decode(path, false), params(query), byName);
+    return new S3RequestHead(method, UriEncoding.decode(path, false), parseQuery(query), byName);
   }
 
   private static String withoutAuthority(String target) {
@@ -52,7 +52,7 @@ public record S3RequestHead(
     return slash < 0 ? "/" : target.substring(slash);
   }
 
-  private static List<Param> params(String query) {
+  private static List<Param> parseQuery(String query) {
     var params = new ArrayList<Param>();
     for (var pair : query.split("&", -1)) {
       if (!pair.isEmpty()) {
@@ -66,7 +66,7 @@ public record S3RequestHead(
   }
 
   /// Header values arrive with one byte per char. Decodes them as UTF-8 if they are valid.
-  private static String text(String value) {
+  private static String decodeHeaderValue(String value) {
     if (value.chars().allMatch(c -> c < 0x80)) {
       return value;
     }
@@ -91,19 +91,19 @@ public record S3RequestHead(
     return null;
   }
 
-  public boolean has(String param) {
+  public boolean hasParam(String param) {
     return param(param) != null;
   }
 
   /// Returns a copy that includes the headers from a presigned URL's query.
-  public S3RequestHead withHoistedHeaders() {
-    var all = new LinkedHashMap<>(headers);
+  public S3RequestHead withQueryHeaders() {
+    var merged = new LinkedHashMap<>(headers);
     for (var param : params) {
       var name = param.name().toLowerCase(Locale.ROOT);
-      if (name.startsWith("x-amz-") && !SigV4Signature.isOwnParam(name)) {
-        all.putIfAbsent(name, param.value());
+      if (name.startsWith("x-amz-") && !SigV4Signature.isSignatureParam(name)) {
+        merged.putIfAbsent(name, param.value());
       }
     }
-    return new S3RequestHead(method, path, params, all);
+    return new S3RequestHead(method, path, params, merged);
   }
 }

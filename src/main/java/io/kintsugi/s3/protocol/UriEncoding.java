@@ -69,13 +69,13 @@ public final class UriEncoding {
     return c;
   }
 
-  private static int hexByte(String text, int at) {
-    if (at + 2 > text.length()
-        || !HexFormat.isHexDigit(text.charAt(at))
-        || !HexFormat.isHexDigit(text.charAt(at + 1))) {
+  private static int hexByte(String text, int position) {
+    if (position + 2 > text.length()
+        || !HexFormat.isHexDigit(text.charAt(position))
+        || !HexFormat.isHexDigit(text.charAt(position + 1))) {
       throw S3GatewayException.of(S3ErrorCode.INVALID_URI);
     }
-    return HexFormat.fromHexDigits(text, at, at + 2);
+    return HexFormat.fromHexDigits(text, position, position + 2);
   }
 
   private static String utf8(ByteBuffer bytes) {

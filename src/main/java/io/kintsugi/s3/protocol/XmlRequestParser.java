@@ -17,20 +17,20 @@ import org.jspecify.annotations.Nullable;
 /// Parses the XML bodies of S3 requests. Callers limit their size. DTDs and external entities are
 /// rejected.
 public final class XmlRequestParser {
-  private static final int KEYS_MAX = 1000;
-  private static final int PARTS_MAX = 10_000;
-  private static final int DEPTH_MAX = 8;
-  private static final XMLInputFactory FACTORY = factory();
+  private static final int MAX_KEYS = 1000;
+  private static final int MAX_PARTS = 10_000;
+  private static final int MAX_DEPTH = 8;
+  private static final XMLInputFactory FACTORY = createFactory();
 
-  public record Delete(List<CatalogContract.DeleteKey> keys, boolean quiet) {
-    public Delete {
+  public record DeleteRequest(List<CatalogContract.DeleteKey> keys, boolean quiet) {
+    public DeleteRequest {
       keys = List.copyOf(keys);
     }
   }
 
   private XmlRequestParser() {}
 
-  private static XMLInputFactory factory() {
+  private static XMLInputFactory createFactory() {
     var factory = XMLInputFactory.newDefaultFactory();
     factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
     factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
@@ -39,21 +39,21 @@ public final class XmlRequestParser {
   }
 
   /// Returns the requested bucket region, or null if none is specified.
-  public static @Nullable String location(byte[] document) {
+  public static @Nullable String parseLocation(byte[] document) {
     if (document.length == 0) {
       return null;
     }
-    var root = new Element("CreateBucketConfiguration", document);
+    var root = new RootElement("CreateBucketConfiguration", document);
     var text = root.values.get("LocationConstraint");
     return text == null || text.isBlank() ? null : text.strip();
   }
 
   /// Returns the requested versioning status, `Enabled` or `Suspended`.
-  public static String versioning(byte[] document) {
-    var root = new Element("VersioningConfiguration", document);
+  public static String parseVersioning(byte[] document) {
+    var root = new RootElement("VersioningConfiguration", document);
     var mfaDelete = root.values.get("MfaDelete");
     if (mfaDelete != null && !mfaDelete.strip().equals("Disabled")) {
-      throw noMfaDelete();
+      throw mfaDeleteUnsupported();
     }
     var status = root.values.get("Status");
     if (status == null) {
@@ -65,12 +65,12 @@ public final class XmlRequestParser {
     };
   }
 
-  public static S3GatewayException noMfaDelete() {
+  public static S3GatewayException mfaDeleteUnsupported() {
     return S3GatewayException.of(S3ErrorCode.NOT_IMPLEMENTED, "MFA delete is not implemented.");
   }
 
-  public static Delete delete(byte[] document) {
-    var root = new Element("Delete", document);
+  public static DeleteRequest parseDelete(byte[] document) {
+    var root = new RootElement("Delete", document);
     var keys = new ArrayList<CatalogContract.DeleteKey>();
     for (var object : root.children("Object")) {
       var key = object.get("Key");
@@ -85,21 +85,21 @@ public final class XmlRequestParser {
       var condition =
           etag == null
               ? WritePrecondition.NONE
-              : new WritePrecondition(ReadPreconditions.etag(etag), null);
+              : new WritePrecondition(ReadPreconditions.unquote(etag), null);
       keys.add(
           new CatalogContract.DeleteKey(
-              S3NameValidator.key(key),
-              S3OperationParser.versionId(object.get("VersionId")),
+              S3NameValidator.validateKey(key),
+              S3OperationParser.parseVersionId(object.get("VersionId")),
               condition));
     }
-    if (keys.isEmpty() || keys.size() > KEYS_MAX) {
+    if (keys.isEmpty() || keys.size() > MAX_KEYS) {
       throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
     }
-    return new Delete(keys, "true".equals(root.values.get("Quiet")));
+    return new DeleteRequest(keys, "true".equals(root.values.get("Quiet")));
   }
 
-  public static List<CatalogMultipartContract.PartRef> complete(byte[] document) {
-    var root = new Element("CompleteMultipartUpload", document);
+  public static List<CatalogMultipartContract.PartRef> parseCompletedParts(byte[] document) {
+    var root = new RootElement("CompleteMultipartUpload", document);
     var parts = new ArrayList<CatalogMultipartContract.PartRef>();
     for (var part : root.children("Part")) {
       var etag = part.get("ETag");
@@ -108,9 +108,9 @@ public final class XmlRequestParser {
       }
       parts.add(
           new CatalogMultipartContract.PartRef(
-              number(part.get("PartNumber")), ReadPreconditions.etag(etag)));
+              parsePartNumber(part.get("PartNumber")), ReadPreconditions.unquote(etag)));
     }
-    if (parts.isEmpty() || parts.size() > PARTS_MAX) {
+    if (parts.isEmpty() || parts.size() > MAX_PARTS) {
       throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
     }
     for (int i = 1; i < parts.size(); i++) {
@@ -121,10 +121,10 @@ public final class XmlRequestParser {
     return parts;
   }
 
-  private static int number(@Nullable String text) {
+  private static int parsePartNumber(@Nullable String text) {
     try {
       int number = Integer.parseInt(text == null ? "" : text.strip());
-      if (number >= 1 && number <= PARTS_MAX) {
+      if (number >= 1 && number <= MAX_PARTS) {
         return number;
       }
     } catch (NumberFormatException e) {
@@ -135,13 +135,13 @@ public final class XmlRequestParser {
   }
 
   /// A root element with two levels of children, which suffices for all supported requests.
-  private static final class Element {
+  private static final class RootElement {
     private record Child(String name, Map<String, String> leaves) {}
 
     private final Map<String, String> values = new HashMap<>();
     private final List<Child> children = new ArrayList<>();
 
-    Element(String root, byte[] document) {
+    RootElement(String root, byte[] document) {
       try {
         var reader = FACTORY.createXMLStreamReader(new ByteArrayInputStream(document));
         read(root, reader);
@@ -181,7 +181,7 @@ public final class XmlRequestParser {
     }
 
     private static void check(String root, ArrayDeque<String> path) {
-      if (path.size() > DEPTH_MAX || !path.peekLast().equals(root)) {
+      if (path.size() > MAX_DEPTH || !path.peekLast().equals(root)) {
         throw S3GatewayException.of(S3ErrorCode.MALFORMED_XML);
       }
     }

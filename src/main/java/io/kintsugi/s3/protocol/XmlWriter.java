@@ -23,7 +23,7 @@ public final class XmlWriter {
           .withZone(ZoneOffset.UTC);
 
   private final StringBuilder text = new StringBuilder(512);
-  private final Deque<String> open = new ArrayDeque<>();
+  private final Deque<String> openElements = new ArrayDeque<>();
 
   private XmlWriter() {}
 
@@ -31,7 +31,7 @@ public final class XmlWriter {
   public static XmlWriter document(String root) {
     var xml = new XmlWriter();
     xml.text.append('<').append(root).append(" xmlns=\"").append(NAMESPACE).append("\">");
-    xml.open.push(root);
+    xml.openElements.push(root);
     return xml;
   }
 
@@ -43,12 +43,12 @@ public final class XmlWriter {
 
   public XmlWriter open(String element) {
     text.append('<').append(element).append('>');
-    open.push(element);
+    openElements.push(element);
     return this;
   }
 
   public XmlWriter close() {
-    text.append("</").append(open.pop()).append('>');
+    text.append("</").append(openElements.pop()).append('>');
     return this;
   }
 
@@ -69,10 +69,10 @@ public final class XmlWriter {
   }
 
   /// Adds the owner as `Grantee`, the only element that needs attributes.
-  public XmlWriter ownerAsGrantee() {
+  public XmlWriter putOwnerGrantee() {
     text.append("<Grantee xmlns:xsi=\"http://www.w3.org/2001/XMLSchema-instance\"")
         .append(" xsi:type=\"CanonicalUser\">");
-    open.push("Grantee");
+    openElements.push("Grantee");
     return put("ID", OWNER).put("DisplayName", OWNER).close();
   }
 
@@ -102,8 +102,8 @@ public final class XmlWriter {
 
   /// Returns the document without its XML declaration, closing any open elements.
   public String body() {
-    var all = new StringBuilder(text);
-    open.forEach(element -> all.append("</").append(element).append('>'));
-    return all.toString();
+    var document = new StringBuilder(text);
+    openElements.forEach(element -> document.append("</").append(element).append('>'));
+    return document.toString();
   }
 }

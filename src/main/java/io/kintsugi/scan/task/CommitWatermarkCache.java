@@ -12,25 +12,25 @@ import org.jspecify.annotations.Nullable;
 /// Caches the commit watermark for one second. Every write older than the watermark is visible to
 /// later catalog listings, so a stale value is still safe for recording scan coverage.
 public final class CommitWatermarkCache {
-  private static final long KEPT_NANOS = Duration.ofSeconds(1).toNanos();
+  private static final long TTL_NANOS = Duration.ofSeconds(1).toNanos();
 
   private final RuntimeEnvironment env;
-  private @Nullable Future<Instant> last;
-  private long askedNanos;
+  private @Nullable Future<Instant> cached;
+  private long requestedNanos;
 
   public CommitWatermarkCache(RuntimeEnvironment env) {
     this.env = env;
   }
 
   Future<Instant> get() {
-    var known = last;
-    if (known != null && !known.failed() && env.nanos() - askedNanos < KEPT_NANOS) {
-      return known;
+    var current = cached;
+    if (current != null && !current.failed() && env.nanos() - requestedNanos < TTL_NANOS) {
+      return current;
     }
-    askedNanos = env.nanos();
-    var asked =
+    requestedNanos = env.nanos();
+    var request =
         env.bus().request(CatalogScanContract.GET_HORIZON, new GetHorizon()).map(Horizon::at);
-    last = asked;
-    return asked;
+    cached = request;
+    return request;
   }
 }

@@ -5,9 +5,9 @@ import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
@@ -30,47 +30,47 @@ public final class DamageClassifier {
   /// The result of checking one partition on one origin.
   ///
   /// @param trusted whether the check finished and the origin marker was valid afterwards; only
-  ///     then is an unlisted file missing
+  ///   then is an unlisted file missing
   /// @param findings findings by file name
-  record OriginLook(boolean trusted, Map<String, ShardFinding> findings) {
-    static final OriginLook NONE = new OriginLook(false, Map.of());
+  record OriginFindings(boolean trusted, Map<String, ShardFinding> findings) {
+    static final OriginFindings NONE = new OriginFindings(false, Map.of());
   }
 
-  record Shard(
+  record ShardAssessment(
       ShardLocation location,
-      ShardStatus evidence,
+      ShardStatus status,
       boolean manifestOnly,
       boolean manifestMissing,
       String detail) {
-    Damage damage(String writeId) {
+    Damage toDamage(String writeId) {
       return new Damage(
           writeId,
           location.index(),
           location.attemptId(),
           location.originId(),
-          evidence,
+          status,
           manifestOnly,
           detail);
     }
 
-    boolean isJudged() {
-      return evidence == ShardStatus.HEALTHY || evidence.isDamage();
+    boolean isConclusive() {
+      return status == ShardStatus.HEALTHY || status.isDamage();
     }
   }
 
-  record Judged(SegmentRow row, List<Shard> shards) {
-    Judged {
+  record SegmentAssessment(SegmentRow row, List<ShardAssessment> shards) {
+    SegmentAssessment {
       shards = List.copyOf(shards);
     }
 
     boolean isDamaged() {
-      return shards.stream().anyMatch(shard -> shard.evidence().isDamage());
+      return shards.stream().anyMatch(shard -> shard.status().isDamage());
     }
 
     /// Returns one origin id for each shard that could not be checked.
-    List<String> unjudged() {
+    List<String> inconclusiveOrigins() {
       return shards.stream()
-          .filter(shard -> !shard.isJudged())
+          .filter(shard -> !shard.isConclusive())
           .map(shard -> shard.location().originId())
           .toList();
     }
@@ -78,96 +78,98 @@ public final class DamageClassifier {
     List<Damage> damages() {
       var writeId = row.segment().writeId();
       return shards.stream()
-          .filter(shard -> shard.evidence().isDamage())
-          .map(shard -> shard.damage(writeId))
+          .filter(shard -> shard.status().isDamage())
+          .map(shard -> shard.toDamage(writeId))
           .toList();
     }
   }
 
-  static String name(Segment segment, ShardLocation location) {
-    return StoragePaths.shard(
+  static String shardName(Segment segment, ShardLocation location) {
+    return StoragePaths.shardPath(
         WriteId.parse(segment.writeId()), location.index(), WriteId.parse(location.attemptId()));
   }
 
-  public static boolean isOurs(@Nullable OriginState origin) {
+  public static boolean hasValidMarker(@Nullable OriginState origin) {
     return origin != null && origin.marker().equals(OURS) && origin.incarnation() != null;
   }
 
-  static Judged judge(
+  static SegmentAssessment classify(
       SegmentRow row,
       Map<String, OriginState> origins,
-      Map<String, OriginLook> looks,
-      Depth depth) {
-    var shards = new ArrayList<Shard>();
+      Map<String, OriginFindings> originResults,
+      VerifyDepth depth) {
+    var shards = new ArrayList<ShardAssessment>();
     for (var location : row.segment().locations()) {
-      var look = looks.getOrDefault(location.originId(), OriginLook.NONE);
-      shards.add(judge(row.segment(), location, origins.get(location.originId()), look, depth));
+      var result = originResults.getOrDefault(location.originId(), OriginFindings.NONE);
+      shards.add(
+          classify(row.segment(), location, origins.get(location.originId()), result, depth));
     }
-    return new Judged(row, shards);
+    return new SegmentAssessment(row, shards);
   }
 
-  static Shard judge(
+  static ShardAssessment classify(
       Segment segment,
       ShardLocation location,
       @Nullable OriginState origin,
-      OriginLook look,
-      Depth depth) {
-    if (!location.landed()) {
-      return shard(location, ShardStatus.MISSING, "shard was never written");
+      OriginFindings result,
+      VerifyDepth depth) {
+    if (!location.durable()) {
+      return assess(location, ShardStatus.MISSING, "shard was never written");
     }
-    if (origin == null || !isOurs(origin)) {
-      return shard(location, ShardStatus.UNREACHABLE, "origin is unavailable");
+    if (origin == null || !hasValidMarker(origin)) {
+      return assess(location, ShardStatus.UNREACHABLE, "origin is unavailable");
     }
     if (!location.incarnation().equals(origin.incarnation())) {
-      return shard(location, ShardStatus.MISSING, "origin was replaced");
+      return assess(location, ShardStatus.MISSING, "origin was replaced");
     }
-    var finding = look.findings().get(name(segment, location));
+    var finding = result.findings().get(shardName(segment, location));
     if (finding == null) {
-      return look.trusted()
-          ? shard(location, ShardStatus.MISSING, "file not found on the origin")
-          : shard(location, ShardStatus.UNREACHABLE, "origin did not complete the check");
+      return result.trusted()
+          ? assess(location, ShardStatus.MISSING, "file not found on the origin")
+          : assess(location, ShardStatus.UNREACHABLE, "origin did not complete the check");
     }
-    var found = weigh(segment, location, finding, depth);
+    var assessment = classifyFinding(segment, location, finding, depth);
     // Without a valid marker, the finding may come from a different disk.
-    return found.evidence().isDamage() && !look.trusted()
-        ? shard(location, ShardStatus.UNREACHABLE, "origin marker could not be verified")
-        : found;
+    return assessment.status().isDamage() && !result.trusted()
+        ? assess(location, ShardStatus.UNREACHABLE, "origin marker could not be verified")
+        : assessment;
   }
 
   /// Compares a finding with the size and footer hash in the catalog.
-  static Shard weigh(Segment segment, ShardLocation location, ShardFinding finding, Depth depth) {
+  static ShardAssessment classifyFinding(
+      Segment segment, ShardLocation location, ShardFinding finding, VerifyDepth depth) {
     var detail = detail(location, finding);
-    if (finding.evidence() != ShardStatus.HEALTHY) {
+    if (finding.status() != ShardStatus.HEALTHY) {
       // A shard truncated within its blocks has lost more than its manifest.
-      boolean blocksThere =
+      boolean blocksPresent =
           finding.manifestOnly()
               || finding.sizeBytes() == segment.shardBytes() - segment.footerBytes();
-      return new Shard(
+      return new ShardAssessment(
           location,
-          finding.evidence(),
+          finding.status(),
           finding.manifestOnly(),
-          finding.manifestMissing() && blocksThere,
+          finding.manifestMissing() && blocksPresent,
           detail);
     }
     if (finding.sizeBytes() != segment.shardBytes()) {
-      return shard(
+      return assess(
           location,
           ShardStatus.CORRUPT,
           "size is " + finding.sizeBytes() + " bytes, expected " + segment.shardBytes());
     }
-    if (depth == Depth.QUICK) {
-      return shard(location, ShardStatus.HEALTHY, detail);
+    if (depth == VerifyDepth.QUICK) {
+      return assess(location, ShardStatus.HEALTHY, detail);
     }
     var footer = finding.footerSha256();
     if (footer == null) {
-      return shard(location, ShardStatus.UNKNOWN, "footer was not read");
+      return assess(location, ShardStatus.UNKNOWN, "footer was not read");
     }
     return footer.equals(segment.footerSha256())
-        ? shard(location, ShardStatus.HEALTHY, detail)
-        : new Shard(
+        ? assess(location, ShardStatus.HEALTHY, detail)
+        : new ShardAssessment(
             location,
             ShardStatus.CORRUPT,
-            depth != Depth.NORMAL,
+            depth != VerifyDepth.NORMAL,
             false,
             "footer does not match the committed hash");
   }
@@ -182,57 +184,61 @@ public final class DamageClassifier {
   }
 
   /// Returns the sorted names of files that no catalog row references.
-  static List<String> unreferenced(String originId, List<SegmentRow> rows, OriginLook look) {
-    var known = new HashSet<String>();
+  static List<String> findUnreferenced(
+      String originId, List<SegmentRow> rows, OriginFindings result) {
+    var referenced = new HashSet<String>();
     for (var row : rows) {
       for (var location : row.segment().locations()) {
         if (location.originId().equals(originId) && location.packed() == null) {
-          known.add(name(row.segment(), location));
+          referenced.add(shardName(row.segment(), location));
         }
       }
     }
-    return look.findings().keySet().stream()
-        .filter(name -> !known.contains(name))
+    return result.findings().keySet().stream()
+        .filter(name -> !referenced.contains(name))
         .sorted()
         .toList();
   }
 
   /// Returns the origins whose findings are trusted and conclusive for every expected shard.
-  static List<String> covered(List<Judged> judged, Map<String, OriginLook> looks) {
-    Set<String> open = new HashSet<>();
-    for (var segment : judged) {
+  static List<String> coveredOrigins(
+      List<SegmentAssessment> assessments, Map<String, OriginFindings> originResults) {
+    Set<String> incomplete = new HashSet<>();
+    for (var segment : assessments) {
       for (var shard : segment.shards()) {
-        if (!shard.isJudged()) {
-          open.add(shard.location().originId());
+        if (!shard.isConclusive()) {
+          incomplete.add(shard.location().originId());
         }
       }
     }
-    return new TreeMap<>(looks)
+    return new TreeMap<>(originResults)
         .entrySet().stream()
-            .filter(look -> look.getValue().trusted() && !open.contains(look.getKey()))
+            .filter(entry -> entry.getValue().trusted() && !incomplete.contains(entry.getKey()))
             .map(Map.Entry::getKey)
             .toList();
   }
 
   /// Applies the current catalog row. Shards that have moved become UNKNOWN until they are checked
   /// again.
-  static Judged refresh(Judged judged, SegmentRow present) {
-    var shards = new ArrayList<Shard>();
-    for (var location : present.segment().locations()) {
-      var known =
-          judged.shards().stream()
-              .filter(shard -> isSamePlace(shard.location(), location))
+  static SegmentAssessment refresh(SegmentAssessment assessment, SegmentRow current) {
+    var shards = new ArrayList<ShardAssessment>();
+    for (var location : current.segment().locations()) {
+      var previous =
+          assessment.shards().stream()
+              .filter(shard -> isSameLocation(shard.location(), location))
               .findFirst();
-      shards.add(known.orElseGet(() -> shard(location, ShardStatus.UNKNOWN, "shard was moved during the scan")));
+      shards.add(
+          previous.orElseGet(
+              () -> assess(location, ShardStatus.UNKNOWN, "shard was moved during the scan")));
     }
-    return new Judged(present, shards);
+    return new SegmentAssessment(current, shards);
   }
 
-  private static boolean isSamePlace(ShardLocation seen, ShardLocation present) {
-    return seen.equals(present);
+  private static boolean isSameLocation(ShardLocation observed, ShardLocation current) {
+    return observed.equals(current);
   }
 
-  private static Shard shard(ShardLocation location, ShardStatus evidence, String detail) {
-    return new Shard(location, evidence, false, false, detail);
+  private static ShardAssessment assess(ShardLocation location, ShardStatus status, String detail) {
+    return new ShardAssessment(location, status, false, false, detail);
   }
 }

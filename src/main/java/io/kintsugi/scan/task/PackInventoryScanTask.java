@@ -2,10 +2,10 @@ package io.kintsugi.scan.task;
 
 import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
-import io.kintsugi.contract.catalog.CatalogPackContract.NotePacksVerified;
 import io.kintsugi.contract.catalog.CatalogPackContract.PackRef;
-import io.kintsugi.contract.catalog.CatalogPackContract.PackSum;
-import io.kintsugi.contract.catalog.CatalogPackContract.SumPacks;
+import io.kintsugi.contract.catalog.CatalogPackContract.PackSummary;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
+import io.kintsugi.contract.catalog.CatalogPackContract.SummarizePacks;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Pack;
@@ -25,62 +25,62 @@ import org.slf4j.LoggerFactory;
 final class PackInventoryScanTask implements ScanTask {
   private static final Logger LOG = LoggerFactory.getLogger(PackInventoryScanTask.class);
   private static final int NAMES_PER_PAGE = 64;
-  private static final int NOTES_MAX = 1000;
+  private static final int PACKS_PER_COVERAGE_UPDATE = 1000;
 
-  private final ScanTaskContext errand;
+  private final ScanTaskContext context;
   private final String originId;
-  private final List<PackSum> sums = new ArrayList<>();
-  private final List<String> sound = new ArrayList<>();
+  private final List<PackSummary> summaries = new ArrayList<>();
+  private final List<String> coveredPacks = new ArrayList<>();
   private Map<String, OriginState> origins = Map.of();
-  private ScanCounters figures = ScanCounters.NONE;
-  private boolean whole = true;
+  private ScanCounters counters = ScanCounters.NONE;
+  private boolean allInScope = true;
   private int compared;
-  private @Nullable PackPageScanner pages;
-  private Instant horizon = Instant.EPOCH;
+  private @Nullable PackPageScanner activeScanner;
+  private Instant watermark = Instant.EPOCH;
   private boolean cancelled;
 
-  PackInventoryScanTask(ScanTaskContext errand, String originId) {
-    this.errand = errand;
+  PackInventoryScanTask(ScanTaskContext context, String originId) {
+    this.context = context;
     this.originId = originId;
   }
 
   @Override
   public Future<Outcome> run() {
-    return errand
-        .horizon()
+    return context
+        .watermark()
         .get()
-        .compose(at -> {
-          horizon = at;
-          return errand.origins();
+        .compose(timestamp -> {
+          watermark = timestamp;
+          return context.fetchOrigins();
         })
-        .compose(found -> {
-          origins = found;
+        .compose(currentOrigins -> {
+          origins = currentOrigins;
           // Read the catalog first: every record it lists is already on the origin.
-          return sumUp(null);
+          return loadSummaries(null);
         })
         .compose(_ -> listPacks())
-        .compose(there -> compare(there))
-        .compose(_ -> noteCoverage(0))
-        .map(_ -> new Outcome(figures, List.of()));
+        .compose(storedPacks -> compare(storedPacks))
+        .compose(_ -> recordCoverage(0))
+        .map(_ -> new Outcome(counters, List.of()));
   }
 
-  private Future<Void> sumUp(@Nullable PackRef after) {
+  private Future<Void> loadSummaries(@Nullable PackRef after) {
     if (cancelled) {
-      return ScanTaskContext.calledOff();
+      return ScanTaskContext.cancelledFuture();
     }
-    var bus = errand.env().bus();
+    var bus = context.env().bus();
     return bus.request(
             CatalogPackContract.LIST_PACKS, new ListPacks(originId, after, NAMES_PER_PAGE))
         .compose(page -> {
           var names = page.packs().stream().map(PackRef::pack).toList();
           return bus.request(
-                  CatalogPackContract.SUM_PACKS,
-                  new SumPacks(originId, names, errand.plan().scope()))
+                  CatalogPackContract.SUMMARIZE_PACKS,
+                  new SummarizePacks(originId, names, context.spec().scope()))
               .compose(response -> {
-                sums.addAll(response.packs());
-                whole &= response.whole();
+                summaries.addAll(response.packs());
+                allInScope &= response.allInScope();
                 var next = page.nextAfter();
-                return next == null ? Future.succeededFuture() : sumUp(next);
+                return next == null ? Future.succeededFuture() : loadSummaries(next);
               });
         });
   }
@@ -89,104 +89,112 @@ final class PackInventoryScanTask implements ScanTask {
   private Future<@Nullable Map<String, Pack>> listPacks() {
     var origin = origins.get(originId);
     var incarnation = origin == null ? null : origin.incarnation();
-    if (incarnation == null || !DamageClassifier.isOurs(origin)) {
+    if (incarnation == null || !DamageClassifier.hasValidMarker(origin)) {
       return Future.succeededFuture(null);
     }
-    return errand
+    return context
         .env()
         .bus()
         .request(OriginContract.LIST_PACKS.at(originId), new OriginContract.ListPacks(incarnation))
         .<@Nullable Map<String, Pack>>map(response -> {
-          var there = new HashMap<String, Pack>();
-          response.packs().forEach(pack -> there.put(pack.name(), pack));
-          return there;
+          var storedPacks = new HashMap<String, Pack>();
+          response.packs().forEach(pack -> storedPacks.put(pack.name(), pack));
+          return storedPacks;
         })
         .otherwise(cause -> {
           LOG.atWarn()
-              .addKeyValue("task", errand.scanId())
+              .addKeyValue("task", context.scanId())
               .addKeyValue("code", KintsugiException.from(cause).code())
-              .log("Failed to list packs origin={} error={}", originId, KintsugiException.from(cause).text());
+              .log(
+                  "Failed to list packs origin={} error={}",
+                  originId,
+                  KintsugiException.from(cause).text());
           return null;
         });
   }
 
-  private Future<Void> compare(@Nullable Map<String, Pack> there) {
+  private Future<Void> compare(@Nullable Map<String, Pack> storedPacks) {
     Future<Void> done = Future.succeededFuture();
-    for (var sum : sums) {
-      if (there == null) {
-        count(sum, sum.records());
-      } else if (isSound(sum, there.get(sum.pack()))) {
-        sound.add(sum.pack());
-        count(sum, 0);
+    for (var summary : summaries) {
+      if (storedPacks == null) {
+        count(summary, summary.records());
+      } else if (isLongEnough(summary, storedPacks.get(summary.pack()))) {
+        coveredPacks.add(summary.pack());
+        count(summary, 0);
       } else {
-        done = done.compose(_ -> lookInto(sum));
+        done = done.compose(_ -> scanRecords(summary));
       }
     }
     return done;
   }
 
-  private boolean isSound(PackSum sum, @Nullable Pack pack) {
+  private boolean isLongEnough(PackSummary summary, @Nullable Pack pack) {
     var origin = origins.get(originId);
     return pack != null
-        && pack.sizeBytes() >= sum.endBytes()
+        && pack.sizeBytes() >= summary.endBytes()
         && origin != null
-        && sum.incarnation() != null
-        && sum.incarnation().equals(origin.incarnation());
+        && summary.incarnation() != null
+        && summary.incarnation().equals(origin.incarnation());
   }
 
-  private void count(PackSum sum, long unreachable) {
+  private void count(PackSummary summary, long unreachable) {
     compared++;
-    var away = unreachable == 0 ? List.<String>of() : List.of(originId);
-    figures = figures.plus(new ScanCounters(sum.objects(), sum.bytes(), 0, 0, unreachable, away));
+    var unreachableOrigins = unreachable == 0 ? List.<String>of() : List.of(originId);
+    counters =
+        counters.plus(
+            new ScanCounters(
+                summary.objects(), summary.bytes(), 0, 0, unreachable, unreachableOrigins));
   }
 
-  private Future<Void> lookInto(PackSum sum) {
+  private Future<Void> scanRecords(PackSummary summary) {
     if (cancelled) {
-      return ScanTaskContext.calledOff();
+      return ScanTaskContext.cancelledFuture();
     }
-    var walk = new PackPageScanner(errand, new ScanUnit.Pack(originId, sum.pack()), origins, null);
-    pages = walk;
-    return walk.run()
+    var scanner =
+        new PackPageScanner(context, new ScanUnit.Pack(originId, summary.pack()), origins, null);
+    activeScanner = scanner;
+    return scanner
+        .run()
         .map(outcome -> {
           compared++;
-          figures = figures.plus(outcome.figures());
-          if (walk.isCovered()) {
-            sound.add(sum.pack());
+          counters = counters.plus(outcome.counters());
+          if (scanner.isCovered()) {
+            coveredPacks.add(summary.pack());
           }
           return null;
         });
   }
 
-  private Future<Void> noteCoverage(int from) {
-    if (!whole || from >= sound.size()) {
+  private Future<Void> recordCoverage(int from) {
+    if (!allInScope || from >= coveredPacks.size()) {
       return Future.succeededFuture();
     }
-    int to = Math.min(sound.size(), from + NOTES_MAX);
-    var note =
-        new NotePacksVerified(
-            originId, sound.subList(from, to), errand.plan().depthWord(), horizon);
-    return errand
+    int to = Math.min(coveredPacks.size(), from + PACKS_PER_COVERAGE_UPDATE);
+    var request =
+        new RecordPacksVerified(
+            originId, coveredPacks.subList(from, to), context.spec().coverageDepth(), watermark);
+    return context
         .env()
         .bus()
-        .request(CatalogPackContract.NOTE_PACKS_VERIFIED, note)
-        .compose(_ -> noteCoverage(to));
+        .request(CatalogPackContract.RECORD_PACKS_VERIFIED, request)
+        .compose(_ -> recordCoverage(to));
   }
 
   @Override
   public void cancel() {
     cancelled = true;
-    if (pages != null) {
-      pages.cancel();
+    if (activeScanner != null) {
+      activeScanner.cancel();
     }
   }
 
   @Override
   public double fraction() {
-    return sums.isEmpty() ? 0 : (double) compared / sums.size();
+    return summaries.isEmpty() ? 0 : (double) compared / summaries.size();
   }
 
   @Override
   public long shareBytesPerSecond() {
-    return errand.shareBytesPerSecond();
+    return context.shareBytesPerSecond();
   }
 }

@@ -10,7 +10,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.scan.task.DamageClassifier.Judged;
+import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -24,33 +24,33 @@ import org.jspecify.annotations.Nullable;
 final class PackPageScanner {
   private static final int ROWS_PER_PAGE = 1024;
 
-  private final ScanTaskContext errand;
-  private final ScanUnit.Pack extent;
+  private final ScanTaskContext context;
+  private final ScanUnit.Pack unit;
   private final Map<String, OriginState> origins;
   private final @Nullable Long objectsLeft;
-  private final PackVerifyClient records;
-  private final PackedSegmentChecker copies;
-  private ScanCounters figures = ScanCounters.NONE;
-  private boolean whole = true;
+  private final PackVerifyClient verifyClient;
+  private final PackedSegmentChecker segmentChecker;
+  private ScanCounters counters = ScanCounters.NONE;
+  private boolean allInScope = true;
   private long lastOffset = -1;
   private boolean cancelled;
 
   PackPageScanner(
-      ScanTaskContext errand,
-      ScanUnit.Pack extent,
+      ScanTaskContext context,
+      ScanUnit.Pack unit,
       Map<String, OriginState> origins,
       @Nullable Long objectsLeft) {
-    this.errand = errand;
-    this.extent = extent;
+    this.context = context;
+    this.unit = unit;
     this.origins = origins;
     this.objectsLeft = objectsLeft;
-    records = new PackVerifyClient(errand);
-    copies = new PackedSegmentChecker(errand, origins, records);
+    verifyClient = new PackVerifyClient(context);
+    segmentChecker = new PackedSegmentChecker(context, origins, verifyClient);
   }
 
   void cancel() {
     cancelled = true;
-    records.cancel();
+    verifyClient.cancel();
   }
 
   /// Returns the byte offset reached in the pack.
@@ -60,62 +60,64 @@ final class PackPageScanner {
 
   /// Returns whether every live record was checked conclusively.
   boolean isCovered() {
-    return whole && figures.unreachable() == 0;
+    return allInScope && counters.unreachable() == 0;
   }
 
   Future<ScanTask.Outcome> run() {
-    return advance().map(_ -> new ScanTask.Outcome(withReadBytes(), List.of()));
+    return scanNextPage().map(_ -> new ScanTask.Outcome(withReadBytes(), List.of()));
   }
 
   private ScanCounters withReadBytes() {
-    return figures.plus(new ScanCounters(0, 0, records.readBytes(), 0, 0, List.of()));
+    return counters.plus(new ScanCounters(0, 0, verifyClient.readBytes(), 0, 0, List.of()));
   }
 
-  private Future<Void> advance() {
+  private Future<Void> scanNextPage() {
     if (cancelled) {
-      return ScanTaskContext.calledOff();
+      return ScanTaskContext.cancelledFuture();
     }
-    if (objectsLeft != null && figures.objects() >= objectsLeft) {
-      whole = false;
+    if (objectsLeft != null && counters.objects() >= objectsLeft) {
+      allInScope = false;
       return Future.succeededFuture();
     }
     var request =
         new ListRecords(
-            extent.originId(), extent.pack(), lastOffset, ROWS_PER_PAGE, errand.plan().scope());
-    return errand
+            unit.originId(), unit.pack(), lastOffset, ROWS_PER_PAGE, context.spec().scope());
+    return context
         .env()
         .bus()
         .request(CatalogPackContract.LIST_RECORDS, request)
         .compose(page ->
-            lookAt(page)
+            verifyPage(page)
                 .compose(_ -> {
                   var next = page.nextAfter();
                   if (next == null) {
                     return Future.succeededFuture();
                   }
                   lastOffset = next;
-                  return advance();
+                  return scanNextPage();
                 }));
   }
 
-  private Future<Void> lookAt(RecordRows page) {
-    whole &= page.whole();
-    var rows = within(page.records());
+  private Future<Void> verifyPage(RecordRows page) {
+    allInScope &= page.allInScope();
+    var rows = applyObjectLimit(page.records());
     var findings = new HashMap<String, ShardFinding>();
-    var wanted = new ArrayList<PackVerifyClient.Wanted>();
+    var refs = new ArrayList<PackVerifyClient.RecordRef>();
     for (var row : rows) {
-      var finding = withoutLooking(row);
+      var finding = inferFromMetadata(row);
       if (finding != null) {
         findings.put(finding.name(), finding);
       } else {
-        wanted.add(wanted(row));
+        refs.add(toRecordRef(row));
       }
     }
-    return records
-        .look(wanted, errand.shareBytesPerSecond())
+    return verifyClient
+        .verify(refs, context.shareBytesPerSecond())
         .compose(found -> {
           findings.putAll(found);
-          return errand.note(verdicts(rows, findings)).compose(_ -> judge(rows, findings));
+          return context
+              .recordVerifyStats(countCorruption(rows, findings))
+              .compose(_ -> reportDamagedSegments(rows, findings));
         })
         .map(_ -> {
           count(rows, findings);
@@ -123,39 +125,39 @@ final class PackPageScanner {
         });
   }
 
-  private List<RecordRow> within(List<RecordRow> rows) {
+  private List<RecordRow> applyObjectLimit(List<RecordRow> rows) {
     if (objectsLeft == null) {
       return rows;
     }
-    long left = objectsLeft - figures.objects();
-    var some = new ArrayList<RecordRow>();
+    long remaining = objectsLeft - counters.objects();
+    var batch = new ArrayList<RecordRow>();
     for (var row : rows) {
-      if (row.object() && left-- <= 0) {
-        whole = false;
+      if (row.firstOfObject() && remaining-- <= 0) {
+        allInScope = false;
         break;
       }
-      some.add(row);
+      batch.add(row);
     }
-    return some;
+    return batch;
   }
 
-  private PackVerifyClient.Wanted wanted(RecordRow row) {
-    return new PackVerifyClient.Wanted(
-        extent.originId(),
+  private PackVerifyClient.RecordRef toRecordRef(RecordRow row) {
+    return new PackVerifyClient.RecordRef(
+        unit.originId(),
         row.incarnation(),
-        extent.pack(),
-        new ExpectedRecord(name(row), row.offset(), row.sizeBytes(), row.footerSha256()));
+        unit.pack(),
+        new ExpectedRecord(shardName(row), row.offset(), row.sizeBytes(), row.footerSha256()));
   }
 
-  private static String name(RecordRow row) {
-    return StoragePaths.shard(
+  private static String shardName(RecordRow row) {
+    return StoragePaths.shardPath(
         WriteId.parse(row.writeId()), row.shardIndex(), WriteId.parse(row.attemptId()));
   }
 
   /// Derives a finding without I/O, or returns null if the record must be verified.
-  private @Nullable ShardFinding withoutLooking(RecordRow row) {
-    var origin = origins.get(extent.originId());
-    if (origin == null || !DamageClassifier.isOurs(origin)) {
+  private @Nullable ShardFinding inferFromMetadata(RecordRow row) {
+    var origin = origins.get(unit.originId());
+    if (origin == null || !DamageClassifier.hasValidMarker(origin)) {
       return finding(row, ShardStatus.UNREACHABLE, "origin is unavailable");
     }
     return row.incarnation().equals(origin.incarnation())
@@ -163,26 +165,27 @@ final class PackPageScanner {
         : finding(row, ShardStatus.MISSING, "origin was replaced");
   }
 
-  private static ShardFinding finding(RecordRow row, ShardStatus evidence, String detail) {
-    return new ShardFinding(name(row), 0, evidence, detail, false, false, null, 0);
+  private static ShardFinding finding(RecordRow row, ShardStatus status, String detail) {
+    return new ShardFinding(shardName(row), 0, status, detail, false, false, null, 0);
   }
 
-  private Future<Void> judge(List<RecordRow> rows, Map<String, ShardFinding> findings) {
+  private Future<Void> reportDamagedSegments(
+      List<RecordRow> rows, Map<String, ShardFinding> findings) {
     var suspects = new LinkedHashSet<String>();
     for (var row : rows) {
-      var finding = findings.get(name(row));
-      if (finding != null && finding.evidence().isDamage()) {
+      var finding = findings.get(shardName(row));
+      if (finding != null && finding.status().isDamage()) {
         suspects.add(row.writeId());
       }
     }
     if (suspects.isEmpty()) {
       return Future.succeededFuture();
     }
-    return copies
-        .judge(List.copyOf(suspects), findings)
-        .compose(judged -> errand.report(judged).map(judged))
-        .map(judged -> {
-          judged.forEach(this::tell);
+    return segmentChecker
+        .assess(List.copyOf(suspects), findings)
+        .compose(assessments -> context.reportDamage(assessments).map(assessments))
+        .map(assessments -> {
+          assessments.forEach(this::recordIssues);
           return null;
         });
   }
@@ -190,38 +193,40 @@ final class PackPageScanner {
   /// Every pack with a damaged copy records the issue, because the other packs may have been
   /// scanned before the damage occurred. The catalog deduplicates. Only the pack of the first
   /// damaged copy counts and publishes it.
-  private void tell(Judged judged) {
-    var found = ScanIssueFactory.of(judged, errand.env().clock().instant());
-    errand.found().accept(found);
-    if (extent.equals(PackedSegmentChecker.firstDamaged(judged))) {
-      errand.publish(found);
-      figures = figures.plus(new ScanCounters(0, 0, 0, found.size(), 0, List.of()));
+  private void recordIssues(SegmentAssessment assessment) {
+    var issues = ScanIssueFactory.forSegment(assessment, context.env().clock().instant());
+    context.issueSink().accept(issues);
+    if (unit.equals(PackedSegmentChecker.firstDamagedPack(assessment))) {
+      context.publish(issues);
+      counters = counters.plus(new ScanCounters(0, 0, 0, issues.size(), 0, List.of()));
     }
   }
 
   /// Origins report only unhealthy records.
-  private OriginCorruptionCounter verdicts(
+  private OriginCorruptionCounter countCorruption(
       List<RecordRow> rows, Map<String, ShardFinding> findings) {
-    var verdicts = new OriginCorruptionCounter();
+    var corruptionCounter = new OriginCorruptionCounter();
     for (var row : rows) {
-      var finding = findings.get(name(row));
-      verdicts.add(extent.originId(), finding == null ? ShardStatus.HEALTHY : finding.evidence());
+      var finding = findings.get(shardName(row));
+      corruptionCounter.add(
+          unit.originId(), finding == null ? ShardStatus.HEALTHY : finding.status());
     }
-    return verdicts;
+    return corruptionCounter;
   }
 
   private void count(List<RecordRow> rows, Map<String, ShardFinding> findings) {
-    long objects = rows.stream().filter(RecordRow::object).count();
+    long objects = rows.stream().filter(RecordRow::firstOfObject).count();
     long bytes = rows.stream().mapToLong(RecordRow::segmentBytes).sum();
     long unreachable =
         rows.stream()
-            .map(row -> findings.get(name(row)))
+            .map(row -> findings.get(shardName(row)))
             .filter(finding ->
                 finding != null
-                    && finding.evidence() != ShardStatus.HEALTHY
-                    && !finding.evidence().isDamage())
+                    && finding.status() != ShardStatus.HEALTHY
+                    && !finding.status().isDamage())
             .count();
-    var away = unreachable == 0 ? List.<String>of() : List.of(extent.originId());
-    figures = figures.plus(new ScanCounters(objects, bytes, 0, 0, unreachable, away));
+    var unreachableOrigins = unreachable == 0 ? List.<String>of() : List.of(unit.originId());
+    counters =
+        counters.plus(new ScanCounters(objects, bytes, 0, 0, unreachable, unreachableOrigins));
   }
 }

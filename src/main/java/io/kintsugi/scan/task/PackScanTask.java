@@ -1,7 +1,7 @@
 package io.kintsugi.scan.task;
 
 import io.kintsugi.contract.catalog.CatalogPackContract;
-import io.kintsugi.contract.catalog.CatalogPackContract.NotePacksVerified;
+import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.List;
@@ -10,65 +10,71 @@ import org.jspecify.annotations.Nullable;
 /// Scans one pack on one origin and records its coverage in the catalog.
 final class PackScanTask implements ScanTask {
   /// Used only to estimate progress.
-  private static final double PACK_BYTES = 64L << 20;
+  private static final double TYPICAL_PACK_BYTES = 64L << 20;
 
-  private final ScanTaskContext errand;
-  private final ScanUnit.Pack extent;
+  private final ScanTaskContext context;
+  private final ScanUnit.Pack unit;
   private final @Nullable Long objectsLeft;
-  private @Nullable PackPageScanner pages;
-  private Instant horizon = Instant.EPOCH;
+  private @Nullable PackPageScanner activeScanner;
+  private Instant watermark = Instant.EPOCH;
   private boolean cancelled;
 
-  PackScanTask(ScanTaskContext errand, String originId, String pack, @Nullable Long objectsLeft) {
-    this.errand = errand;
-    extent = new ScanUnit.Pack(originId, pack);
+  PackScanTask(ScanTaskContext context, String originId, String pack, @Nullable Long objectsLeft) {
+    this.context = context;
+    unit = new ScanUnit.Pack(originId, pack);
     this.objectsLeft = objectsLeft;
   }
 
   @Override
   public Future<Outcome> run() {
-    return errand
-        .horizon()
+    return context
+        .watermark()
         .get()
-        .compose(at -> {
-          horizon = at;
-          return errand.origins();
+        .compose(timestamp -> {
+          watermark = timestamp;
+          return context.fetchOrigins();
         })
         .compose(origins -> {
           if (cancelled) {
-            return ScanTaskContext.calledOff();
+            return ScanTaskContext.cancelledFuture();
           }
-          var walk = new PackPageScanner(errand, extent, origins, objectsLeft);
-          pages = walk;
-          return walk.run().compose(outcome -> noteCoverage(walk).map(outcome));
+          var scanner = new PackPageScanner(context, unit, origins, objectsLeft);
+          activeScanner = scanner;
+          return scanner.run().compose(outcome -> recordCoverage(scanner).map(outcome));
         });
   }
 
-  private Future<Void> noteCoverage(PackPageScanner walk) {
-    if (!walk.isCovered()) {
+  private Future<Void> recordCoverage(PackPageScanner scanner) {
+    if (!scanner.isCovered()) {
       return Future.succeededFuture();
     }
-    var note =
-        new NotePacksVerified(
-            extent.originId(), List.of(extent.pack()), errand.plan().depthWord(), horizon);
-    return errand.env().bus().request(CatalogPackContract.NOTE_PACKS_VERIFIED, note).mapEmpty();
+    var request =
+        new RecordPacksVerified(
+            unit.originId(), List.of(unit.pack()), context.spec().coverageDepth(), watermark);
+    return context
+        .env()
+        .bus()
+        .request(CatalogPackContract.RECORD_PACKS_VERIFIED, request)
+        .mapEmpty();
   }
 
   @Override
   public void cancel() {
     cancelled = true;
-    if (pages != null) {
-      pages.cancel();
+    if (activeScanner != null) {
+      activeScanner.cancel();
     }
   }
 
   @Override
   public double fraction() {
-    return pages == null ? 0 : Math.clamp(pages.lastOffset() / PACK_BYTES, 0, 1);
+    return activeScanner == null
+        ? 0
+        : Math.clamp(activeScanner.lastOffset() / TYPICAL_PACK_BYTES, 0, 1);
   }
 
   @Override
   public long shareBytesPerSecond() {
-    return errand.shareBytesPerSecond();
+    return context.shareBytesPerSecond();
   }
 }

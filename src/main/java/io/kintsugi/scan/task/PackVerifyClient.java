@@ -2,10 +2,10 @@ package io.kintsugi.scan.task;
 
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.RecordFindings;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyRecords;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -22,19 +22,19 @@ import org.slf4j.LoggerFactory;
 /// timeout. After an origin fails once, its remaining records are reported as unreachable.
 final class PackVerifyClient {
   private static final Logger LOG = LoggerFactory.getLogger(PackVerifyClient.class);
-  private static final int REQUEST_RECORDS_MAX = 1024;
-  private static final long REQUEST_BYTES_MAX = 32L << 20;
+  private static final int MAX_REQUEST_RECORDS = 1024;
+  private static final long MAX_REQUEST_BYTES = 32L << 20;
 
   /// Target duration of a rate-limited request, a quarter of its timeout.
   private static final long REQUEST_SECONDS = 30;
 
-  private final ScanTaskContext errand;
-  private final Set<String> broken = new HashSet<>();
+  private final ScanTaskContext context;
+  private final Set<String> failedOrigins = new HashSet<>();
   private long readBytes;
   private boolean cancelled;
 
-  PackVerifyClient(ScanTaskContext errand) {
-    this.errand = errand;
+  PackVerifyClient(ScanTaskContext context) {
+    this.context = context;
   }
 
   void cancel() {
@@ -45,106 +45,108 @@ final class PackVerifyClient {
     return readBytes;
   }
 
-  record Wanted(String originId, String incarnation, String pack, ExpectedRecord record) {}
+  record RecordRef(String originId, String incarnation, String pack, ExpectedRecord record) {}
 
   /// Returns the findings for unhealthy records, by name. Fails only if cancelled.
-  Future<Map<String, ShardFinding>> look(List<Wanted> wanted, long bytesPerSecond) {
-    var found = new HashMap<String, ShardFinding>();
+  Future<Map<String, ShardFinding>> verify(List<RecordRef> refs, long bytesPerSecond) {
+    var findingsByName = new HashMap<String, ShardFinding>();
     Future<Void> done = Future.succeededFuture();
-    for (var request : questions(wanted, bytesPerSecond)) {
+    for (var request : splitIntoRequests(refs, bytesPerSecond)) {
       done =
-          done.compose(_ -> ask(request, bytesPerSecond))
+          done.compose(_ -> send(request, bytesPerSecond))
               .map(findings -> {
-                findings.forEach(finding -> found.put(finding.name(), finding));
+                findings.forEach(finding -> findingsByName.put(finding.name(), finding));
                 return null;
               });
     }
-    return done.map(_ -> found);
+    return done.map(_ -> findingsByName);
   }
 
-  private List<List<Wanted>> questions(List<Wanted> wanted, long bytesPerSecond) {
-    long bytesMax =
+  private List<List<RecordRef>> splitIntoRequests(List<RecordRef> refs, long bytesPerSecond) {
+    long maxBytes =
         bytesPerSecond == 0
-            ? REQUEST_BYTES_MAX
-            : Math.min(REQUEST_BYTES_MAX, bytesPerSecond * REQUEST_SECONDS);
-    var requests = new ArrayList<List<Wanted>>();
-    var open = new ArrayList<Wanted>();
+            ? MAX_REQUEST_BYTES
+            : Math.min(MAX_REQUEST_BYTES, bytesPerSecond * REQUEST_SECONDS);
+    var requests = new ArrayList<List<RecordRef>>();
+    var batch = new ArrayList<RecordRef>();
     long bytes = 0;
-    for (var next : wanted) {
-      boolean elsewhere = !open.isEmpty() && !isSamePack(open.getFirst(), next);
+    for (var next : refs) {
+      boolean differentPack = !batch.isEmpty() && !isSamePack(batch.getFirst(), next);
       boolean full =
-          open.size() == REQUEST_RECORDS_MAX
-              || (errand.depth() != Depth.QUICK && bytes + next.record().sizeBytes() > bytesMax);
-      if (!open.isEmpty() && (elsewhere || full)) {
-        requests.add(List.copyOf(open));
-        open.clear();
+          batch.size() == MAX_REQUEST_RECORDS
+              || (context.depth() != VerifyDepth.QUICK
+                  && bytes + next.record().sizeBytes() > maxBytes);
+      if (!batch.isEmpty() && (differentPack || full)) {
+        requests.add(List.copyOf(batch));
+        batch.clear();
         bytes = 0;
       }
-      open.add(next);
+      batch.add(next);
       bytes += next.record().sizeBytes();
     }
-    if (!open.isEmpty()) {
-      requests.add(open);
+    if (!batch.isEmpty()) {
+      requests.add(batch);
     }
     return requests;
   }
 
-  private static boolean isSamePack(Wanted one, Wanted other) {
-    return one.originId().equals(other.originId())
-        && one.incarnation().equals(other.incarnation())
-        && one.pack().equals(other.pack());
+  private static boolean isSamePack(RecordRef ref, RecordRef other) {
+    return ref.originId().equals(other.originId())
+        && ref.incarnation().equals(other.incarnation())
+        && ref.pack().equals(other.pack());
   }
 
-  private Future<List<ShardFinding>> ask(List<Wanted> wanted, long bytesPerSecond) {
+  private Future<List<ShardFinding>> send(List<RecordRef> refs, long bytesPerSecond) {
     if (cancelled) {
-      return ScanTaskContext.calledOff();
+      return ScanTaskContext.cancelledFuture();
     }
-    var first = wanted.getFirst();
-    if (broken.contains(first.originId())) {
-      return Future.succeededFuture(unreachable(wanted, "skipped after an earlier request to the origin failed"));
+    var first = refs.getFirst();
+    if (failedOrigins.contains(first.originId())) {
+      return Future.succeededFuture(
+          markUnreachable(refs, "skipped after an earlier request to the origin failed"));
     }
     var request =
         new VerifyRecords(
             first.pack(),
             first.incarnation(),
-            errand.depth(),
+            context.depth(),
             bytesPerSecond,
-            wanted.stream().map(Wanted::record).toList());
-    return errand
+            refs.stream().map(RecordRef::record).toList());
+    return context
         .env()
         .bus()
         .request(OriginContract.VERIFY_RECORDS.at(first.originId()), request)
-        .map(response -> findings(wanted, response))
+        .map(response -> extractFindings(refs, response))
         .otherwise(cause -> {
           var failure = KintsugiException.from(cause);
           LOG.atWarn()
-              .addKeyValue("task", errand.scanId())
+              .addKeyValue("task", context.scanId())
               .addKeyValue("code", failure.code())
               .log(
                   "Pack verification failed origin={} pack={} error={}",
                   first.originId(),
                   first.pack(),
                   failure.text());
-          broken.add(first.originId());
-          return unreachable(wanted, "origin request failed: " + failure.text());
+          failedOrigins.add(first.originId());
+          return markUnreachable(refs, "origin request failed: " + failure.text());
         });
   }
 
-  private List<ShardFinding> findings(List<Wanted> wanted, RecordFindings response) {
+  private List<ShardFinding> extractFindings(List<RecordRef> refs, RecordFindings response) {
     readBytes += response.readBytes();
     if (response.markerVerified()) {
       return response.findings();
     }
     // Without a valid marker, all findings may come from a different disk.
-    broken.add(wanted.getFirst().originId());
-    return unreachable(wanted, "origin marker could not be verified");
+    failedOrigins.add(refs.getFirst().originId());
+    return markUnreachable(refs, "origin marker could not be verified");
   }
 
-  private static List<ShardFinding> unreachable(List<Wanted> wanted, String why) {
-    return wanted.stream()
-        .map(one ->
+  private static List<ShardFinding> markUnreachable(List<RecordRef> refs, String reason) {
+    return refs.stream()
+        .map(ref ->
             new ShardFinding(
-                one.record().name(), 0, ShardStatus.UNREACHABLE, why, false, false, null, 0))
+                ref.record().name(), 0, ShardStatus.UNREACHABLE, reason, false, false, null, 0))
         .toList();
   }
 }

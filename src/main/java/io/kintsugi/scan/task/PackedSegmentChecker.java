@@ -13,9 +13,9 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.scan.task.DamageClassifier.Judged;
-import io.kintsugi.scan.task.DamageClassifier.OriginLook;
-import io.kintsugi.scan.task.DamageClassifier.Shard;
+import io.kintsugi.scan.task.DamageClassifier.OriginFindings;
+import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
+import io.kintsugi.scan.task.DamageClassifier.ShardAssessment;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -27,87 +27,89 @@ import org.jspecify.annotations.Nullable;
 /// Checks the other shards of segments with a damaged packed copy, since they determine the
 /// severity.
 final class PackedSegmentChecker {
-  private static final Comparator<PackVerifyClient.Wanted> BY_PLACE =
-      Comparator.comparing(PackVerifyClient.Wanted::originId)
-          .thenComparing(PackVerifyClient.Wanted::pack)
-          .thenComparingLong(wanted -> wanted.record().offset());
+  private static final Comparator<PackVerifyClient.RecordRef> BY_LOCATION =
+      Comparator.comparing(PackVerifyClient.RecordRef::originId)
+          .thenComparing(PackVerifyClient.RecordRef::pack)
+          .thenComparingLong(ref -> ref.record().offset());
 
-  private final ScanTaskContext errand;
+  private final ScanTaskContext context;
   private final Map<String, OriginState> origins;
-  private final PackVerifyClient records;
+  private final PackVerifyClient verifyClient;
 
   PackedSegmentChecker(
-      ScanTaskContext errand, Map<String, OriginState> origins, PackVerifyClient records) {
-    this.errand = errand;
+      ScanTaskContext context, Map<String, OriginState> origins, PackVerifyClient verifyClient) {
+    this.context = context;
     this.origins = origins;
-    this.records = records;
+    this.verifyClient = verifyClient;
   }
 
   /// Assesses the segments against their current catalog rows, omitting deleted ones.
   ///
   /// @param knownFindings findings that need no new check, by name
-  Future<List<Judged>> judge(List<String> writeIds, Map<String, ShardFinding> known) {
-    return errand
+  Future<List<SegmentAssessment>> assess(
+      List<String> writeIds, Map<String, ShardFinding> knownFindings) {
+    return context
         .env()
         .bus()
         .request(CatalogPackContract.FIND_SHARDS, new FindShards(writeIds))
         .compose(rows -> {
-          var findings = new HashMap<>(known);
-          return lookAtPacks(rows.segments(), findings)
-              .compose(_ -> lookAtFiles(rows.segments(), findings))
-              .map(_ -> rows.segments().stream().map(row -> judge(row, findings)).toList());
+          var findings = new HashMap<>(knownFindings);
+          return verifyPackedShards(rows.segments(), findings)
+              .compose(_ -> verifyFileShards(rows.segments(), findings))
+              .map(_ -> rows.segments().stream().map(row -> assess(row, findings)).toList());
         });
   }
 
   /// Adds a finding for every packed shard, including the healthy ones.
-  Future<Void> lookAtPacks(List<SegmentRow> rows, Map<String, ShardFinding> findings) {
-    var wanted = new ArrayList<PackVerifyClient.Wanted>();
+  Future<Void> verifyPackedShards(List<SegmentRow> rows, Map<String, ShardFinding> findings) {
+    var refs = new ArrayList<PackVerifyClient.RecordRef>();
     for (var row : rows) {
       for (var location : row.segment().locations()) {
         var packed = location.packed();
-        if (packed != null && isToBeSeen(row.segment(), location, findings)) {
-          wanted.add(wanted(row.segment(), location, packed));
+        if (packed != null && needsVerification(row.segment(), location, findings)) {
+          refs.add(toRecordRef(row.segment(), location, packed));
           findings.put(
-              DamageClassifier.name(row.segment(), location), sound(row.segment(), location));
+              DamageClassifier.shardName(row.segment(), location),
+              healthyFinding(row.segment(), location));
         }
       }
     }
-    wanted.sort(BY_PLACE);
-    return records
-        .look(wanted, errand.shareBytesPerSecond())
+    refs.sort(BY_LOCATION);
+    return verifyClient
+        .verify(refs, context.shareBytesPerSecond())
         .map(found -> {
           findings.putAll(found);
           return null;
         });
   }
 
-  private boolean isToBeSeen(
+  private boolean needsVerification(
       Segment segment, ShardLocation location, Map<String, ShardFinding> findings) {
     var origin = origins.get(location.originId());
-    return location.landed()
-        && DamageClassifier.isOurs(origin)
+    return location.durable()
+        && DamageClassifier.hasValidMarker(origin)
         && origin != null
         && location.incarnation().equals(origin.incarnation())
-        && !findings.containsKey(DamageClassifier.name(segment, location));
+        && !findings.containsKey(DamageClassifier.shardName(segment, location));
   }
 
-  private static PackVerifyClient.Wanted wanted(
+  private static PackVerifyClient.RecordRef toRecordRef(
       Segment segment, ShardLocation location, PackLocation packed) {
-    return new PackVerifyClient.Wanted(
+    return new PackVerifyClient.RecordRef(
         location.originId(),
         location.incarnation(),
         packed.pack(),
         new ExpectedRecord(
-            DamageClassifier.name(segment, location),
+            DamageClassifier.shardName(segment, location),
             packed.offset(),
             packed.sizeBytes(),
             segment.footerSha256()));
   }
 
   /// The origin compares footers itself and reports only unhealthy records.
-  private static ShardFinding sound(Segment segment, ShardLocation location) {
+  private static ShardFinding healthyFinding(Segment segment, ShardLocation location) {
     return new ShardFinding(
-        DamageClassifier.name(segment, location),
+        DamageClassifier.shardName(segment, location),
         segment.shardBytes(),
         ShardStatus.HEALTHY,
         null,
@@ -117,14 +119,13 @@ final class PackedSegmentChecker {
         0);
   }
 
-  private Future<Void> lookAtFiles(List<SegmentRow> rows, Map<String, ShardFinding> findings) {
-    Future<Void> looked = Future.succeededFuture();
+  private Future<Void> verifyFileShards(List<SegmentRow> rows, Map<String, ShardFinding> findings) {
+    Future<Void> done = Future.succeededFuture();
     for (var row : rows) {
       for (var location : row.segment().locations()) {
-        if (location.packed() == null && isToBeSeen(row.segment(), location, findings)) {
-          looked =
-              looked
-                  .compose(_ -> lookAt(row.segment(), location))
+        if (location.packed() == null && needsVerification(row.segment(), location, findings)) {
+          done =
+              done.compose(_ -> verifyShard(row.segment(), location))
                   .map(finding -> {
                     findings.put(finding.name(), finding);
                     return null;
@@ -132,17 +133,17 @@ final class PackedSegmentChecker {
         }
       }
     }
-    return looked;
+    return done;
   }
 
-  private Future<ShardFinding> lookAt(Segment segment, ShardLocation location) {
-    var name = DamageClassifier.name(segment, location);
-    return errand
+  private Future<ShardFinding> verifyShard(Segment segment, ShardLocation location) {
+    var name = DamageClassifier.shardName(segment, location);
+    return context
         .env()
         .bus()
         .request(
             OriginContract.VERIFY_SHARD.at(location.originId()),
-            new VerifyShard(name, location.incarnation(), errand.depth(), location.packed()))
+            new VerifyShard(name, location.incarnation(), context.depth(), location.packed()))
         .otherwise(cause ->
             new ShardFinding(
                 name,
@@ -155,23 +156,27 @@ final class PackedSegmentChecker {
                 0));
   }
 
-  private Judged judge(SegmentRow row, Map<String, ShardFinding> findings) {
-    var shards = new ArrayList<Shard>();
+  private SegmentAssessment assess(SegmentRow row, Map<String, ShardFinding> findings) {
+    var shards = new ArrayList<ShardAssessment>();
     for (var location : row.segment().locations()) {
-      var look = new OriginLook(true, findings);
+      var result = new OriginFindings(true, findings);
       var origin = origins.get(location.originId());
-      boolean seen = findings.containsKey(DamageClassifier.name(row.segment(), location));
+      boolean checked = findings.containsKey(DamageClassifier.shardName(row.segment(), location));
       shards.add(
-          DamageClassifier.judge(
-              row.segment(), location, origin, seen ? look : OriginLook.NONE, errand.depth()));
+          DamageClassifier.classify(
+              row.segment(),
+              location,
+              origin,
+              checked ? result : OriginFindings.NONE,
+              context.depth()));
     }
-    return new Judged(row, shards);
+    return new SegmentAssessment(row, shards);
   }
 
   /// Returns null if the first damaged shard is not packed.
-  static @Nullable ScanUnit firstDamaged(Judged judged) {
-    for (var shard : judged.shards()) {
-      if (shard.evidence().isDamage()) {
+  static @Nullable ScanUnit firstDamagedPack(SegmentAssessment assessment) {
+    for (var shard : assessment.shards()) {
+      if (shard.status().isDamage()) {
         var packed = shard.location().packed();
         return packed == null
             ? null

@@ -1,18 +1,18 @@
 package io.kintsugi.scan.task;
 
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
-import io.kintsugi.contract.origin.OriginContract.ExtentEnd;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
+import io.kintsugi.contract.origin.OriginContract.PartitionSummary;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
-import io.kintsugi.contract.origin.OriginContract.VerifyExtent;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
-import io.kintsugi.scan.task.DamageClassifier.OriginLook;
+import io.kintsugi.scan.task.DamageClassifier.OriginFindings;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -35,7 +35,7 @@ final class PartitionFindingsReader {
   private final OriginRef origin;
   private final ByteStreamSource source;
   private final Map<String, ShardFinding> findings = new HashMap<>();
-  private final Promise<OriginLook> promise = Promise.promise();
+  private final Promise<OriginFindings> promise = Promise.promise();
   private boolean trusted;
   private long readBytes;
 
@@ -43,23 +43,24 @@ final class PartitionFindingsReader {
     this.env = env;
     this.scanId = scanId;
     this.origin = origin;
-    source = env.streams().await(StreamTransport.SHARD_WINDOW_BYTES);
+    source = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
   }
 
   /// Never fails; an incomplete stream yields untrusted findings.
-  Future<OriginLook> read(String leaf, Depth depth, long bytesPerSecond) {
+  Future<OriginFindings> read(String partition, VerifyDepth depth, long bytesPerSecond) {
     // Attach the handlers first, because data may arrive before the response.
     RecordParser.newDelimited("\n", source)
-        .exceptionHandler(this::broken)
+        .exceptionHandler(this::onFailure)
         .endHandler(_ -> finish())
-        .handler(this::take);
+        .handler(this::onLine);
     env.bus()
         .request(
-            OriginContract.VERIFY_EXTENT.at(origin.originId()),
-            new VerifyExtent(leaf, origin.incarnation(), depth, bytesPerSecond, source.ticket()))
+            OriginContract.VERIFY_PARTITION.at(origin.originId()),
+            new VerifyPartition(
+                partition, origin.incarnation(), depth, bytesPerSecond, source.ticket()))
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
-          broken(cause);
+          onFailure(cause);
         });
     return promise.future();
   }
@@ -68,7 +69,7 @@ final class PartitionFindingsReader {
     return readBytes;
   }
 
-  int names() {
+  int findingCount() {
     return findings.size();
   }
 
@@ -77,26 +78,28 @@ final class PartitionFindingsReader {
     finish();
   }
 
-  private void take(Buffer line) {
+  private void onLine(Buffer line) {
     var text = line.toString(StandardCharsets.UTF_8);
     if (text.isBlank()) {
       return;
     }
     try {
       if (text.contains(END_MARK)) {
-        trusted = JsonCodec.decode(text, ExtentEnd.class).markerVerified();
+        trusted = JsonCodec.decode(text, PartitionSummary.class).markerVerified();
       } else {
         var finding = JsonCodec.decode(text, ShardFinding.class);
         readBytes += finding.readBytes();
         findings.put(finding.name(), finding);
       }
     } catch (IllegalArgumentException e) {
-      source.cancel(KintsugiException.of(FailureCode.INTERNAL_ERROR, "Cannot parse a finding from the origin"));
-      broken(e);
+      source.cancel(
+          KintsugiException.of(
+              FailureCode.INTERNAL_ERROR, "Cannot parse a finding from the origin"));
+      onFailure(e);
     }
   }
 
-  private void broken(Throwable cause) {
+  private void onFailure(Throwable cause) {
     trusted = false;
     LOG.atWarn()
         .addKeyValue("task", scanId)
@@ -109,6 +112,6 @@ final class PartitionFindingsReader {
   }
 
   private void finish() {
-    promise.tryComplete(new OriginLook(trusted, findings));
+    promise.tryComplete(new OriginFindings(trusted, findings));
   }
 }

@@ -3,8 +3,8 @@ package io.kintsugi.scan.task;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
-import io.kintsugi.contract.catalog.CatalogScanContract.NoteUnreferenced;
-import io.kintsugi.contract.catalog.CatalogScanContract.NoteVerified;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -14,9 +14,9 @@ import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.scan.task.DamageClassifier.Judged;
-import io.kintsugi.scan.task.DamageClassifier.OriginLook;
-import io.kintsugi.scan.task.DamageClassifier.Shard;
+import io.kintsugi.scan.task.DamageClassifier.OriginFindings;
+import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
+import io.kintsugi.scan.task.DamageClassifier.ShardAssessment;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -31,74 +31,74 @@ import org.jspecify.annotations.Nullable;
 /// verifies the files, then reports damage, coverage and orphans.
 final class PartitionScanTask implements ScanTask {
   private static final int ROWS_PER_PAGE = 1000;
-  private static final int NAMES_PER_NOTE = 1000;
+  private static final int NAMES_PER_REQUEST = 1000;
 
-  private final ScanTaskContext errand;
+  private final ScanTaskContext context;
   private final RuntimeEnvironment env;
-  private final ScanSpec plan;
-  private final String leaf;
+  private final ScanSpec spec;
+  private final String partition;
   private final @Nullable Long objectsLeft;
-  private final PackVerifyClient records;
+  private final PackVerifyClient verifyClient;
   private final Map<String, OriginState> origins = new HashMap<>();
   private final Map<String, PartitionFindingsReader> readers = new HashMap<>();
-  private final Map<String, OriginLook> looks = new HashMap<>();
-  private final Map<String, Map<String, ShardFinding>> inPacks = new HashMap<>();
+  private final Map<String, OriginFindings> originResults = new HashMap<>();
+  private final Map<String, Map<String, ShardFinding>> packedFindings = new HashMap<>();
   private final List<SegmentRow> rows = new ArrayList<>();
-  private Instant horizon = Instant.EPOCH;
+  private Instant watermark = Instant.EPOCH;
   private boolean cancelled;
 
-  PartitionScanTask(ScanTaskContext errand, String leaf, @Nullable Long objectsLeft) {
-    this.errand = errand;
-    env = errand.env();
-    plan = errand.plan();
-    this.leaf = leaf;
+  PartitionScanTask(ScanTaskContext context, String partition, @Nullable Long objectsLeft) {
+    this.context = context;
+    env = context.env();
+    spec = context.spec();
+    this.partition = partition;
     this.objectsLeft = objectsLeft;
-    records = new PackVerifyClient(errand);
+    verifyClient = new PackVerifyClient(context);
   }
 
   @Override
   public long shareBytesPerSecond() {
-    return errand.shareBytesPerSecond();
+    return context.shareBytesPerSecond();
   }
 
   @Override
   public double fraction() {
     long expected = rows.stream().mapToLong(row -> row.segment().locations().size()).sum();
-    long seen = readers.values().stream().mapToLong(PartitionFindingsReader::names).sum();
+    long seen = readers.values().stream().mapToLong(PartitionFindingsReader::findingCount).sum();
     return expected == 0 ? 0 : Math.min(1, (double) seen / expected);
   }
 
   @Override
   public void cancel() {
     cancelled = true;
-    records.cancel();
+    verifyClient.cancel();
     readers.values().forEach(PartitionFindingsReader::cancel);
   }
 
   @Override
   public Future<Outcome> run() {
-    return errand
-        .horizon()
+    return context
+        .watermark()
         .get()
-        .compose(at -> {
-          horizon = at;
-          return errand.origins();
+        .compose(timestamp -> {
+          watermark = timestamp;
+          return context.fetchOrigins();
         })
-        .compose(found -> {
-          origins.putAll(found);
+        .compose(currentOrigins -> {
+          origins.putAll(currentOrigins);
           return listRows(rows, null);
         })
-        .compose(_ -> lookEverywhere())
-        .compose(_ -> lookAtPacks())
-        .compose(_ -> judge());
+        .compose(_ -> verifyOnAllOrigins())
+        .compose(_ -> verifyPackedShards())
+        .compose(_ -> classifyAndReport());
   }
 
   private Future<Void> listRows(List<SegmentRow> into, @Nullable String after) {
     if (cancelled) {
-      return ScanTaskContext.calledOff();
+      return ScanTaskContext.cancelledFuture();
     }
     return env.bus()
-        .request(CatalogScanContract.LIST_SHARDS, new ListShards(leaf, after, ROWS_PER_PAGE))
+        .request(CatalogScanContract.LIST_SHARDS, new ListShards(partition, after, ROWS_PER_PAGE))
         .compose(page -> {
           into.addAll(page.segments());
           var next = page.nextAfter();
@@ -106,28 +106,29 @@ final class PartitionScanTask implements ScanTask {
         });
   }
 
-  private Future<Void> lookEverywhere() {
+  private Future<Void> verifyOnAllOrigins() {
     if (cancelled) {
-      return ScanTaskContext.calledOff();
+      return ScanTaskContext.cancelledFuture();
     }
-    if (!plan.buckets().isEmpty() && rows.stream().noneMatch(plan::wants)) {
+    if (!spec.buckets().isEmpty() && rows.stream().noneMatch(spec::includes)) {
       return Future.succeededFuture();
     }
-    var ours = origins.values().stream().filter(DamageClassifier::isOurs).toList();
-    long pace = ScanBandwidthAllocator.perOrigin(errand.shareBytesPerSecond(), ours.size());
+    var usableOrigins = origins.values().stream().filter(DamageClassifier::hasValidMarker).toList();
+    long bytesPerSecond =
+        ScanBandwidthAllocator.perOrigin(context.shareBytesPerSecond(), usableOrigins.size());
     var pending = new ArrayList<Future<Void>>();
-    for (var origin : ours) {
+    for (var origin : usableOrigins) {
       var incarnation = origin.incarnation();
       if (incarnation != null) {
         var reader =
             new PartitionFindingsReader(
-                env, errand.scanId(), new OriginRef(origin.id(), incarnation));
+                env, context.scanId(), new OriginRef(origin.id(), incarnation));
         readers.put(origin.id(), reader);
         pending.add(
             reader
-                .read(leaf, plan.depth(), pace)
-                .map(look -> {
-                  looks.put(origin.id(), look);
+                .read(partition, spec.depth(), bytesPerSecond)
+                .map(result -> {
+                  originResults.put(origin.id(), result);
                   return null;
                 }));
       }
@@ -136,143 +137,152 @@ final class PartitionScanTask implements ScanTask {
   }
 
   /// A segment can have both file and packed locations, for example after a partially failed write.
-  private Future<Void> lookAtPacks() {
+  private Future<Void> verifyPackedShards() {
     if (cancelled) {
-      return ScanTaskContext.calledOff();
+      return ScanTaskContext.cancelledFuture();
     }
-    var mixed = rows.stream().filter(row -> !looks.isEmpty() && isMixed(row)).toList();
-    var found = new HashMap<String, ShardFinding>();
-    return new PackedSegmentChecker(errand, origins, records)
-        .lookAtPacks(mixed, found)
+    var mixed =
+        rows.stream().filter(row -> !originResults.isEmpty() && hasPackedShard(row)).toList();
+    var findings = new HashMap<String, ShardFinding>();
+    return new PackedSegmentChecker(context, origins, verifyClient)
+        .verifyPackedShards(mixed, findings)
         .map(_ -> {
           for (var row : mixed) {
             for (var location : row.segment().locations()) {
-              add(location.originId(), found.get(DamageClassifier.name(row.segment(), location)));
+              addPackedFinding(
+                  location.originId(),
+                  findings.get(DamageClassifier.shardName(row.segment(), location)));
             }
           }
           return null;
         });
   }
 
-  private static boolean isMixed(SegmentRow row) {
-    return row.segment().locations().stream().anyMatch(at -> at.packed() != null);
+  private static boolean hasPackedShard(SegmentRow row) {
+    return row.segment().locations().stream().anyMatch(location -> location.packed() != null);
   }
 
-  private void add(String originId, @Nullable ShardFinding finding) {
+  private void addPackedFinding(String originId, @Nullable ShardFinding finding) {
     if (finding != null) {
-      inPacks.computeIfAbsent(originId, _ -> new HashMap<>()).put(finding.name(), finding);
+      packedFindings.computeIfAbsent(originId, _ -> new HashMap<>()).put(finding.name(), finding);
     }
   }
 
-  private Map<String, OriginLook> all() {
-    var all = new HashMap<>(looks);
-    inPacks.forEach((originId, found) -> {
-      var files = looks.getOrDefault(originId, OriginLook.NONE);
+  private Map<String, OriginFindings> mergeFindings() {
+    var merged = new HashMap<>(originResults);
+    packedFindings.forEach((originId, findings) -> {
+      var files = originResults.getOrDefault(originId, OriginFindings.NONE);
       var both = new HashMap<>(files.findings());
-      both.putAll(found);
-      all.put(originId, new OriginLook(files.trusted(), both));
+      both.putAll(findings);
+      merged.put(originId, new OriginFindings(files.trusted(), both));
     });
-    return all;
+    return merged;
   }
 
-  private Future<Outcome> judge() {
+  private Future<Outcome> classifyAndReport() {
     if (cancelled) {
-      return ScanTaskContext.calledOff();
+      return ScanTaskContext.cancelledFuture();
     }
-    var wanted = wanted();
-    if (looks.isEmpty() && wanted.isEmpty()) {
+    var inScope = writeIdsInScope();
+    if (originResults.isEmpty() && inScope.isEmpty()) {
       return Future.succeededFuture(new Outcome(ScanCounters.NONE, List.of()));
     }
-    var all = all();
-    var judged =
-        rows.stream().map(row -> DamageClassifier.judge(row, origins, all, plan.depth())).toList();
-    return confirm(judged)
+    var merged = mergeFindings();
+    var assessments =
+        rows.stream()
+            .map(row -> DamageClassifier.classify(row, origins, merged, spec.depth()))
+            .toList();
+    return confirmDamage(assessments)
         .compose(confirmed ->
-            errand
-                .note(verdicts(confirmed))
-                .compose(_ -> errand.report(confirmed))
-                .compose(_ -> noteCoverage(confirmed))
+            context
+                .recordVerifyStats(countCorruption(confirmed))
+                .compose(_ -> context.reportDamage(confirmed))
+                .compose(_ -> recordCoverage(confirmed))
                 .compose(_ -> findOrphans())
-                .map(orphans -> sumUp(confirmed, wanted, orphans)));
+                .map(orphans -> summarize(confirmed, inScope, orphans)));
   }
 
-  private Set<String> wanted() {
-    var wanted = new HashSet<String>();
+  private Set<String> writeIdsInScope() {
+    var inScope = new HashSet<String>();
     long objects = 0;
     for (var row : rows) {
-      if (plan.wants(row) && (objectsLeft == null || objects < objectsLeft)) {
-        wanted.add(row.segment().writeId());
-        objects += isObject(row) ? 1 : 0;
+      if (spec.includes(row) && (objectsLeft == null || objects < objectsLeft)) {
+        inScope.add(row.segment().writeId());
+        objects += countsAsObject(row) ? 1 : 0;
       }
     }
-    return wanted;
+    return inScope;
   }
 
-  private static boolean isObject(SegmentRow row) {
-    return row.versionId() != null && row.segment().ordinal() == 0 && isCountedHere(row);
+  private static boolean countsAsObject(SegmentRow row) {
+    return row.versionId() != null && row.segment().ordinal() == 0 && isCountedInPartition(row);
   }
 
   /// A segment is counted by the scan unit that holds its first shard.
-  private static boolean isCountedHere(SegmentRow row) {
+  private static boolean isCountedInPartition(SegmentRow row) {
     return row.segment().locations().stream()
-        .noneMatch(at -> at.index() == 0 && at.packed() != null);
+        .noneMatch(location -> location.index() == 0 && location.packed() != null);
   }
 
   /// A heal may have moved a shard since the rows were read. Rereads them before reporting damage
   /// and verifies moved shards at their new location.
-  private Future<List<Judged>> confirm(List<Judged> judged) {
-    if (judged.stream().noneMatch(Judged::isDamaged)) {
-      return Future.succeededFuture(judged);
+  private Future<List<SegmentAssessment>> confirmDamage(List<SegmentAssessment> assessments) {
+    if (assessments.stream().noneMatch(SegmentAssessment::isDamaged)) {
+      return Future.succeededFuture(assessments);
     }
-    var present = new ArrayList<SegmentRow>();
-    return listRows(present, null)
+    var current = new ArrayList<SegmentRow>();
+    return listRows(current, null)
         .compose(_ -> {
           var byWriteId = new HashMap<String, SegmentRow>();
-          present.forEach(row -> byWriteId.put(row.segment().writeId(), row));
-          var confirmed = new ArrayList<Future<Judged>>();
-          for (var segment : judged) {
+          current.forEach(row -> byWriteId.put(row.segment().writeId(), row));
+          var confirmed = new ArrayList<Future<SegmentAssessment>>();
+          for (var segment : assessments) {
             var row = byWriteId.get(segment.row().segment().writeId());
             if (row != null) {
-              confirmed.add(segment.isDamaged() ? lookAgain(segment, row) : known(segment));
+              confirmed.add(
+                  segment.isDamaged() ? recheckMovedShards(segment, row) : unchanged(segment));
             }
           }
           return Future.all(confirmed).map(_ -> confirmed.stream().map(Future::result).toList());
         });
   }
 
-  private static Future<Judged> known(Judged segment) {
+  private static Future<SegmentAssessment> unchanged(SegmentAssessment segment) {
     return Future.succeededFuture(segment);
   }
 
-  private Future<Judged> lookAgain(Judged segment, SegmentRow present) {
-    var refreshed = DamageClassifier.refresh(segment, present);
-    var shards = new ArrayList<Future<Shard>>();
+  private Future<SegmentAssessment> recheckMovedShards(
+      SegmentAssessment segment, SegmentRow current) {
+    var refreshed = DamageClassifier.refresh(segment, current);
+    var shards = new ArrayList<Future<ShardAssessment>>();
     for (var shard : refreshed.shards()) {
       boolean moved = !segment.shards().contains(shard);
-      shards.add(moved ? lookAt(present, shard) : Future.succeededFuture(shard));
+      shards.add(moved ? verifyShard(current, shard) : Future.succeededFuture(shard));
     }
     return Future.all(shards)
-        .map(_ -> new Judged(present, shards.stream().map(Future::result).toList()));
+        .map(_ -> new SegmentAssessment(current, shards.stream().map(Future::result).toList()));
   }
 
-  private Future<Shard> lookAt(SegmentRow row, Shard moved) {
+  private Future<ShardAssessment> verifyShard(SegmentRow row, ShardAssessment moved) {
     var location = moved.location();
-    if (!location.landed()) {
+    if (!location.durable()) {
       var origin = origins.get(location.originId());
       return Future.succeededFuture(
-          DamageClassifier.judge(row.segment(), location, origin, OriginLook.NONE, plan.depth()));
+          DamageClassifier.classify(
+              row.segment(), location, origin, OriginFindings.NONE, spec.depth()));
     }
     var request =
         new VerifyShard(
-            DamageClassifier.name(row.segment(), location),
+            DamageClassifier.shardName(row.segment(), location),
             location.incarnation(),
-            plan.depth(),
+            spec.depth(),
             location.packed());
     return env.bus()
         .request(OriginContract.VERIFY_SHARD.at(location.originId()), request)
-        .map(finding -> DamageClassifier.weigh(row.segment(), location, finding, plan.depth()))
+        .map(finding ->
+            DamageClassifier.classifyFinding(row.segment(), location, finding, spec.depth()))
         .otherwise(cause ->
-            new Shard(
+            new ShardAssessment(
                 location,
                 ShardStatus.UNREACHABLE,
                 false,
@@ -281,69 +291,71 @@ final class PartitionScanTask implements ScanTask {
   }
 
   /// Counts files only; pack tasks count the packed shards.
-  private static OriginCorruptionCounter verdicts(List<Judged> judged) {
-    var verdicts = new OriginCorruptionCounter();
-    for (var segment : judged) {
+  private static OriginCorruptionCounter countCorruption(List<SegmentAssessment> assessments) {
+    var corruptionCounter = new OriginCorruptionCounter();
+    for (var segment : assessments) {
       for (var shard : segment.shards()) {
         if (shard.location().packed() == null) {
-          verdicts.add(shard.location().originId(), shard.evidence());
+          corruptionCounter.add(shard.location().originId(), shard.status());
         }
       }
     }
-    return verdicts;
+    return corruptionCounter;
   }
 
-  private Future<Void> noteCoverage(List<Judged> judged) {
-    var covered = DamageClassifier.covered(judged, looks);
-    var note = new NoteVerified(leaf, covered, plan.depthWord(), horizon);
+  private Future<Void> recordCoverage(List<SegmentAssessment> assessments) {
+    var covered = DamageClassifier.coveredOrigins(assessments, originResults);
+    var request = new RecordVerified(partition, covered, spec.coverageDepth(), watermark);
     return covered.isEmpty()
         ? Future.succeededFuture()
-        : env.bus().request(CatalogScanContract.NOTE_VERIFIED, note).mapEmpty();
+        : env.bus().request(CatalogScanContract.RECORD_VERIFIED, request).mapEmpty();
   }
 
   private Future<List<Issue>> findOrphans() {
     var orphans = new HashMap<String, List<String>>();
-    Future<Void> asked = Future.succeededFuture();
-    for (var look : looks.entrySet()) {
-      var names = DamageClassifier.unreferenced(look.getKey(), rows, look.getValue());
-      for (int from = 0; from < names.size(); from += NAMES_PER_NOTE) {
-        var some = names.subList(from, Math.min(names.size(), from + NAMES_PER_NOTE));
-        var note = new NoteUnreferenced(look.getKey(), leaf, some);
-        asked =
-            asked
-                .compose(_ -> env.bus().request(CatalogScanContract.NOTE_UNREFERENCED, note))
+    Future<Void> done = Future.succeededFuture();
+    for (var entry : originResults.entrySet()) {
+      var names = DamageClassifier.findUnreferenced(entry.getKey(), rows, entry.getValue());
+      for (int from = 0; from < names.size(); from += NAMES_PER_REQUEST) {
+        var batch = names.subList(from, Math.min(names.size(), from + NAMES_PER_REQUEST));
+        var request = new RecordOrphanCandidates(entry.getKey(), partition, batch);
+        done =
+            done.compose(
+                    _ -> env.bus().request(CatalogScanContract.RECORD_ORPHAN_CANDIDATES, request))
                 .map(response -> {
                   orphans
-                      .computeIfAbsent(note.originId(), _ -> new ArrayList<>())
+                      .computeIfAbsent(request.originId(), _ -> new ArrayList<>())
                       .addAll(response.names());
                   return null;
                 });
       }
     }
-    return asked.map(_ -> ScanIssueFactory.ofOrphans(orphans, env.clock().instant()));
+    return done.map(_ -> ScanIssueFactory.forOrphans(orphans, env.clock().instant()));
   }
 
-  private Outcome sumUp(List<Judged> judged, Set<String> wanted, List<Issue> orphans) {
+  private Outcome summarize(
+      List<SegmentAssessment> assessments, Set<String> inScope, List<Issue> orphans) {
     var issues = new ArrayList<Issue>();
     long objects = 0;
     long bytes = 0;
     var unreachable = new ArrayList<String>();
-    for (var segment : judged) {
-      if (wanted.contains(segment.row().segment().writeId())) {
-        issues.addAll(ScanIssueFactory.of(segment, env.clock().instant()));
-        objects += isObject(segment.row()) ? 1 : 0;
-        bytes += isCountedHere(segment.row()) ? segment.row().segment().sizeBytes() : 0;
-        unreachable.addAll(segment.unjudged());
+    for (var segment : assessments) {
+      if (inScope.contains(segment.row().segment().writeId())) {
+        issues.addAll(ScanIssueFactory.forSegment(segment, env.clock().instant()));
+        objects += countsAsObject(segment.row()) ? 1 : 0;
+        bytes += isCountedInPartition(segment.row()) ? segment.row().segment().sizeBytes() : 0;
+        unreachable.addAll(segment.inconclusiveOrigins());
       }
     }
     issues.addAll(orphans);
-    errand.publish(issues);
-    long physical =
-        records.readBytes()
+    context.publish(issues);
+    long physicalBytes =
+        verifyClient.readBytes()
             + readers.values().stream().mapToLong(PartitionFindingsReader::readBytes).sum();
-    var away = unreachable.stream().distinct().sorted().toList();
+    var unreachableOrigins = unreachable.stream().distinct().sorted().toList();
     return new Outcome(
-        new ScanCounters(objects, bytes, physical, issues.size(), unreachable.size(), away),
+        new ScanCounters(
+            objects, bytes, physicalBytes, issues.size(), unreachable.size(), unreachableOrigins),
         issues);
   }
 }

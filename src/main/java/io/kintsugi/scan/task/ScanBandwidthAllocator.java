@@ -11,7 +11,7 @@ public final class ScanBandwidthAllocator {
   public static final long NONE = -1;
 
   /// A task does not start while less than 1/64 of the limit is available.
-  private static final int SMALLEST_SHARE = 64;
+  private static final int MIN_SHARE_DIVISOR = 64;
 
   private ScanBandwidthAllocator() {}
 
@@ -21,15 +21,16 @@ public final class ScanBandwidthAllocator {
   /// @param allocatedBytes bytes per second held by running tasks
   /// @param freeSlots tasks that may still start, including this one
   /// @param pendingUnits units that have not started, including this one
-  public static long share(long limitBytes, long takenBytes, int freeSlots, int waiting) {
+  public static long allocate(
+      long limitBytes, long allocatedBytes, int freeSlots, int pendingUnits) {
     if (limitBytes == 0) {
       return UNLIMITED;
     }
-    long left = limitBytes - takenBytes;
-    if (left < Math.max(1, limitBytes / SMALLEST_SHARE)) {
+    long available = limitBytes - allocatedBytes;
+    if (available < Math.max(1, limitBytes / MIN_SHARE_DIVISOR)) {
       return NONE;
     }
-    return Math.max(1, left / Math.max(1, Math.min(freeSlots, waiting)));
+    return Math.max(1, available / Math.max(1, Math.min(freeSlots, pendingUnits)));
   }
 
   /// Splits a task's share evenly across origins.

@@ -1,5 +1,6 @@
 package io.kintsugi.scan.task;
 
+import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.core.Pure;
 import java.util.List;
 import java.util.Map;
@@ -16,39 +17,39 @@ import org.jspecify.annotations.Nullable;
 /// @param reason why the scan ended early, or null
 @Pure
 public record ScanCheckpoint(
-    boolean begun,
-    List<String> first,
-    @Nullable String leaf,
-    boolean inFirst,
-    ScanCounters figures,
+    @JsonProperty("begun") boolean started,
+    @JsonProperty("first") List<String> priorityUnits,
+    @JsonProperty("leaf") @Nullable String lastUnit,
+    @JsonProperty("inFirst") boolean inPriorityUnits,
+    @JsonProperty("figures") ScanCounters counters,
     long objectsTotal,
     double fraction,
     long activeMillis,
     Map<String, String> incarnations,
     @Nullable String reason) {
-  public static final ScanCheckpoint START = start(0);
+  public static final ScanCheckpoint INITIAL = initial(0);
 
   public ScanCheckpoint {
-    first = List.copyOf(first);
+    priorityUnits = List.copyOf(priorityUnits);
     incarnations = Map.copyOf(incarnations);
   }
 
-  public static ScanCheckpoint start(long objectsTotal) {
+  public static ScanCheckpoint initial(long objectsTotal) {
     return new ScanCheckpoint(
         false, List.of(), null, false, ScanCounters.NONE, objectsTotal, 0, 0, Map.of(), null);
   }
 
-  ScanCheckpoint because(String why) {
+  ScanCheckpoint withReason(String endReason) {
     return new ScanCheckpoint(
-        begun,
-        first,
-        leaf,
-        inFirst,
-        figures,
+        started,
+        priorityUnits,
+        lastUnit,
+        inPriorityUnits,
+        counters,
         objectsTotal,
         fraction,
         activeMillis,
         incarnations,
-        why);
+        endReason);
   }
 }

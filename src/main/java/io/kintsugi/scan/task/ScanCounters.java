@@ -25,17 +25,21 @@ public record ScanCounters(
     unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);
   }
 
-  ScanCounters plus(ScanCounters more) {
+  ScanCounters plus(ScanCounters other) {
     return new ScanCounters(
-        objects + more.objects,
-        bytes + more.bytes,
-        physicalBytes + more.physicalBytes,
-        issues + more.issues,
-        unreachable + more.unreachable,
-        Stream.of(this, more).flatMap(ScanCounters::away).distinct().sorted().toList());
+        objects + other.objects,
+        bytes + other.bytes,
+        physicalBytes + other.physicalBytes,
+        issues + other.issues,
+        unreachable + other.unreachable,
+        Stream.of(this, other)
+            .flatMap(ScanCounters::streamUnreachableOrigins)
+            .distinct()
+            .sorted()
+            .toList());
   }
 
-  private Stream<String> away() {
+  private Stream<String> streamUnreachableOrigins() {
     return unreachableOrigins == null ? Stream.empty() : unreachableOrigins.stream();
   }
 }

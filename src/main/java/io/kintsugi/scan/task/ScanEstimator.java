@@ -1,7 +1,7 @@
 package io.kintsugi.scan.task;
 
 import io.kintsugi.contract.ScanContract.Progress;
-import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.Pure;
 
 /// Computes scan progress and estimates scan duration.
@@ -13,18 +13,18 @@ public final class ScanEstimator {
   private static final long NORMAL_OBJECTS_PER_SECOND = 1_000;
   private static final long DEEP_BYTES_PER_SECOND = 200_000_000;
 
-  private static final double ALMOST_ALL_PERCENT = 99.9;
+  private static final double MAX_INCOMPLETE_PERCENT = 99.9;
 
   private ScanEstimator() {}
 
   /// @param fraction progress from 0 to 1
   public static Progress progress(
-      ScanCounters figures,
+      ScanCounters counters,
       double fraction,
       long objectsTotal,
       long activeMillis,
       boolean completed) {
-    double percent = completed ? 100 : Math.min(ALMOST_ALL_PERCENT, 100 * fraction);
+    double percent = completed ? 100 : Math.min(MAX_INCOMPLETE_PERCENT, 100 * fraction);
     Long remaining = null;
     if (completed) {
       remaining = 0L;
@@ -32,31 +32,31 @@ public final class ScanEstimator {
       remaining = (long) (activeMillis * (1 - fraction) / fraction);
     }
     return new Progress(
-        figures.objects(),
-        Math.max(objectsTotal, figures.objects()),
-        figures.bytes(),
-        figures.physicalBytes(),
-        figures.issues(),
+        counters.objects(),
+        Math.max(objectsTotal, counters.objects()),
+        counters.bytes(),
+        counters.physicalBytes(),
+        counters.issues(),
         percent,
-        perSecond(figures.objects(), activeMillis),
-        perSecond(figures.bytes(), activeMillis),
+        perSecond(counters.objects(), activeMillis),
+        perSecond(counters.bytes(), activeMillis),
         activeMillis,
         remaining,
-        figures.unreachable());
+        counters.unreachable());
   }
 
   /// @param limitBytesPerSecond the bandwidth limit, or 0 for none
   public static long durationMillis(
-      Depth depth, long objects, long bytes, long limitBytesPerSecond) {
+      VerifyDepth depth, long objects, long bytes, long limitBytesPerSecond) {
     return switch (depth) {
       case QUICK -> objects * 1000 / QUICK_OBJECTS_PER_SECOND;
       case NORMAL -> objects * 1000 / NORMAL_OBJECTS_PER_SECOND;
       case DEEP, FORENSIC -> {
-        long pace =
+        long bytesPerSecond =
             limitBytesPerSecond == 0
                 ? DEEP_BYTES_PER_SECOND
                 : Math.min(DEEP_BYTES_PER_SECOND, limitBytesPerSecond);
-        yield Math.round(bytes * 1000.0 / pace);
+        yield Math.round(bytes * 1000.0 / bytesPerSecond);
       }
     };
   }

@@ -10,8 +10,8 @@ import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.StoragePaths;
-import io.kintsugi.scan.task.DamageClassifier.Judged;
-import io.kintsugi.scan.task.DamageClassifier.Shard;
+import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
+import io.kintsugi.scan.task.DamageClassifier.ShardAssessment;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -27,29 +27,31 @@ final class ScanIssueFactory {
   private ScanIssueFactory() {}
 
   /// Returns one issue per damage type, or a single UNRECOVERABLE issue.
-  static List<Issue> of(Judged judged, Instant now) {
-    if (!judged.isDamaged()) {
+  static List<Issue> forSegment(SegmentAssessment assessment, Instant now) {
+    if (!assessment.isDamaged()) {
       return List.of();
     }
-    var layout = judged.row().segment().layout();
-    long usable = indexes(judged, shard -> !shard.evidence().isDamage() || shard.manifestOnly());
+    var layout = assessment.row().segment().layout();
+    long usable =
+        countIndexes(assessment, shard -> !shard.status().isDamage() || shard.manifestOnly());
     if (usable < layout.k()) {
-      return List.of(unrecoverable(judged, usable, now));
+      return List.of(unrecoverable(assessment, usable, now));
     }
-    long intact = indexes(judged, shard -> shard.evidence() == ShardStatus.HEALTHY);
+    long intact = countIndexes(assessment, shard -> shard.status() == ShardStatus.HEALTHY);
     var severity = Severity.ofSpare((int) intact - layout.k());
     var issues = new ArrayList<Issue>();
-    for (var type : KINDS) {
-      var hit = damaged(judged).stream().filter(shard -> type(shard) == type).toList();
-      if (!hit.isEmpty()) {
-        var text = describe(type, hit, layout) + packs(hit);
-        issues.add(issue(judged.row(), type, severity, text, now));
+    for (var type : DAMAGE_TYPES) {
+      var affected =
+          damagedShards(assessment).stream().filter(shard -> issueType(shard) == type).toList();
+      if (!affected.isEmpty()) {
+        var text = describe(type, affected, layout) + describePacks(affected);
+        issues.add(issue(assessment.row(), type, severity, text, now));
       }
     }
     return issues;
   }
 
-  private static final List<IssueType> KINDS =
+  private static final List<IssueType> DAMAGE_TYPES =
       List.of(
           IssueType.MISSING_SHARDS,
           IssueType.CORRUPT_SHARDS,
@@ -60,20 +62,20 @@ final class ScanIssueFactory {
   /// Returns one issue per write id, or per file if its name is not a shard name.
   ///
   /// @param orphans file names by origin id
-  static List<Issue> ofOrphans(Map<String, List<String>> orphans, Instant now) {
-    var places = new TreeMap<String, TreeSet<String>>();
+  static List<Issue> forOrphans(Map<String, List<String>> orphans, Instant now) {
+    var originsBySubject = new TreeMap<String, TreeSet<String>>();
     var counts = new TreeMap<String, Integer>();
     orphans.forEach((origin, names) -> {
       for (String name : names) {
         var writeId = writeId(name);
         var subject = writeId == null ? name : writeId;
-        places.computeIfAbsent(subject, _ -> new TreeSet<>()).add(origin);
+        originsBySubject.computeIfAbsent(subject, _ -> new TreeSet<>()).add(origin);
         counts.merge(subject, 1, Integer::sum);
       }
     });
     var issues = new ArrayList<Issue>();
     counts.forEach((subject, count) -> {
-      var where = String.join(", ", places.getOrDefault(subject, new TreeSet<>()));
+      var originList = String.join(", ", originsBySubject.getOrDefault(subject, new TreeSet<>()));
       issues.add(
           new Issue(
               IssueType.ORPHAN_SHARDS,
@@ -82,7 +84,7 @@ final class ScanIssueFactory {
               subject,
               null,
               subject.indexOf('/') < 0 ? subject : null,
-              count + (count == 1 ? " orphan shard on " : " orphan shards on ") + where,
+              count + (count == 1 ? " orphan shard on " : " orphan shards on ") + originList,
               now));
     });
     return issues;
@@ -92,24 +94,25 @@ final class ScanIssueFactory {
     return StoragePaths.parse(name).map(parsed -> parsed.writeId().toString()).orElse(null);
   }
 
-  private static Issue unrecoverable(Judged judged, long usable, Instant now) {
-    var layout = judged.row().segment().layout();
-    var told = new ArrayList<String>();
-    for (var type : KINDS) {
-      var hit = damaged(judged).stream().filter(shard -> type(shard) == type).toList();
-      if (!hit.isEmpty()) {
-        var text = describe(type, hit, layout) + packs(hit);
-        told.add(Character.toLowerCase(text.charAt(0)) + text.substring(1));
+  private static Issue unrecoverable(SegmentAssessment assessment, long usable, Instant now) {
+    var layout = assessment.row().segment().layout();
+    var descriptions = new ArrayList<String>();
+    for (var type : DAMAGE_TYPES) {
+      var affected =
+          damagedShards(assessment).stream().filter(shard -> issueType(shard) == type).toList();
+      if (!affected.isEmpty()) {
+        var text = describe(type, affected, layout) + describePacks(affected);
+        descriptions.add(Character.toLowerCase(text.charAt(0)) + text.substring(1));
       }
     }
     var description =
         "Only %d of the %d required shards are left: %s"
-            .formatted(usable, layout.k(), String.join(", ", told));
-    return issue(judged.row(), IssueType.UNRECOVERABLE, Severity.CRITICAL, description, now);
+            .formatted(usable, layout.k(), String.join(", ", descriptions));
+    return issue(assessment.row(), IssueType.UNRECOVERABLE, Severity.CRITICAL, description, now);
   }
 
-  private static IssueType type(Shard shard) {
-    return switch (shard.evidence()) {
+  private static IssueType issueType(ShardAssessment shard) {
+    return switch (shard.status()) {
       case MISSING, ABSENT -> IssueType.MISSING_SHARDS;
       case STALE -> IssueType.STALE_SHARDS;
       default -> {
@@ -121,54 +124,57 @@ final class ScanIssueFactory {
     };
   }
 
-  private static String describe(IssueType type, List<Shard> hit, ErasureLayout layout) {
+  private static String describe(
+      IssueType type, List<ShardAssessment> affected, ErasureLayout layout) {
     return switch (type) {
-      case MISSING_SHARDS -> "Missing " + count(hit, layout, "");
-      case STALE_SHARDS -> count(hit, layout, "stale ");
-      case MISSING_MANIFEST -> "Missing manifest on " + count(hit, layout, "");
-      case CORRUPT_MANIFEST -> "Corrupt manifest on " + count(hit, layout, "");
-      default -> count(hit, layout, "corrupt ");
+      case MISSING_SHARDS -> "Missing " + describeCount(affected, layout, "");
+      case STALE_SHARDS -> describeCount(affected, layout, "stale ");
+      case MISSING_MANIFEST -> "Missing manifest on " + describeCount(affected, layout, "");
+      case CORRUPT_MANIFEST -> "Corrupt manifest on " + describeCount(affected, layout, "");
+      default -> describeCount(affected, layout, "corrupt ");
     };
   }
 
-  private static String packs(List<Shard> hit) {
-    var places =
-        hit.stream()
-            .map(Shard::location)
+  private static String describePacks(List<ShardAssessment> affected) {
+    var packLocations =
+        affected.stream()
+            .map(ShardAssessment::location)
             .filter(location -> location.packed() != null)
             .map(
                 location -> requireNonNull(location.packed()).pack() + " on " + location.originId())
             .distinct()
             .toList();
-    return places.isEmpty() ? "" : " (" + String.join(", ", places) + ")";
+    return packLocations.isEmpty() ? "" : " (" + String.join(", ", packLocations) + ")";
   }
 
   /// Examples: `1 data shard`, `2 corrupt shards (1 data, 1 parity)`, `1 copy`.
-  private static String count(List<Shard> hit, ErasureLayout layout, String adjective) {
-    int all = (int) hit.stream().map(shard -> shard.location().index()).distinct().count();
+  private static String describeCount(
+      List<ShardAssessment> affected, ErasureLayout layout, String adjective) {
+    int total = (int) affected.stream().map(shard -> shard.location().index()).distinct().count();
     if (layout.k() == 1) {
-      return all + " " + adjective + (all == 1 ? "copy" : "copies");
+      return total + " " + adjective + (total == 1 ? "copy" : "copies");
     }
     long data =
-        hit.stream()
+        affected.stream()
             .map(shard -> shard.location().index())
             .distinct()
             .filter(index -> index < layout.k())
             .count();
-    if (data > 0 && data < all) {
-      return "%d %sshards (%d data, %d parity)".formatted(all, adjective, data, all - data);
+    if (data > 0 && data < total) {
+      return "%d %sshards (%d data, %d parity)".formatted(total, adjective, data, total - data);
     }
     var kind = data > 0 ? "data " : "parity ";
-    return all + " " + adjective + kind + (all == 1 ? "shard" : "shards");
+    return total + " " + adjective + kind + (total == 1 ? "shard" : "shards");
   }
 
-  private static List<Shard> damaged(Judged judged) {
-    return judged.shards().stream().filter(shard -> shard.evidence().isDamage()).toList();
+  private static List<ShardAssessment> damagedShards(SegmentAssessment assessment) {
+    return assessment.shards().stream().filter(shard -> shard.status().isDamage()).toList();
   }
 
-  private static long indexes(Judged judged, Predicate<Shard> which) {
-    return judged.shards().stream()
-        .filter(which)
+  private static long countIndexes(
+      SegmentAssessment assessment, Predicate<ShardAssessment> filter) {
+    return assessment.shards().stream()
+        .filter(filter)
         .map(shard -> shard.location().index())
         .distinct()
         .count();

@@ -1,8 +1,8 @@
 package io.kintsugi.scan.task;
 
-import io.kintsugi.contract.catalog.CatalogPackContract.Scope;
+import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
-import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.Pure;
 import java.util.List;
 import java.util.Locale;
@@ -22,12 +22,12 @@ public record ScanSpec(
     @Nullable Long maxObjects,
     String cause) {
   public static final String FULL = "Full";
-  public static final String ASKED = "asked";
+  public static final String ON_DEMAND = "asked";
   public static final String INTERVAL = "interval";
   public static final String REPLACE = "replace";
 
   /// Strategies that the API defines but that are not implemented.
-  public static final List<String> LATER_STRATEGIES = List.of("Incremental", "Smart", "Targeted");
+  public static final List<String> PLANNED_STRATEGIES = List.of("Incremental", "Smart", "Targeted");
 
   static final List<String> MODES = List.of("Quick", "Normal", "Deep");
 
@@ -35,38 +35,38 @@ public record ScanSpec(
     buckets = List.copyOf(buckets);
   }
 
-  public static ScanSpec whole(String mode, boolean includeSystemObjects, String cause) {
+  public static ScanSpec fullScan(String mode, boolean includeSystemObjects, String cause) {
     return new ScanSpec(FULL, mode, List.of(), includeSystemObjects, null, cause);
   }
 
   /// Returns the canonical spelling of a mode, or null if it is unknown.
-  public static @Nullable String mode(String word) {
+  public static @Nullable String parseMode(String name) {
     for (String mode : MODES) {
-      if (mode.equalsIgnoreCase(word)) {
+      if (mode.equalsIgnoreCase(name)) {
         return mode;
       }
     }
     return null;
   }
 
-  public Depth depth() {
-    return Depth.valueOf(mode.toUpperCase(Locale.ROOT));
+  public VerifyDepth depth() {
+    return VerifyDepth.valueOf(mode.toUpperCase(Locale.ROOT));
   }
 
   /// Returns the depth name used in the catalog's coverage records.
-  String depthWord() {
+  String coverageDepth() {
     return mode.toLowerCase(Locale.ROOT);
   }
 
-  public boolean isWhole() {
+  public boolean isFullScan() {
     return buckets.isEmpty() && maxObjects == null;
   }
 
-  Scope scope() {
-    return new Scope(buckets, includeSystemObjects);
+  BucketScope scope() {
+    return new BucketScope(buckets, includeSystemObjects);
   }
 
-  boolean wants(SegmentRow row) {
-    return scope().has(row.bucket());
+  boolean includes(SegmentRow row) {
+    return scope().includes(row.bucket());
   }
 }

@@ -25,7 +25,7 @@ public sealed interface ScanStateMachine {
   String FAILED = "Failed";
 
   /// The scan was created or restored, and its units have not been listed yet.
-  record Waiting(ScanCheckpoint from) implements ScanStateMachine {}
+  record Waiting(ScanCheckpoint checkpoint) implements ScanStateMachine {}
 
   /// The scan is working through its units. Positions are indexes into `units`.
   ///
@@ -36,41 +36,41 @@ public sealed interface ScanStateMachine {
   /// @param requeued positions whose task was aborted
   /// @param completedAhead counters of finished units after the completed prefix
   /// @param prefixCounters counters of the completed prefix, including earlier runs
-  record Walking(
-      ScanCheckpoint from,
-      List<String> leaves,
-      int firstCount,
-      int reached,
-      int next,
+  record Scanning(
+      ScanCheckpoint checkpoint,
+      List<String> units,
+      int priorityCount,
+      int completedPrefix,
+      int nextPosition,
       SortedSet<Integer> running,
-      SortedSet<Integer> again,
-      SortedMap<Integer, ScanCounters> ahead,
-      ScanCounters done)
+      SortedSet<Integer> requeued,
+      SortedMap<Integer, ScanCounters> completedAhead,
+      ScanCounters prefixCounters)
       implements ScanStateMachine {
-    public ScanCounters found() {
-      var sum = done;
-      for (var more : ahead.values()) {
-        sum = sum.plus(more);
+    public ScanCounters totalCounters() {
+      var sum = prefixCounters;
+      for (var counters : completedAhead.values()) {
+        sum = sum.plus(counters);
       }
       return sum;
     }
 
-    public int left() {
-      return leaves.size() - next + again.size();
+    public int pendingUnits() {
+      return units.size() - nextPosition + requeued.size();
     }
   }
 
-  record Paused(ScanStateMachine of) implements ScanStateMachine {}
+  record Paused(ScanStateMachine previous) implements ScanStateMachine {}
 
-  record Ended(String status, ScanCheckpoint at) implements ScanStateMachine {}
+  record Ended(String status, ScanCheckpoint checkpoint) implements ScanStateMachine {}
 
-  record Step(Walking next, Action action) {}
+  record Step(Scanning nextState, Action action) {}
 
   sealed interface Action {
     /// Scan this unit.
     ///
     /// @param objectsLeft the remaining object limit, or null for none
-    record Look(int position, String extent, @Nullable Long objectsLeft) implements Action {}
+    record RunUnit(int position, String unit, @Nullable Long objectsLeft) implements Action {}
 
     /// Nothing can start until a running task ends.
     record Wait() implements Action {}
@@ -78,10 +78,10 @@ public sealed interface ScanStateMachine {
     record Finish() implements Action {}
   }
 
-  static String word(ScanStateMachine tour) {
-    return switch (tour) {
-      case Waiting(var from) -> from.begun() ? SCANNING : STARTED;
-      case Walking _ -> SCANNING;
+  static String statusOf(ScanStateMachine state) {
+    return switch (state) {
+      case Waiting(var checkpoint) -> checkpoint.started() ? SCANNING : STARTED;
+      case Scanning _ -> SCANNING;
       case Paused _ -> PAUSED;
       case Ended(var status, _) -> status;
     };
@@ -91,51 +91,52 @@ public sealed interface ScanStateMachine {
   ///
   /// @param units all existing units, sorted
   /// @param priority the units to scan first; ignored when resuming
-  static Walking begin(
-      ScanCheckpoint from,
-      List<String> leaves,
+  static Scanning start(
+      ScanCheckpoint checkpoint,
+      List<String> units,
       List<String> priority,
       Map<String, String> incarnations) {
-    var first = from.begun() ? from.first() : List.copyOf(priority);
-    var rest = new ArrayList<>(leaves);
-    rest.removeAll(new HashSet<>(first));
-    var all = new ArrayList<>(first);
-    all.addAll(rest);
-    int position = positionAfter(from, first, rest);
-    var origins = from.begun() ? from.incarnations() : incarnations;
-    return new Walking(
+    var priorityUnits = checkpoint.started() ? checkpoint.priorityUnits() : List.copyOf(priority);
+    var otherUnits = new ArrayList<>(units);
+    otherUnits.removeAll(new HashSet<>(priorityUnits));
+    var all = new ArrayList<>(priorityUnits);
+    all.addAll(otherUnits);
+    int position = positionAfter(checkpoint, priorityUnits, otherUnits);
+    var origins = checkpoint.started() ? checkpoint.incarnations() : incarnations;
+    return new Scanning(
         new ScanCheckpoint(
             true,
-            first,
-            from.leaf(),
-            from.inFirst(),
-            from.figures(),
-            from.objectsTotal(),
-            from.fraction(),
-            from.activeMillis(),
+            priorityUnits,
+            checkpoint.lastUnit(),
+            checkpoint.inPriorityUnits(),
+            checkpoint.counters(),
+            checkpoint.objectsTotal(),
+            checkpoint.fraction(),
+            checkpoint.activeMillis(),
             origins,
             null),
         List.copyOf(all),
-        first.size(),
+        priorityUnits.size(),
         position,
         position,
         new TreeSet<>(),
         new TreeSet<>(),
         new TreeMap<>(),
-        from.figures());
+        checkpoint.counters());
   }
 
-  private static int positionAfter(ScanCheckpoint from, List<String> first, List<String> rest) {
-    var leaf = from.leaf();
-    if (leaf == null) {
+  private static int positionAfter(
+      ScanCheckpoint checkpoint, List<String> priorityUnits, List<String> otherUnits) {
+    var lastUnit = checkpoint.lastUnit();
+    if (lastUnit == null) {
       return 0;
     }
-    if (from.inFirst()) {
-      return first.indexOf(leaf) + 1;
+    if (checkpoint.inPriorityUnits()) {
+      return priorityUnits.indexOf(lastUnit) + 1;
     }
-    int position = first.size();
-    for (String other : rest) {
-      if (other.compareTo(leaf) > 0) {
+    int position = priorityUnits.size();
+    for (String other : otherUnits) {
+      if (other.compareTo(lastUnit) > 0) {
         break;
       }
       position++;
@@ -145,134 +146,141 @@ public sealed interface ScanStateMachine {
 
   /// With an object limit, units run one at a time because the remaining limit is known only after
   /// each finishes.
-  static Step next(Walking walk, @Nullable Long maxObjects) {
-    Long left = maxObjects == null ? null : (Long) (maxObjects - walk.found().objects());
-    boolean enough = left != null && left <= 0;
-    if (enough || walk.left() == 0) {
-      return new Step(walk, walk.running().isEmpty() ? new Action.Finish() : new Action.Wait());
+  static Step nextStep(Scanning scanning, @Nullable Long maxObjects) {
+    Long objectsLeft =
+        maxObjects == null ? null : (Long) (maxObjects - scanning.totalCounters().objects());
+    boolean limitReached = objectsLeft != null && objectsLeft <= 0;
+    if (limitReached || scanning.pendingUnits() == 0) {
+      return new Step(
+          scanning, scanning.running().isEmpty() ? new Action.Finish() : new Action.Wait());
     }
-    if (left != null && !walk.running().isEmpty()) {
-      return new Step(walk, new Action.Wait());
+    if (objectsLeft != null && !scanning.running().isEmpty()) {
+      return new Step(scanning, new Action.Wait());
     }
-    boolean repeat = !walk.again().isEmpty();
-    int position = repeat ? walk.again().first() : walk.next();
+    boolean repeat = !scanning.requeued().isEmpty();
+    int position = repeat ? scanning.requeued().first() : scanning.nextPosition();
     var started =
-        new Walking(
-            walk.from(),
-            walk.leaves(),
-            walk.firstCount(),
-            walk.reached(),
-            repeat ? walk.next() : position + 1,
-            with(walk.running(), position),
-            without(walk.again(), position),
-            walk.ahead(),
-            walk.done());
-    return new Step(started, new Action.Look(position, walk.leaves().get(position), left));
+        new Scanning(
+            scanning.checkpoint(),
+            scanning.units(),
+            scanning.priorityCount(),
+            scanning.completedPrefix(),
+            repeat ? scanning.nextPosition() : position + 1,
+            with(scanning.running(), position),
+            without(scanning.requeued(), position),
+            scanning.completedAhead(),
+            scanning.prefixCounters());
+    return new Step(
+        started, new Action.RunUnit(position, scanning.units().get(position), objectsLeft));
   }
 
-  static Walking looked(Walking walk, int position, ScanCounters found) {
-    var ahead = new TreeMap<>(walk.ahead());
-    ahead.put(position, found);
-    var done = walk.done();
-    int reached = walk.reached();
-    for (var next = ahead.remove(reached); next != null; next = ahead.remove(reached)) {
-      done = done.plus(next);
-      reached++;
+  static Scanning onUnitCompleted(Scanning scanning, int position, ScanCounters counters) {
+    var completedAhead = new TreeMap<>(scanning.completedAhead());
+    completedAhead.put(position, counters);
+    var prefixCounters = scanning.prefixCounters();
+    int completedPrefix = scanning.completedPrefix();
+    for (var next = completedAhead.remove(completedPrefix);
+        next != null;
+        next = completedAhead.remove(completedPrefix)) {
+      prefixCounters = prefixCounters.plus(next);
+      completedPrefix++;
     }
-    return new Walking(
-        walk.from(),
-        walk.leaves(),
-        walk.firstCount(),
-        reached,
-        walk.next(),
-        without(walk.running(), position),
-        walk.again(),
-        ahead,
-        done);
+    return new Scanning(
+        scanning.checkpoint(),
+        scanning.units(),
+        scanning.priorityCount(),
+        completedPrefix,
+        scanning.nextPosition(),
+        without(scanning.running(), position),
+        scanning.requeued(),
+        completedAhead,
+        prefixCounters);
   }
 
-  static Walking dropped(Walking walk, int position) {
-    return new Walking(
-        walk.from(),
-        walk.leaves(),
-        walk.firstCount(),
-        walk.reached(),
-        walk.next(),
-        without(walk.running(), position),
-        with(walk.again(), position),
-        walk.ahead(),
-        walk.done());
+  static Scanning requeue(Scanning scanning, int position) {
+    return new Scanning(
+        scanning.checkpoint(),
+        scanning.units(),
+        scanning.priorityCount(),
+        scanning.completedPrefix(),
+        scanning.nextPosition(),
+        without(scanning.running(), position),
+        with(scanning.requeued(), position),
+        scanning.completedAhead(),
+        scanning.prefixCounters());
   }
 
   /// Requeues all running units. The caller cancels their tasks.
-  static ScanStateMachine still(ScanStateMachine tour) {
-    return switch (tour) {
-      case Walking walk -> {
-        for (int position : List.copyOf(walk.running())) {
-          walk = dropped(walk, position);
+  static ScanStateMachine requeueRunning(ScanStateMachine state) {
+    return switch (state) {
+      case Scanning scanning -> {
+        for (int position : List.copyOf(scanning.running())) {
+          scanning = requeue(scanning, position);
         }
-        yield walk;
+        yield scanning;
       }
-      case Waiting _, Paused _, Ended _ -> tour;
+      case Waiting _, Paused _, Ended _ -> state;
     };
   }
 
-  static ScanStateMachine pause(ScanStateMachine tour) {
-    return switch (tour) {
-      case Waiting _, Walking _ -> new Paused(still(tour));
-      case Paused _, Ended _ -> tour;
+  static ScanStateMachine pause(ScanStateMachine state) {
+    return switch (state) {
+      case Waiting _, Scanning _ -> new Paused(requeueRunning(state));
+      case Paused _, Ended _ -> state;
     };
   }
 
-  static ScanStateMachine resume(ScanStateMachine tour) {
-    return switch (tour) {
-      case Paused(var of) -> of;
-      case Waiting _, Walking _, Ended _ -> tour;
+  static ScanStateMachine resume(ScanStateMachine state) {
+    return switch (state) {
+      case Paused(var previous) -> previous;
+      case Waiting _, Scanning _, Ended _ -> state;
     };
   }
 
   static ScanStateMachine end(
-      ScanStateMachine tour, String status, @Nullable String reason, long activeMillis) {
-    if (tour instanceof Ended) {
-      return tour;
+      ScanStateMachine state, String status, @Nullable String reason, long activeMillis) {
+    if (state instanceof Ended) {
+      return state;
     }
-    var at = bookmark(tour, activeMillis);
-    if (status.equals(COMPLETED) && tour instanceof Walking walk) {
-      at = at(walk, walk.found(), 1, activeMillis);
+    var checkpoint = checkpointOf(state, activeMillis);
+    if (status.equals(COMPLETED) && state instanceof Scanning scanning) {
+      checkpoint = newCheckpoint(scanning, scanning.totalCounters(), 1, activeMillis);
     }
-    return new Ended(status, reason == null ? at : at.because(reason));
+    return new Ended(status, reason == null ? checkpoint : checkpoint.withReason(reason));
   }
 
-  static ScanCheckpoint bookmark(ScanStateMachine tour, long activeMillis) {
-    return switch (tour) {
-      case Waiting(var from) -> from;
-      case Walking walk -> at(walk, walk.done(), fraction(walk), activeMillis);
-      case Paused(var of) -> bookmark(of, activeMillis);
-      case Ended(_, var at) -> at;
+  static ScanCheckpoint checkpointOf(ScanStateMachine state, long activeMillis) {
+    return switch (state) {
+      case Waiting(var checkpoint) -> checkpoint;
+      case Scanning scanning ->
+          newCheckpoint(scanning, scanning.prefixCounters(), fraction(scanning), activeMillis);
+      case Paused(var previous) -> checkpointOf(previous, activeMillis);
+      case Ended(_, var checkpoint) -> checkpoint;
     };
   }
 
   /// Returns the finished fraction of the units, from 0 to 1.
-  static double fraction(Walking walk) {
-    return walk.leaves().isEmpty()
+  static double fraction(Scanning scanning) {
+    return scanning.units().isEmpty()
         ? 0
-        : (double) (walk.reached() + walk.ahead().size()) / walk.leaves().size();
+        : (double) (scanning.completedPrefix() + scanning.completedAhead().size())
+            / scanning.units().size();
   }
 
-  private static ScanCheckpoint at(
-      Walking walk, ScanCounters done, double fraction, long activeMillis) {
-    int last = walk.reached() - 1;
-    var from = walk.from();
+  private static ScanCheckpoint newCheckpoint(
+      Scanning scanning, ScanCounters prefixCounters, double fraction, long activeMillis) {
+    int last = scanning.completedPrefix() - 1;
+    var checkpoint = scanning.checkpoint();
     return new ScanCheckpoint(
         true,
-        from.first(),
-        last < 0 ? null : walk.leaves().get(last),
-        last >= 0 && last < walk.firstCount(),
-        done,
-        from.objectsTotal(),
+        checkpoint.priorityUnits(),
+        last < 0 ? null : scanning.units().get(last),
+        last >= 0 && last < scanning.priorityCount(),
+        prefixCounters,
+        checkpoint.objectsTotal(),
         fraction,
         activeMillis,
-        from.incarnations(),
+        checkpoint.incarnations(),
         null);
   }
 

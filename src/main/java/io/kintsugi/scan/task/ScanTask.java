@@ -9,18 +9,19 @@ public interface ScanTask {
   /// The result of a task.
   ///
   /// @param issues issues that were not already passed to the context during the run
-  record Outcome(ScanCounters figures, List<Issue> issues) {
+  record Outcome(ScanCounters counters, List<Issue> issues) {
     public Outcome {
       issues = List.copyOf(issues);
     }
   }
 
-  static ScanTask of(ScanTaskContext errand, ScanStateMachine.Action.Look task) {
-    return switch (ScanUnit.parse(task.extent())) {
-      case ScanUnit.Leaf(var leaf) -> new PartitionScanTask(errand, leaf, task.objectsLeft());
-      case ScanUnit.PacksOf(var origin) -> new PackInventoryScanTask(errand, origin);
+  static ScanTask create(ScanTaskContext context, ScanStateMachine.Action.RunUnit action) {
+    return switch (ScanUnit.parse(action.unit())) {
+      case ScanUnit.Partition(var partition) ->
+          new PartitionScanTask(context, partition, action.objectsLeft());
+      case ScanUnit.PackInventory(var origin) -> new PackInventoryScanTask(context, origin);
       case ScanUnit.Pack(var origin, var pack) ->
-          new PackScanTask(errand, origin, pack, task.objectsLeft());
+          new PackScanTask(context, origin, pack, action.objectsLeft());
     };
   }
 

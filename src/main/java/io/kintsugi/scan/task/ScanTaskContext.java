@@ -5,19 +5,19 @@ import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.IssueFound;
 import io.kintsugi.contract.catalog.CatalogGcContract;
-import io.kintsugi.contract.catalog.CatalogGcContract.NoteVerdicts;
+import io.kintsugi.contract.catalog.CatalogGcContract.RecordVerifyStats;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.origin.OriginContract;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.scan.task.DamageClassifier.Judged;
+import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -33,48 +33,49 @@ import java.util.function.Consumer;
 public record ScanTaskContext(
     RuntimeEnvironment env,
     String scanId,
-    ScanSpec plan,
+    ScanSpec spec,
     long shareBytesPerSecond,
-    CommitWatermarkCache horizon,
-    Consumer<List<Issue>> found) {
+    CommitWatermarkCache watermark,
+    Consumer<List<Issue>> issueSink) {
   private static final int DAMAGES_PER_REPORT = 500;
 
-  Depth depth() {
-    return plan.depth();
+  VerifyDepth depth() {
+    return spec.depth();
   }
 
-  Future<Map<String, OriginState>> origins() {
+  Future<Map<String, OriginState>> fetchOrigins() {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(found -> {
+        .map(response -> {
           var origins = new HashMap<String, OriginState>();
-          found.origins().forEach(origin -> origins.put(origin.id(), origin));
+          response.origins().forEach(origin -> origins.put(origin.id(), origin));
           return origins;
         });
   }
 
   /// Queues the damaged shards for healing.
-  Future<Void> report(List<Judged> judged) {
-    var pages = new ArrayList<List<Damage>>();
+  Future<Void> reportDamage(List<SegmentAssessment> assessments) {
+    var activeScanner = new ArrayList<List<Damage>>();
     var page = new ArrayList<Damage>();
-    for (var segment : judged) {
+    for (var segment : assessments) {
       page.addAll(segment.damages());
       if (page.size() >= DAMAGES_PER_REPORT) {
-        pages.add(List.copyOf(page));
+        activeScanner.add(List.copyOf(page));
         page.clear();
       }
     }
     if (!page.isEmpty()) {
-      pages.add(page);
+      activeScanner.add(page);
     }
     Future<Void> reported = Future.succeededFuture();
-    for (var damages : pages) {
-      reported = reported.compose(_ -> report(new ReportDamage(damages, "scan", scanId, null)));
+    for (var damages : activeScanner) {
+      reported =
+          reported.compose(_ -> reportDamage(new ReportDamage(damages, "scan", scanId, null)));
     }
     return reported;
   }
 
-  private Future<Void> report(ReportDamage damage) {
+  private Future<Void> reportDamage(ReportDamage damage) {
     return env.bus()
         .request(CatalogHealContract.REPORT_DAMAGE, damage)
         .map(response -> {
@@ -86,11 +87,13 @@ public record ScanTaskContext(
   }
 
   /// Stores per-origin corruption counts. Quick scans read no data and store none.
-  Future<Void> note(OriginCorruptionCounter verdicts) {
-    var list = verdicts.list();
-    return depth() == Depth.QUICK || list.isEmpty()
+  Future<Void> recordVerifyStats(OriginCorruptionCounter corruptionCounter) {
+    var stats = corruptionCounter.toList();
+    return depth() == VerifyDepth.QUICK || stats.isEmpty()
         ? Future.succeededFuture()
-        : env.bus().request(CatalogGcContract.NOTE_VERDICTS, new NoteVerdicts(list)).mapEmpty();
+        : env.bus()
+            .request(CatalogGcContract.RECORD_VERIFY_STATS, new RecordVerifyStats(stats))
+            .mapEmpty();
   }
 
   void publish(List<Issue> issues) {
@@ -98,7 +101,7 @@ public record ScanTaskContext(
         issue -> env.bus().publish(ScanContract.ISSUE_FOUND, new IssueFound(scanId, issue)));
   }
 
-  static <T> Future<T> calledOff() {
+  static <T> Future<T> cancelledFuture() {
     return Future.failedFuture(
         KintsugiException.of(FailureCode.CANCELLED, "Scan task was cancelled"));
   }

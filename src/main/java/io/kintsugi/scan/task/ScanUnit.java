@@ -7,9 +7,9 @@ import io.kintsugi.core.Pure;
 @Pure
 public sealed interface ScanUnit {
   /// The shard files of one partition, on every origin.
-  record Leaf(String name) implements ScanUnit {
+  record Partition(String name) implements ScanUnit {
     @Override
-    public String text() {
+    public String id() {
       return name;
     }
   }
@@ -17,31 +17,31 @@ public sealed interface ScanUnit {
   /// One pack of one origin.
   record Pack(String originId, String pack) implements ScanUnit {
     @Override
-    public String text() {
-      return pack + AT + originId;
+    public String id() {
+      return pack + SEPARATOR + originId;
     }
   }
 
   /// All packs of one origin, checked by name and size only.
-  record PacksOf(String originId) implements ScanUnit {
+  record PackInventory(String originId) implements ScanUnit {
     @Override
-    public String text() {
-      return ALL_PACKS + AT + originId;
+    public String id() {
+      return ALL_PACKS + SEPARATOR + originId;
     }
   }
 
-  char AT = '@';
+  char SEPARATOR = '@';
   String ALL_PACKS = "packs";
 
-  String text();
+  String id();
 
-  static ScanUnit parse(String text) {
-    int at = text.indexOf(AT);
-    if (at < 0) {
-      return new Leaf(text);
+  static ScanUnit parse(String id) {
+    int separatorIndex = id.indexOf(SEPARATOR);
+    if (separatorIndex < 0) {
+      return new Partition(id);
     }
-    var what = text.substring(0, at);
-    var origin = text.substring(at + 1);
-    return what.equals(ALL_PACKS) ? new PacksOf(origin) : new Pack(origin, what);
+    var packName = id.substring(0, separatorIndex);
+    var origin = id.substring(separatorIndex + 1);
+    return packName.equals(ALL_PACKS) ? new PackInventory(origin) : new Pack(origin, packName);
   }
 }

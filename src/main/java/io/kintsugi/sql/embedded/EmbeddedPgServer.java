@@ -23,23 +23,23 @@ public final class EmbeddedPgServer {
   private static final Logger LOG = LoggerFactory.getLogger(EmbeddedPgServer.class);
   private static final String USER = "kintsugi";
   private static final String DATABASE = "kintsugi";
-  private static final String FIRST_DATABASE = "postgres";
+  private static final String MAINTENANCE_DATABASE = "postgres";
 
   /// The size of one WAL segment.
-  private static final long ROOM_BYTES = 16 << 20;
+  private static final long MIN_FREE_BYTES = 16 << 20;
 
   /// SQLSTATE returned when another session created the database first.
   private static final String DUPLICATE_DATABASE = "42P04";
 
-  private static final long LOOK_NANOS = 1_000_000_000L;
-  private static final long TRY_AGAIN_NANOS = 10_000_000_000L;
+  private static final long CHECK_INTERVAL_NANOS = 1_000_000_000L;
+  private static final long RESTART_BACKOFF_NANOS = 10_000_000_000L;
 
   private final DataDirectoryLock lock;
   private final PgCluster cluster;
   private final PgConnectionConfig address;
   private final boolean adopted;
   private final AtomicBoolean stopped = new AtomicBoolean();
-  private volatile @Nullable Thread watch;
+  private volatile @Nullable Thread watchdog;
 
   private EmbeddedPgServer(
       DataDirectoryLock lock, PgCluster cluster, PgConnectionConfig address, boolean adopted) {
@@ -55,32 +55,38 @@ public final class EmbeddedPgServer {
     return start(EmbeddedPgConfig.of(dataDir));
   }
 
-  public static EmbeddedPgServer start(EmbeddedPgConfig setup) {
-    var lock = DataDirectoryLock.take(setup.dataDir());
+  public static EmbeddedPgServer start(EmbeddedPgConfig config) {
+    var lock = DataDirectoryLock.acquire(config.dataDir());
     try {
-      return started(setup, lock);
+      return startOrAdopt(config, lock);
     } catch (IOException | RuntimeException failure) {
       lock.close();
-      requireRoom(setup.dataDir(), failure);
-      if (failure instanceof RuntimeException known) {
-        throw known;
+      throwIfDiskFull(config.dataDir(), failure);
+      if (failure instanceof RuntimeException unchecked) {
+        throw unchecked;
       }
       throw new DatabaseSetupException(
           Code.FILE_ERROR,
-          "Cannot start the embedded PostgreSQL in " + setup.dataDir() + ": " + failure,
+          "Cannot start the embedded PostgreSQL in " + config.dataDir() + ": " + failure,
           "",
           failure);
     }
   }
 
   /// On a full disk PostgreSQL cannot write its log, so its own error is missing or misleading.
-  private static void requireRoom(Path dataDir, Exception failure) {
-    long free = dataDir.toFile().getUsableSpace();
-    if (free < ROOM_BYTES) {
+  private static void throwIfDiskFull(Path dataDir, Exception failure) {
+    long freeBytes = dataDir.toFile().getUsableSpace();
+    if (freeBytes < MIN_FREE_BYTES) {
       throw new DatabaseSetupException(
           Code.FILE_ERROR,
-          "Cannot start PostgreSQL: the disk of data directory " + dataDir + " is full, " + free + " bytes are free",
-          "Free at least " + (ROOM_BYTES >> 20) + " MiB and start again. Do not delete anything in postgres/data.",
+          "Cannot start PostgreSQL: the disk of data directory "
+              + dataDir
+              + " is full, "
+              + freeBytes
+              + " bytes are free",
+          "Free at least "
+              + (MIN_FREE_BYTES >> 20)
+              + " MiB and start again. Do not delete anything in postgres/data.",
           failure);
     }
   }
@@ -96,26 +102,27 @@ public final class EmbeddedPgServer {
 
   /// Restarts the server whenever it exits unexpectedly (for example, after an OOM kill), until
   /// [#stop] is called.
-  public void keepAlive() {
-    watch =
+  public void startWatchdog() {
+    watchdog =
         Thread.ofPlatform()
             .daemon()
             .name("postgres-watch")
             .start(() -> {
               while (!stopped.get()) {
-                LockSupport.parkNanos(revived() ? LOOK_NANOS : TRY_AGAIN_NANOS);
+                LockSupport.parkNanos(
+                    restartIfDead() ? CHECK_INTERVAL_NANOS : RESTART_BACKOFF_NANOS);
               }
             });
   }
 
   /// Returns false if a restart was needed and failed.
-  private synchronized boolean revived() {
+  private synchronized boolean restartIfDead() {
     try {
       if (stopped.get() || !cluster.isDead()) {
         return true;
       }
       LOG.error("PostgreSQL exited unexpectedly, restarting address={}", address);
-      cluster.settle();
+      cluster.awaitStableState();
       cluster.start(address.port());
       LOG.info("PostgreSQL restarted address={}", address);
       return true;
@@ -131,13 +138,13 @@ public final class EmbeddedPgServer {
     if (!stopped.compareAndSet(false, true)) {
       return;
     }
-    var watching = watch;
-    if (watching != null) {
+    var thread = watchdog;
+    if (thread != null) {
       // The watchdog may be waiting for WAL replay.
-      watching.interrupt();
+      thread.interrupt();
     }
     try {
-      end();
+      stopCluster();
     } catch (IOException failure) {
       throw new DatabaseSetupException(
           Code.STOP_FAILED, "Cannot stop PostgreSQL: " + failure, "", failure);
@@ -146,7 +153,7 @@ public final class EmbeddedPgServer {
     }
   }
 
-  private synchronized void end() throws IOException {
+  private synchronized void stopCluster() throws IOException {
     cluster.stop();
     LOG.info("PostgreSQL stopped address={}", address);
   }
@@ -158,54 +165,54 @@ public final class EmbeddedPgServer {
     }
   }
 
-  private static EmbeddedPgServer started(EmbeddedPgConfig setup, DataDirectoryLock lock)
+  private static EmbeddedPgServer startOrAdopt(EmbeddedPgConfig config, DataDirectoryLock lock)
       throws IOException {
-    var home = PgHome.in(setup.dataDir());
-    var cluster = PgCluster.open(setup, home, USER);
-    var password = home.password();
-    if (cluster.settle() instanceof PostmasterState.Live(var pid, var port, _)) {
+    var home = PgHome.open(config.dataDir());
+    var cluster = PgCluster.open(config, home, USER);
+    var password = home.loadOrCreatePassword();
+    if (cluster.awaitStableState() instanceof PostmasterState.Live(var pid, var port, _)) {
       var address = new PgConnectionConfig("127.0.0.1", port, DATABASE, USER, password);
-      var objections = objections(address, home.directory());
-      if (objections.isEmpty()) {
-        home.keepPort(port);
+      var violations = checkSettings(address, home.databaseDir());
+      if (violations.isEmpty()) {
+        home.savePort(port);
         LOG.info("Adopted running PostgreSQL address={} pid={}", address, pid);
         return new EmbeddedPgServer(lock, cluster, address, true);
       }
-      LOG.warn("Replacing PostgreSQL left by a previous run pid={} violations={}", pid, objections);
+      LOG.warn("Replacing PostgreSQL left by a previous run pid={} violations={}", pid, violations);
       cluster.stop();
-      cluster.settle();
+      cluster.awaitStableState();
     }
     var address = new PgConnectionConfig("127.0.0.1", cluster.start(), DATABASE, USER, password);
-    requireSafe(cluster, address, home.directory());
+    requireSafeSettings(cluster, address, home.databaseDir());
     LOG.info("PostgreSQL started address={} version={}", address, PgBinaries.VERSION);
     return new EmbeddedPgServer(lock, cluster, address, false);
   }
 
-  private static void requireSafe(PgCluster cluster, PgConnectionConfig address, Path directory)
-      throws IOException {
-    List<String> objections;
+  private static void requireSafeSettings(
+      PgCluster cluster, PgConnectionConfig address, Path directory) throws IOException {
+    List<String> violations;
     try {
-      objections = objections(address, directory);
+      violations = checkSettings(address, directory);
     } catch (IOException | RuntimeException failure) {
       cluster.stop();
       throw failure;
     }
-    if (!objections.isEmpty()) {
+    if (!violations.isEmpty()) {
       cluster.stop();
       throw new DatabaseSetupException(
           Code.UNSAFE_SETTINGS,
-          "PostgreSQL has unsafe settings: " + String.join("; ", objections),
+          "PostgreSQL has unsafe settings: " + String.join("; ", violations),
           "Check ALTER ROLE and ALTER DATABASE overrides, and pg_hba.conf in " + directory + ".");
     }
   }
 
   /// Returns the reasons why the server must not be used; a failed query counts as one.
-  private static List<String> objections(PgConnectionConfig address, Path directory)
+  private static List<String> checkSettings(PgConnectionConfig address, Path directory)
       throws IOException {
     try {
       createDatabase(address);
       try (var connection = address.connect()) {
-        return PgSettings.differences(connection, directory);
+        return PgSettings.findViolations(connection, directory);
       }
     } catch (SQLException failure) {
       return List.of("cannot query settings: " + failure.getMessage());
@@ -213,10 +220,10 @@ public final class EmbeddedPgServer {
   }
 
   private static void createDatabase(PgConnectionConfig address) throws SQLException {
-    var exists = "SELECT 1 FROM pg_database WHERE datname = '" + DATABASE + "'";
-    try (var connection = address.withDatabase(FIRST_DATABASE).connect();
+    var existsQuery = "SELECT 1 FROM pg_database WHERE datname = '" + DATABASE + "'";
+    try (var connection = address.withDatabase(MAINTENANCE_DATABASE).connect();
         var statement = connection.createStatement()) {
-      try (var rows = statement.executeQuery(exists)) {
+      try (var rows = statement.executeQuery(existsQuery)) {
         if (rows.next()) {
           return;
         }

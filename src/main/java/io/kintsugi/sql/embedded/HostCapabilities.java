@@ -17,22 +17,22 @@ final class HostCapabilities {
   private HostCapabilities() {}
 
   /// Selects the account for a database owned by `owner`, or for a new database if that is null.
-  static PgOsAccount account(
+  static PgOsAccount selectAccount(
       @Nullable Integer owner, boolean tryNamespaces, Path binaries, Path workDir)
       throws IOException {
-    var uids = new StringTokenizer(status("Uid"));
+    var uids = new StringTokenizer(readProcStatus("Uid"));
     uids.nextToken();
     // Skip the real uid; the effective uid follows.
     var uid = Integer.parseInt(uids.nextToken());
-    var namespaces = uid == 0 && tryNamespaces && hasNamespaces(binaries, workDir);
+    var useNamespaces = uid == 0 && tryNamespaces && supportsUserNamespaces(binaries, workDir);
     return PgOsAccount.choose(
-        new PgOsAccount.Circumstances(uid, owner, namespaces, searchCapability()));
+        new PgOsAccount.HostState(uid, owner, useNamespaces, searchCapability()));
   }
 
   /// Runs the server binary as the probe, because its path must be accessible in the namespace too.
-  private static boolean hasNamespaces(Path binaries, Path workDir) {
+  private static boolean supportsUserNamespaces(Path binaries, Path workDir) {
     try {
-      return new PgTools(binaries, workDir, new PgOsAccount.Namespace()).version().succeeded();
+      return new PgTools(binaries, workDir, new PgOsAccount.UserNamespace()).version().succeeded();
     } catch (IOException _) {
       return false;
     }
@@ -41,23 +41,23 @@ final class HostCapabilities {
   /// Returns a capability that lets another account traverse any directory, or null. It must be in
   /// both the permitted and the bounding set; containers often drop CAP_DAC_READ_SEARCH.
   private static @Nullable String searchCapability() throws IOException {
-    var offered =
-        HexFormat.fromHexDigitsToLong(status("CapPrm"))
-            & HexFormat.fromHexDigitsToLong(status("CapBnd"));
-    if (!has(offered, CAP_SETPCAP)) {
+    var available =
+        HexFormat.fromHexDigitsToLong(readProcStatus("CapPrm"))
+            & HexFormat.fromHexDigitsToLong(readProcStatus("CapBnd"));
+    if (!hasCapability(available, CAP_SETPCAP)) {
       return null;
     }
-    if (has(offered, CAP_DAC_READ_SEARCH)) {
+    if (hasCapability(available, CAP_DAC_READ_SEARCH)) {
       return "dac_read_search";
     }
-    return has(offered, CAP_DAC_OVERRIDE) ? "dac_override" : null;
+    return hasCapability(available, CAP_DAC_OVERRIDE) ? "dac_override" : null;
   }
 
-  private static boolean has(long capabilities, int capability) {
+  private static boolean hasCapability(long capabilities, int capability) {
     return (capabilities & (1L << capability)) != 0;
   }
 
-  private static String status(String name) throws IOException {
+  private static String readProcStatus(String name) throws IOException {
     for (var line : Files.readAllLines(Path.of("/proc/self/status"))) {
       if (line.startsWith(name + ":")) {
         return line.substring(name.length() + 1).strip();

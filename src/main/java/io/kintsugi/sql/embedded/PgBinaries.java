@@ -19,37 +19,37 @@ public final class PgBinaries {
   public static final String VERSION = "17.11";
 
   private static final String ARCHIVE = "/postgres-linux-x86_64.txz";
-  private static final String DRAFT_PREFIX = "unpacking-";
-  private static final String STAMP = ".unpacked";
+  private static final String TEMP_PREFIX = "unpacking-";
+  private static final String FINGERPRINT_FILE = ".unpacked";
   private static final int EXECUTABLE_BITS = 0111;
 
   private PgBinaries() {}
 
   /// Returns the directory containing `bin`, `lib` and `share`, unpacking it if missing or
   /// incomplete. Several processes may share `root`.
-  static synchronized Path in(Path root) throws IOException {
-    var archive = archive();
-    var stamp =
+  static synchronized Path ensureUnpacked(Path root) throws IOException {
+    var archive = findArchive();
+    var fingerprint =
         "postgresql " + VERSION + " from " + archive.openConnection().getContentLengthLong();
     var home = root.resolve(VERSION);
-    if (isWhole(home, stamp)) {
+    if (isComplete(home, fingerprint)) {
       return home;
     }
-    try (var channel = OwnerOnlyFiles.createPrivate(root.resolve("unpack.lock"));
+    try (var channel = OwnerOnlyFiles.openOrCreate(root.resolve("unpack.lock"));
         var _ = channel.lock()) {
-      if (!isWhole(home, stamp)) {
-        OwnerOnlyFiles.deleteLeftovers(root, DRAFT_PREFIX);
-        var draft = Files.createTempDirectory(root, DRAFT_PREFIX);
-        unpack(archive, draft);
-        force(draft);
-        OwnerOnlyFiles.write(draft.resolve(STAMP), stamp);
-        replace(draft, home, root);
+      if (!isComplete(home, fingerprint)) {
+        OwnerOnlyFiles.deleteByPrefix(root, TEMP_PREFIX);
+        var tempDir = Files.createTempDirectory(root, TEMP_PREFIX);
+        unpack(archive, tempDir);
+        fsyncRecursively(tempDir);
+        OwnerOnlyFiles.write(tempDir.resolve(FINGERPRINT_FILE), fingerprint);
+        replace(tempDir, home, root);
       }
     }
     return home;
   }
 
-  private static URL archive() {
+  private static URL findArchive() {
     var os = System.getProperty("os.name") + "-" + System.getProperty("os.arch");
     var archive = PgBinaries.class.getResource(ARCHIVE);
     if (archive == null || !os.equals("Linux-amd64")) {
@@ -61,48 +61,48 @@ public final class PgBinaries {
     return archive;
   }
 
-  private static boolean isWhole(Path home, String stamp) throws IOException {
-    var file = home.resolve(STAMP);
+  private static boolean isComplete(Path home, String fingerprint) throws IOException {
+    var file = home.resolve(FINGERPRINT_FILE);
     return Files.isRegularFile(file)
-        && Files.readString(file).equals(stamp)
+        && Files.readString(file).equals(fingerprint)
         && Files.isExecutable(home.resolve("bin/postgres"))
         && Files.isExecutable(home.resolve("bin/initdb"))
         && Files.isExecutable(home.resolve("bin/pg_ctl"));
   }
 
-  private static void replace(Path draft, Path home, Path root) throws IOException {
-    Files.setPosixFilePermissions(draft, PosixFilePermissions.fromString("rwxr-xr-x"));
+  private static void replace(Path tempDir, Path home, Path root) throws IOException {
+    Files.setPosixFilePermissions(tempDir, PosixFilePermissions.fromString("rwxr-xr-x"));
     if (Files.exists(home)) {
-      Files.move(home, root.resolve(DRAFT_PREFIX + "replaced-" + draft.getFileName()));
+      Files.move(home, root.resolve(TEMP_PREFIX + "replaced-" + tempDir.getFileName()));
     }
-    OwnerOnlyFiles.publish(draft, home);
-    OwnerOnlyFiles.deleteLeftovers(root, DRAFT_PREFIX);
+    OwnerOnlyFiles.renameDurably(tempDir, home);
+    OwnerOnlyFiles.deleteByPrefix(root, TEMP_PREFIX);
   }
 
   /// Runs after all files are written, so that the file system can batch the flushes.
-  private static void force(Path draft) throws IOException {
-    try (var paths = Files.walk(draft)) {
+  private static void fsyncRecursively(Path tempDir) throws IOException {
+    try (var paths = Files.walk(tempDir)) {
       for (var path : (Iterable<Path>) paths::iterator) {
         if (!Files.isSymbolicLink(path)) {
-          OwnerOnlyFiles.force(path);
+          OwnerOnlyFiles.fsync(path);
         }
       }
     }
   }
 
-  private static void unpack(URL archive, Path draft) throws IOException {
-    try (InputStream packed = new BufferedInputStream(archive.openStream());
-        var tar = new TarArchiveInputStream(new XZCompressorInputStream(packed))) {
+  private static void unpack(URL archive, Path tempDir) throws IOException {
+    try (InputStream compressed = new BufferedInputStream(archive.openStream());
+        var tar = new TarArchiveInputStream(new XZCompressorInputStream(compressed))) {
       for (var entry = tar.getNextEntry(); entry != null; entry = tar.getNextEntry()) {
-        unpack(tar, entry, draft);
+        unpack(tar, entry, tempDir);
       }
     }
   }
 
-  private static void unpack(TarArchiveInputStream tar, TarArchiveEntry entry, Path draft)
+  private static void unpack(TarArchiveInputStream tar, TarArchiveEntry entry, Path tempDir)
       throws IOException {
-    var target = draft.resolve(entry.getName()).normalize();
-    if (!target.startsWith(draft)) {
+    var target = tempDir.resolve(entry.getName()).normalize();
+    if (!target.startsWith(tempDir)) {
       throw new IOException("Archive entry is outside the target directory: " + entry.getName());
     }
     if (entry.isDirectory()) {

@@ -15,14 +15,14 @@ import org.slf4j.LoggerFactory;
 final class PgCluster {
   private static final Logger LOG = LoggerFactory.getLogger(PgCluster.class);
 
-  private static final int PAUSE_MILLIS = 50;
-  private static final int RECOGNISE_PAUSES_MAX = 10_000 / PAUSE_MILLIS;
+  private static final int POLL_INTERVAL_MILLIS = 50;
+  private static final int MAX_IDENTIFY_POLLS = 10_000 / POLL_INTERVAL_MILLIS;
   // WAL replay after a crash can take minutes.
-  private static final int READY_PAUSES_MAX = 600_000 / PAUSE_MILLIS;
-  private static final int MEMORY_PAUSES_MAX = 15_000 / PAUSE_MILLIS;
-  private static final int PORTS_MAX = 5;
-  private static final int FAST_SECONDS = 30;
-  private static final int IMMEDIATE_SECONDS = 10;
+  private static final int MAX_READY_POLLS = 600_000 / POLL_INTERVAL_MILLIS;
+  private static final int MAX_SHARED_MEMORY_POLLS = 15_000 / POLL_INTERVAL_MILLIS;
+  private static final int MAX_PORT_ATTEMPTS = 5;
+  private static final int FAST_STOP_SECONDS = 30;
+  private static final int IMMEDIATE_STOP_SECONDS = 10;
 
   private final PgHome home;
   private final PgTools tools;
@@ -33,43 +33,44 @@ final class PgCluster {
   }
 
   /// Opens the cluster, unpacking the binaries and running `initdb` if necessary.
-  static PgCluster open(EmbeddedPgConfig setup, PgHome home, String user) throws IOException {
-    OwnerOnlyFiles.createDirectory(setup.binariesRoot());
-    var binaries = PgBinaries.in(setup.binariesRoot().toRealPath());
-    OwnerOnlyFiles.deleteLeftovers(home.root(), PgHome.DRAFT_PREFIX);
-    var owner = home.hasDatabase() ? OwnerOnlyFiles.owner(home.directory()) : null;
-    var account = HostCapabilities.account(owner, setup.namespaces(), binaries, home.root());
+  static PgCluster open(EmbeddedPgConfig config, PgHome home, String user) throws IOException {
+    OwnerOnlyFiles.createDirectory(config.binariesRoot());
+    var binaries = PgBinaries.ensureUnpacked(config.binariesRoot().toRealPath());
+    OwnerOnlyFiles.deleteByPrefix(home.root(), PgHome.TEMP_PREFIX);
+    var owner = home.hasDatabase() ? OwnerOnlyFiles.ownerUid(home.databaseDir()) : null;
+    var account =
+        HostCapabilities.selectAccount(owner, config.useNamespaces(), binaries, home.root());
     var cluster = new PgCluster(home, new PgTools(binaries, home.root(), account));
-    cluster.requirePrograms();
+    cluster.requireRunnableBinaries();
     if (owner == null) {
       cluster.init(user);
     }
-    cluster.requireVersion();
+    cluster.requireMatchingVersion();
     return cluster;
   }
 
   /// Waits until the server is either ready or known not to be running. Invalidates a stale
   /// `postmaster.pid`.
-  PostmasterState settle() throws IOException {
-    var unknown = 0;
-    for (var pauses = 0; pauses < READY_PAUSES_MAX; pauses++) {
-      var seen = PostmasterState.observe(home.directory());
-      switch (seen) {
+  PostmasterState awaitStableState() throws IOException {
+    var unknownPolls = 0;
+    for (var polls = 0; polls < MAX_READY_POLLS; polls++) {
+      var state = PostmasterState.inspect(home.databaseDir());
+      switch (state) {
         case PostmasterState.Absent _ -> {
-          return seen;
+          return state;
         }
-        case PostmasterState.Stale(var why) -> {
-          LOG.info("Invalidating stale postmaster.pid directory={} {}", home.directory(), why);
-          PostmasterState.disown(home.directory());
-          return seen;
+        case PostmasterState.Stale(var reason) -> {
+          LOG.info("Invalidating stale postmaster.pid directory={} {}", home.databaseDir(), reason);
+          PostmasterState.invalidatePid(home.databaseDir());
+          return state;
         }
         case PostmasterState.Live(_, _, var status) when status == PostmasterState.Status.READY -> {
-          return seen;
+          return state;
         }
         case PostmasterState.Live _ -> pause();
-        case PostmasterState.Unknown(var why) -> {
-          if (++unknown > RECOGNISE_PAUSES_MAX) {
-            throw unrecognised(why);
+        case PostmasterState.Unknown(var reason) -> {
+          if (++unknownPolls > MAX_IDENTIFY_POLLS) {
+            throw ownerUnknown(reason);
           }
           pause();
         }
@@ -77,122 +78,132 @@ final class PgCluster {
     }
     throw new DatabaseSetupException(
         Code.START_TIMEOUT,
-        "PostgreSQL did not become ready in " + home.directory(),
-        home.logSince(0));
+        "PostgreSQL did not become ready in " + home.databaseDir(),
+        home.readLogTail(0));
   }
 
   /// Returns true only if the server is certainly not running.
   boolean isDead() throws IOException {
-    var seen = PostmasterState.observe(home.directory());
-    return seen instanceof PostmasterState.Absent || seen instanceof PostmasterState.Stale;
+    var state = PostmasterState.inspect(home.databaseDir());
+    return state instanceof PostmasterState.Absent || state instanceof PostmasterState.Stale;
   }
 
   /// Starts the stopped server on a free port and returns that port.
   int start() throws IOException {
-    return start(home.freePort(), 1);
+    return start(home.choosePort(), 1);
   }
 
   /// Starts the stopped server on the given port, without falling back to another.
   void start(int port) throws IOException {
-    start(port, PORTS_MAX);
+    start(port, MAX_PORT_ATTEMPTS);
   }
 
-  private int start(int first, int tried) throws IOException {
-    int port = first;
-    int ports = tried;
-    for (var pauses = 0; ; pauses++) {
-      home.keepPort(port);
-      var begin = home.openLog(tools.account());
-      var outcome = tools.start(home.directory(), home.log(), port);
-      if (outcome.succeeded()) {
+  private int start(int initialPort, int initialPortAttempts) throws IOException {
+    int port = initialPort;
+    int portAttempts = initialPortAttempts;
+    for (var polls = 0; ; polls++) {
+      home.savePort(port);
+      var logOffset = home.prepareLog(tools.account());
+      var result = tools.start(home.databaseDir(), home.logFile(), port);
+      if (result.succeeded()) {
         return port;
       }
-      var words = home.logSince(begin);
-      if (PostmasterState.observe(home.directory()) instanceof PostmasterState.Live) {
+      var logTail = home.readLogTail(logOffset);
+      if (PostmasterState.inspect(home.databaseDir()) instanceof PostmasterState.Live) {
         // pg_ctl timed out, most likely during WAL replay.
-        LOG.info("Waiting for PostgreSQL to become ready directory={}", home.directory());
-        if (settle() instanceof PostmasterState.Live(_, var livePort, _)) {
+        LOG.info("Waiting for PostgreSQL to become ready directory={}", home.databaseDir());
+        if (awaitStableState() instanceof PostmasterState.Live(_, var livePort, _)) {
           return livePort;
         }
-        throw startFailed(home.logSince(begin));
+        throw startFailed(home.readLogTail(logOffset));
       }
-      if (words.contains("Address already in use") && ports++ < PORTS_MAX) {
-        port = home.otherPort();
-      } else if (words.contains("pre-existing shared memory block") && pauses < MEMORY_PAUSES_MAX) {
+      if (logTail.contains("Address already in use") && portAttempts++ < MAX_PORT_ATTEMPTS) {
+        port = home.findFreePort();
+      } else if (logTail.contains("pre-existing shared memory block")
+          && polls < MAX_SHARED_MEMORY_POLLS) {
         // Backends of a killed server still hold its shared memory. Wait for them to exit.
         pause();
-        settle();
+        awaitStableState();
       } else {
-        throw startFailed(words.isEmpty() ? outcome.output() : words);
+        throw startFailed(logTail.isEmpty() ? result.output() : logTail);
       }
     }
   }
 
   /// Stops this cluster's server if it is running. Never signals any other process.
   void stop() throws IOException {
-    if (!(PostmasterState.observe(home.directory()) instanceof PostmasterState.Live)) {
+    if (!(PostmasterState.inspect(home.databaseDir()) instanceof PostmasterState.Live)) {
       return;
     }
-    var fast = tools.stop(home.directory(), PgTools.Stop.FAST, FAST_SECONDS);
-    if (!(PostmasterState.observe(home.directory()) instanceof PostmasterState.Live)) {
+    var fast = tools.stop(home.databaseDir(), PgTools.ShutdownMode.FAST, FAST_STOP_SECONDS);
+    if (!(PostmasterState.inspect(home.databaseDir()) instanceof PostmasterState.Live)) {
       return;
     }
-    LOG.warn("Fast shutdown of PostgreSQL failed, the next start will replay the WAL output={}", fast.output());
-    var immediate = tools.stop(home.directory(), PgTools.Stop.IMMEDIATE, IMMEDIATE_SECONDS);
-    if (PostmasterState.observe(home.directory()) instanceof PostmasterState.Live(var pid, _, _)) {
+    LOG.warn(
+        "Fast shutdown of PostgreSQL failed, the next start will replay the WAL output={}",
+        fast.output());
+    var immediate =
+        tools.stop(home.databaseDir(), PgTools.ShutdownMode.IMMEDIATE, IMMEDIATE_STOP_SECONDS);
+    if (PostmasterState.inspect(home.databaseDir())
+        instanceof PostmasterState.Live(var pid, _, _)) {
       throw new DatabaseSetupException(
           Code.STOP_FAILED,
           "Cannot stop PostgreSQL (process " + pid + "): " + immediate.output(),
-          home.logSince(0));
+          home.readLogTail(0));
     }
   }
 
-  private void requirePrograms() throws IOException {
+  private void requireRunnableBinaries() throws IOException {
     var version = tools.version();
     if (!version.output().equals("postgres (PostgreSQL) " + PgBinaries.VERSION)) {
       throw new DatabaseSetupException(
           Code.UNSUPPORTED_PLATFORM,
           "Cannot run the embedded PostgreSQL as " + tools.account() + ": " + version.output(),
-          "Give that account execute permission on all parent directories, or use --postgres to connect to an external server.");
+          "Give that account execute permission on all parent directories, or use --postgres to"
+              + " connect to an external server.");
     }
   }
 
-  private void requireVersion() throws IOException {
-    var major = Files.readString(home.directory().resolve("PG_VERSION")).strip();
+  private void requireMatchingVersion() throws IOException {
+    var major = Files.readString(home.databaseDir().resolve("PG_VERSION")).strip();
     if (!PgBinaries.VERSION.startsWith(major + ".")) {
       throw new DatabaseSetupException(
           Code.WRONG_VERSION,
-          "The database was created by PostgreSQL " + major + ", but the embedded version is " + PgBinaries.VERSION,
-          "Migrate it to a new data directory with pg_dumpall, or use the Kintsugi version that created it.");
+          "The database was created by PostgreSQL "
+              + major
+              + ", but the embedded version is "
+              + PgBinaries.VERSION,
+          "Migrate it to a new data directory with pg_dumpall, or use the Kintsugi version that"
+              + " created it.");
     }
   }
 
   /// Runs `initdb` in a temporary directory and renames that on success.
   private void init(String user) throws IOException {
-    if (Files.exists(home.directory()) && !isEmpty(home.directory())) {
+    if (Files.exists(home.databaseDir()) && !isEmpty(home.databaseDir())) {
       throw new DatabaseSetupException(
           Code.NOT_A_DATABASE,
-          home.directory() + " is neither empty nor a PostgreSQL database",
+          home.databaseDir() + " is neither empty nor a PostgreSQL database",
           "Move the directory elsewhere. Its contents were not modified.");
     }
-    var draft = Files.createTempDirectory(home.root(), PgHome.DRAFT_PREFIX);
-    var secret = Files.createTempFile(home.root(), PgHome.DRAFT_PREFIX, ".secret");
+    var tempDir = Files.createTempDirectory(home.root(), PgHome.TEMP_PREFIX);
+    var passwordFile = Files.createTempFile(home.root(), PgHome.TEMP_PREFIX, ".secret");
     try {
-      Files.writeString(secret, home.password() + "\n");
-      if (tools.account() instanceof PgOsAccount.Other(var uid, _)) {
-        OwnerOnlyFiles.giveTo(uid, draft);
-        OwnerOnlyFiles.giveTo(uid, secret);
+      Files.writeString(passwordFile, home.loadOrCreatePassword() + "\n");
+      if (tools.account() instanceof PgOsAccount.OtherUser(var uid, _)) {
+        OwnerOnlyFiles.chown(uid, tempDir);
+        OwnerOnlyFiles.chown(uid, passwordFile);
       }
-      var outcome = tools.init(draft, secret, user);
-      if (!outcome.succeeded()) {
+      var result = tools.init(tempDir, passwordFile, user);
+      if (!result.succeeded()) {
         throw new DatabaseSetupException(
-            Code.INIT_FAILED, "initdb failed with exit code " + outcome.exitCode(), outcome.output());
+            Code.INIT_FAILED, "initdb failed with exit code " + result.exitCode(), result.output());
       }
-      OwnerOnlyFiles.publish(draft, home.directory());
-      LOG.info("Database initialized directory={} account={}", home.directory(), tools.account());
+      OwnerOnlyFiles.renameDurably(tempDir, home.databaseDir());
+      LOG.info("Database initialized directory={} account={}", home.databaseDir(), tools.account());
     } finally {
-      Files.deleteIfExists(secret);
-      OwnerOnlyFiles.deleteTree(draft);
+      Files.deleteIfExists(passwordFile);
+      OwnerOnlyFiles.deleteRecursively(tempDir);
     }
   }
 
@@ -203,21 +214,24 @@ final class PgCluster {
   }
 
   private static void pause() throws IOException {
-    LockSupport.parkNanos(PAUSE_MILLIS * 1_000_000L);
+    LockSupport.parkNanos(POLL_INTERVAL_MILLIS * 1_000_000L);
     if (Thread.currentThread().isInterrupted()) {
       throw new IOException("interrupted");
     }
   }
 
-  private DatabaseSetupException startFailed(String words) {
+  private DatabaseSetupException startFailed(String logTail) {
     return new DatabaseSetupException(
-        Code.START_FAILED, "PostgreSQL did not start in " + home.directory(), words);
+        Code.START_FAILED, "PostgreSQL did not start in " + home.databaseDir(), logTail);
   }
 
-  private DatabaseSetupException unrecognised(String why) {
+  private DatabaseSetupException ownerUnknown(String reason) {
     return new DatabaseSetupException(
         Code.OWNER_UNKNOWN,
-        "Cannot determine whether the server for " + home.directory() + " is still running: " + why,
+        "Cannot determine whether the server for "
+            + home.databaseDir()
+            + " is still running: "
+            + reason,
         "Run the node as the user who started that process, or stop the process.");
   }
 }

@@ -19,41 +19,42 @@ import java.util.Base64;
 ///
 /// @param root an absolute path without symbolic links
 record PgHome(Path root) {
-  static final String DRAFT_PREFIX = "initializing-";
+  static final String TEMP_PREFIX = "initializing-";
 
   private static final int PASSWORD_BYTES = 32;
-  private static final int LOG_BYTES_MAX = 8 * 1024 * 1024;
-  private static final int TAIL_BYTES_MAX = 4 * 1024;
+  private static final int MAX_LOG_BYTES = 8 * 1024 * 1024;
+  private static final int MAX_TAIL_BYTES = 4 * 1024;
 
-  static PgHome in(Path dataDir) throws IOException {
+  static PgHome open(Path dataDir) throws IOException {
     var data = dataDir.toRealPath();
     // pg_ctl passes the path to a shell in double quotes.
     if (data.toString().matches("(?s).*[\"$`\\\\'\\n\\r].*")) {
       throw new DatabaseSetupException(
           Code.FILE_ERROR,
           "The embedded PostgreSQL does not support the path " + data,
-          "Choose a data directory without quotes, '$', '`', backslashes and line breaks in its path.");
+          "Choose a data directory without quotes, '$', '`', backslashes and line breaks in its"
+              + " path.");
     }
     var root = data.resolve("postgres");
     OwnerOnlyFiles.createDirectory(root);
-    OwnerOnlyFiles.deleteLeftovers(root, "command-");
+    OwnerOnlyFiles.deleteByPrefix(root, "command-");
     return new PgHome(root.toRealPath());
   }
 
-  Path directory() {
+  Path databaseDir() {
     return root.resolve("data");
   }
 
-  Path log() {
+  Path logFile() {
     return root.resolve("server.log");
   }
 
   boolean hasDatabase() {
-    return Files.exists(directory().resolve("PG_VERSION"));
+    return Files.exists(databaseDir().resolve("PG_VERSION"));
   }
 
   /// Returns the database password. A new password is persisted before `initdb` uses it.
-  String password() throws IOException {
+  String loadOrCreatePassword() throws IOException {
     var file = root.resolve("password");
     if (Files.exists(file)) {
       return Files.readString(file).strip();
@@ -72,47 +73,47 @@ record PgHome(Path root) {
   }
 
   /// Returns the previous port if it is free, otherwise any free port.
-  int freePort() throws IOException {
+  int choosePort() throws IOException {
     var file = root.resolve("port");
     if (Files.exists(file)) {
       try {
-        var kept = Integer.parseInt(Files.readString(file).strip());
-        if (isFree(kept)) {
-          return kept;
+        var savedPort = Integer.parseInt(Files.readString(file).strip());
+        if (isFree(savedPort)) {
+          return savedPort;
         }
       } catch (NumberFormatException _) {
-        return otherPort();
+        return findFreePort();
       }
     }
-    return otherPort();
+    return findFreePort();
   }
 
-  int otherPort() throws IOException {
+  int findFreePort() throws IOException {
     try (var socket = new ServerSocket(0, 1, loopback())) {
       return socket.getLocalPort();
     }
   }
 
-  void keepPort(int port) throws IOException {
+  void savePort(int port) throws IOException {
     OwnerOnlyFiles.write(root.resolve("port"), port + "\n");
   }
 
   /// Rotates the log if needed, makes it writable by `account` and returns its current size.
-  long openLog(PgOsAccount account) throws IOException {
-    if (Files.exists(log()) && Files.size(log()) > LOG_BYTES_MAX) {
-      OwnerOnlyFiles.publish(log(), root.resolve("server.log.1"));
+  long prepareLog(PgOsAccount account) throws IOException {
+    if (Files.exists(logFile()) && Files.size(logFile()) > MAX_LOG_BYTES) {
+      OwnerOnlyFiles.renameDurably(logFile(), root.resolve("server.log.1"));
     }
-    OwnerOnlyFiles.createPrivate(log()).close();
-    if (account instanceof PgOsAccount.Other(var uid, _)) {
-      OwnerOnlyFiles.giveTo(uid, log());
+    OwnerOnlyFiles.openOrCreate(logFile()).close();
+    if (account instanceof PgOsAccount.OtherUser(var uid, _)) {
+      OwnerOnlyFiles.chown(uid, logFile());
     }
-    return Files.size(log());
+    return Files.size(logFile());
   }
 
   /// Returns the last few lines logged after byte offset `position`.
-  String logSince(long position) throws IOException {
-    try (var file = new RandomAccessFile(log().toFile(), "r")) {
-      var from = Math.max(Math.min(position, file.length()), file.length() - TAIL_BYTES_MAX);
+  String readLogTail(long position) throws IOException {
+    try (var file = new RandomAccessFile(logFile().toFile(), "r")) {
+      var from = Math.max(Math.min(position, file.length()), file.length() - MAX_TAIL_BYTES);
       var bytes = new byte[(int) (file.length() - from)];
       file.seek(from);
       file.readFully(bytes);

@@ -8,17 +8,17 @@ import org.jspecify.annotations.Nullable;
 /// The operating system account that runs PostgreSQL, which refuses to run as root.
 sealed interface PgOsAccount {
   /// Linux's conventional unprivileged uid, used as the last resort.
-  int NOBODY = 65_534;
+  int UNPRIVILEGED_UID = 65_534;
 
   /// The node's own non-root account.
-  record Self() implements PgOsAccount {}
+  record CurrentUser() implements PgOsAccount {}
 
   /// Root inside a user namespace, where it appears unprivileged.
-  record Namespace() implements PgOsAccount {}
+  record UserNamespace() implements PgOsAccount {}
 
   /// Another account, optionally with a capability to traverse directories that only root can
   /// access.
-  record Other(int uid, @Nullable String capability) implements PgOsAccount {}
+  record OtherUser(int uid, @Nullable String capability) implements PgOsAccount {}
 
   /// Inputs for choosing the account.
   ///
@@ -26,54 +26,61 @@ sealed interface PgOsAccount {
   /// @param owner uid that owns the database directory, or null for a new database
   /// @param namespacesSupported whether root can run the server in a user namespace
   /// @param capability directory traversal capability that another account can inherit, or null
-  record Circumstances(
-      int uid, @Nullable Integer owner, boolean namespaces, @Nullable String capability) {}
+  record HostState(
+      int uid, @Nullable Integer owner, boolean namespacesSupported, @Nullable String capability) {}
 
   /// An existing database runs as its owner. For a new one, root prefers a user namespace. Fails
   /// with WRONG_OWNER if this process cannot act as the owner.
-  static PgOsAccount choose(Circumstances now) {
-    var owner = now.owner();
-    if (now.uid() != 0) {
-      if (owner != null && owner != now.uid()) {
+  static PgOsAccount choose(HostState host) {
+    var owner = host.owner();
+    if (host.uid() != 0) {
+      if (owner != null && owner != host.uid()) {
         throw new DatabaseSetupException(
             DatabaseSetupException.Code.WRONG_OWNER,
-            "The database is owned by uid " + owner + ", but the node runs as uid " + now.uid(),
-            "Run the node as uid " + owner + ", or stop PostgreSQL and run chown -R " + now.uid() + " on the data directory.");
+            "The database is owned by uid " + owner + ", but the node runs as uid " + host.uid(),
+            "Run the node as uid "
+                + owner
+                + ", or stop PostgreSQL and run chown -R "
+                + host.uid()
+                + " on the data directory.");
       }
-      return new Self();
+      return new CurrentUser();
     }
     if (owner != null && owner != 0) {
-      return new Other(owner, now.capability());
+      return new OtherUser(owner, host.capability());
     }
-    if (now.namespaces()) {
-      return new Namespace();
+    if (host.namespacesSupported()) {
+      return new UserNamespace();
     }
     if (owner != null) {
       throw new DatabaseSetupException(
           DatabaseSetupException.Code.WRONG_OWNER,
           "The database is owned by root and user namespaces are unavailable",
-          "PostgreSQL cannot run as root. Enable user namespaces, or stop PostgreSQL and run chown -R " + NOBODY + " on the database directory.");
+          "PostgreSQL cannot run as root. Enable user namespaces, or stop PostgreSQL and run chown"
+              + " -R "
+              + UNPRIVILEGED_UID
+              + " on the database directory.");
     }
-    return new Other(NOBODY, now.capability());
+    return new OtherUser(UNPRIVILEGED_UID, host.capability());
   }
 
   /// Returns the arguments to prepend to a command to run it as this account.
-  default List<String> prefix() {
+  default List<String> commandPrefix() {
     return switch (this) {
-      case Self() -> List.of();
-      case Namespace() -> List.of("unshare", "-U");
-      case Other(var uid, var capability) -> {
-        var words = new ArrayList<>(List.of("setpriv", "--reuid=" + uid, "--regid=" + uid));
-        words.add("--clear-groups");
+      case CurrentUser() -> List.of();
+      case UserNamespace() -> List.of("unshare", "-U");
+      case OtherUser(var uid, var capability) -> {
+        var command = new ArrayList<>(List.of("setpriv", "--reuid=" + uid, "--regid=" + uid));
+        command.add("--clear-groups");
         var capabilities = capability == null ? "-all" : "-all,+" + capability;
-        words.add("--inh-caps=" + capabilities);
-        words.add("--ambient-caps=" + capabilities);
+        command.add("--inh-caps=" + capabilities);
+        command.add("--ambient-caps=" + capabilities);
         if (capability != null) {
           // Otherwise access(2), which PostgreSQL uses to locate its binaries, ignores the
           // capability.
-          words.add("--securebits=+no_setuid_fixup");
+          command.add("--securebits=+no_setuid_fixup");
         }
-        yield words;
+        yield command;
       }
     };
   }

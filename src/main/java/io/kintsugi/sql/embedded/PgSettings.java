@@ -15,15 +15,15 @@ import java.util.stream.Collectors;
 final class PgSettings {
   /// Passed on the command line, so configuration files cannot override them. Resource limits are
   /// low because the server shares the host with the node.
-  private static final Map<String, String> GIVEN = given();
+  private static final Map<String, String> STARTUP_SETTINGS = startupSettings();
 
   /// Fixed when the database is created.
-  private static final Map<String, String> INHERENT =
+  private static final Map<String, String> INITDB_SETTINGS =
       Map.of("data_checksums", "on", "server_encoding", "UTF8");
 
   private PgSettings() {}
 
-  private static Map<String, String> given() {
+  private static Map<String, String> startupSettings() {
     var settings = new LinkedHashMap<String, String>();
     settings.put("fsync", "on");
     settings.put("synchronous_commit", "on");
@@ -41,46 +41,52 @@ final class PgSettings {
   /// Returns the `-o` argument for pg_ctl, which passes it through a shell.
   static String options(int port) {
     // The time zone is not verified, because each client may set its own.
-    return GIVEN.entrySet().stream()
+    return STARTUP_SETTINGS.entrySet().stream()
         .map(setting -> "-c " + setting.getKey() + "='" + setting.getValue() + "'")
         .collect(
             Collectors.joining(" ", "", " -c TimeZone=UTC -c log_timezone=UTC -c port=" + port));
   }
 
   /// Describes every setting that differs from its required value.
-  static List<String> differences(Connection connection, Path directory)
+  static List<String> findViolations(Connection connection, Path directory)
       throws SQLException, IOException {
-    var found = new ArrayList<String>();
-    for (var settings : List.of(GIVEN, INHERENT)) {
+    var violations = new ArrayList<String>();
+    for (var settings : List.of(STARTUP_SETTINGS, INITDB_SETTINGS)) {
       for (var setting : settings.entrySet()) {
-        compare(setting.getKey(), setting.getValue(), show(connection, setting.getKey()), found);
+        compare(
+            setting.getKey(), setting.getValue(), show(connection, setting.getKey()), violations);
       }
     }
     var version = show(connection, "server_version").split(" ", 2)[0];
-    compare("server_version", PgBinaries.VERSION, version, found);
-    var place = Path.of(show(connection, "data_directory"));
-    var real = Files.exists(place) ? place.toRealPath() : place;
-    compare("data_directory", directory.toRealPath().toString(), real.toString(), found);
-    var collation = "SELECT datcollate FROM pg_database WHERE datname = current_database()";
-    compare("collation", "C", first(connection, collation), found);
+    compare("server_version", PgBinaries.VERSION, version, violations);
+    var reportedDir = Path.of(show(connection, "data_directory"));
+    var realDir = Files.exists(reportedDir) ? reportedDir.toRealPath() : reportedDir;
+    compare("data_directory", directory.toRealPath().toString(), realDir.toString(), violations);
+    var collationQuery = "SELECT datcollate FROM pg_database WHERE datname = current_database()";
+    compare("collation", "C", queryString(connection, collationQuery), violations);
     // Trust or cleartext authentication would expose the database to any local process.
-    var weak =
+    var weakAuthQuery =
         "SELECT count(*) FROM pg_hba_file_rules WHERE auth_method IS DISTINCT FROM 'scram-sha-256'";
-    compare("lines of pg_hba.conf without SCRAM", "0", first(connection, weak), found);
-    return found;
+    compare(
+        "lines of pg_hba.conf without SCRAM",
+        "0",
+        queryString(connection, weakAuthQuery),
+        violations);
+    return violations;
   }
 
-  private static void compare(String name, String wanted, String found, List<String> differences) {
-    if (!found.equals(wanted)) {
-      differences.add(name + " is '" + found + "', must be '" + wanted + "'");
+  private static void compare(
+      String name, String expected, String actual, List<String> violations) {
+    if (!actual.equals(expected)) {
+      violations.add(name + " is '" + actual + "', must be '" + expected + "'");
     }
   }
 
   private static String show(Connection connection, String name) throws SQLException {
-    return first(connection, "SHOW " + name);
+    return queryString(connection, "SHOW " + name);
   }
 
-  private static String first(Connection connection, String query) throws SQLException {
+  private static String queryString(Connection connection, String query) throws SQLException {
     try (var statement = connection.createStatement();
         var rows = statement.executeQuery(query)) {
       return rows.next() ? String.valueOf(rows.getString(1)) : "";

@@ -11,12 +11,12 @@ import java.util.List;
 /// @param binaries the directory containing `bin`
 /// @param workDir an existing working directory for the commands
 record PgTools(Path binaries, Path workDir, PgOsAccount account) {
-  private static final int INIT_LIMIT_SECONDS = 120;
-  private static final int VERSION_LIMIT_SECONDS = 10;
+  private static final int INIT_TIMEOUT_SECONDS = 120;
+  private static final int VERSION_TIMEOUT_SECONDS = 10;
   private static final int START_WAIT_SECONDS = 50;
   private static final int SLACK_SECONDS = 20;
 
-  enum Stop {
+  enum ShutdownMode {
     /// Aborts sessions and writes a checkpoint.
     FAST,
     /// Exits without a checkpoint; the next start replays the WAL.
@@ -24,13 +24,13 @@ record PgTools(Path binaries, Path workDir, PgOsAccount account) {
   }
 
   /// Runs `postgres --version`, which also verifies that the account can execute the binary.
-  ProcessRunner.Outcome version() throws IOException {
-    return run(VERSION_LIMIT_SECONDS, "postgres", "--version");
+  ProcessRunner.Result version() throws IOException {
+    return run(VERSION_TIMEOUT_SECONDS, "postgres", "--version");
   }
 
-  ProcessRunner.Outcome init(Path directory, Path passwordFile, String user) throws IOException {
+  ProcessRunner.Result init(Path directory, Path passwordFile, String user) throws IOException {
     return run(
-        INIT_LIMIT_SECONDS,
+        INIT_TIMEOUT_SECONDS,
         "initdb",
         "-D",
         directory.toString(),
@@ -44,7 +44,7 @@ record PgTools(Path binaries, Path workDir, PgOsAccount account) {
         "--data-checksums");
   }
 
-  ProcessRunner.Outcome start(Path directory, Path log, int port) throws IOException {
+  ProcessRunner.Result start(Path directory, Path log, int port) throws IOException {
     return run(
         START_WAIT_SECONDS + SLACK_SECONDS,
         "pg_ctl",
@@ -60,10 +60,11 @@ record PgTools(Path binaries, Path workDir, PgOsAccount account) {
         "start");
   }
 
-  ProcessRunner.Outcome stop(Path directory, Stop mode, int limitSeconds) throws IOException {
-    var name = mode == Stop.FAST ? "fast" : "immediate";
+  ProcessRunner.Result stop(Path directory, ShutdownMode mode, int timeoutSeconds)
+      throws IOException {
+    var name = mode == ShutdownMode.FAST ? "fast" : "immediate";
     return run(
-        limitSeconds + SLACK_SECONDS,
+        timeoutSeconds + SLACK_SECONDS,
         "pg_ctl",
         "-D",
         directory.toString(),
@@ -71,15 +72,15 @@ record PgTools(Path binaries, Path workDir, PgOsAccount account) {
         name,
         "-w",
         "-t",
-        Integer.toString(limitSeconds),
+        Integer.toString(timeoutSeconds),
         "stop");
   }
 
-  private ProcessRunner.Outcome run(int limitSeconds, String program, String... arguments)
+  private ProcessRunner.Result run(int timeoutSeconds, String program, String... arguments)
       throws IOException {
-    var words = new ArrayList<>(account.prefix());
-    words.add(binaries.resolve("bin").resolve(program).toString());
-    words.addAll(List.of(arguments));
-    return ProcessRunner.run(words, workDir, limitSeconds);
+    var command = new ArrayList<>(account.commandPrefix());
+    command.add(binaries.resolve("bin").resolve(program).toString());
+    command.addAll(List.of(arguments));
+    return ProcessRunner.run(command, workDir, timeoutSeconds);
   }
 }

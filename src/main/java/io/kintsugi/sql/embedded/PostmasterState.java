@@ -21,13 +21,13 @@ sealed interface PostmasterState {
   record Absent() implements PostmasterState {}
 
   /// The pid file does not refer to a running server of this directory.
-  record Stale(String why) implements PostmasterState {}
+  record Stale(String reason) implements PostmasterState {}
 
   /// The server is running.
   record Live(long pid, int port, Status status) implements PostmasterState {}
 
   /// The process could be neither identified nor ruled out.
-  record Unknown(String why) implements PostmasterState {}
+  record Unknown(String reason) implements PostmasterState {}
 
   /// The status line of the pid file.
   enum Status {
@@ -37,73 +37,74 @@ sealed interface PostmasterState {
   }
 
   /// Process attributes from `/proc`; unreadable attributes are null.
-  record Facts(boolean exists, char state, @Nullable String program, @Nullable Path workDir) {}
+  record ProcessInfo(
+      boolean exists, char state, @Nullable String executable, @Nullable Path workDir) {}
 
   /// Whether a process is the server of a given directory.
-  enum Verdict {
+  enum Ownership {
     OURS,
     NOT_OURS,
     UNKNOWN
   }
 
-  String FILE = "postmaster.pid";
+  String PID_FILE = "postmaster.pid";
 
   /// Larger than any `pid_max`, so no process has this id.
-  String NOBODY = "2147483646";
+  String UNUSED_PID = "2147483646";
 
-  int LINE_PORT = 3;
-  int LINE_STATUS = 7;
+  int PORT_LINE = 3;
+  int STATUS_LINE = 7;
 
-  static PostmasterState observe(Path directory) throws IOException {
+  static PostmasterState inspect(Path directory) throws IOException {
     List<String> lines;
     try {
-      lines = Files.readAllLines(directory.resolve(FILE), UTF_8);
+      lines = Files.readAllLines(directory.resolve(PID_FILE), UTF_8);
     } catch (NoSuchFileException _) {
       return new Absent();
     }
-    var pid = lines.isEmpty() ? 0 : number(lines.getFirst());
+    var pid = lines.isEmpty() ? 0 : parseNumber(lines.getFirst());
     if (pid == 0) {
-      return unnamed(directory);
+      return searchProcesses(directory);
     }
-    var facts = facts(pid);
-    return switch (judge(facts, directory.toRealPath())) {
-      case OURS -> new Live(pid, (int) number(line(lines, LINE_PORT)), status(lines));
-      case NOT_OURS -> new Stale("pid=" + pid + " " + facts);
-      case UNKNOWN -> new Unknown("pid=" + pid + " " + facts);
+    var processInfo = readProcessInfo(pid);
+    return switch (classify(processInfo, directory.toRealPath())) {
+      case OURS -> new Live(pid, (int) parseNumber(line(lines, PORT_LINE)), parseStatus(lines));
+      case NOT_OURS -> new Stale("pid=" + pid + " " + processInfo);
+      case UNKNOWN -> new Unknown("pid=" + pid + " " + processInfo);
     };
   }
 
   /// Returns NOT_OURS only on evidence: the process has exited, or has another executable or
   /// working directory.
-  static Verdict judge(Facts facts, Path directory) {
-    if (!facts.exists() || facts.state() == 'Z' || facts.state() == 'X') {
-      return Verdict.NOT_OURS;
+  static Ownership classify(ProcessInfo processInfo, Path directory) {
+    if (!processInfo.exists() || processInfo.state() == 'Z' || processInfo.state() == 'X') {
+      return Ownership.NOT_OURS;
     }
-    var program = facts.program();
-    var workDir = facts.workDir();
-    var otherProgram = program != null && !program.endsWith("/bin/postgres");
-    var otherPlace = workDir != null && !workDir.equals(directory);
-    if (otherProgram || otherPlace) {
-      return Verdict.NOT_OURS;
+    var executable = processInfo.executable();
+    var workDir = processInfo.workDir();
+    var otherExecutable = executable != null && !executable.endsWith("/bin/postgres");
+    var otherDirectory = workDir != null && !workDir.equals(directory);
+    if (otherExecutable || otherDirectory) {
+      return Ownership.NOT_OURS;
     }
-    return program == null || workDir == null ? Verdict.UNKNOWN : Verdict.OURS;
+    return executable == null || workDir == null ? Ownership.UNKNOWN : Ownership.OURS;
   }
 
   /// Replaces the stale pid with an unused one. The file is kept because PostgreSQL uses line 7 to
   /// detect backends that are still attached to the old shared memory.
-  static void disown(Path directory) throws IOException {
-    var file = directory.resolve(FILE);
+  static void invalidatePid(Path directory) throws IOException {
+    var file = directory.resolve(PID_FILE);
     var text = Files.readString(file);
     var end = text.indexOf('\n');
     var rest = end < 0 ? "\n" : text.substring(end);
     // A single write that never shrinks the file, so a crash leaves the old or the new content.
     try (var channel = FileChannel.open(file, StandardOpenOption.WRITE)) {
-      channel.write(ByteBuffer.wrap((NOBODY + rest).getBytes(UTF_8)), 0);
+      channel.write(ByteBuffer.wrap((UNUSED_PID + rest).getBytes(UTF_8)), 0);
       channel.force(true);
     }
   }
 
-  private static Facts facts(long pid) throws IOException {
+  private static ProcessInfo readProcessInfo(long pid) throws IOException {
     var process = Path.of("/proc", Long.toString(pid));
     char state;
     try {
@@ -112,37 +113,42 @@ sealed interface PostmasterState {
       state = stat.charAt(stat.lastIndexOf(')') + 2);
     } catch (IOException failure) {
       if (Files.exists(process)) {
-        return new Facts(true, '?', null, null);
+        return new ProcessInfo(true, '?', null, null);
       }
       if (!Files.exists(Path.of("/proc/self"))) {
         throw new IOException("/proc is not mounted", failure);
       }
-      return new Facts(false, 'X', null, null);
+      return new ProcessInfo(false, 'X', null, null);
     }
-    var program = link(process.resolve("exe"));
-    return new Facts(
-        true, state, program == null ? null : program.toString(), link(process.resolve("cwd")));
+    var executable = readSymlink(process.resolve("exe"));
+    return new ProcessInfo(
+        true,
+        state,
+        executable == null ? null : executable.toString(),
+        readSymlink(process.resolve("cwd")));
   }
 
   /// Reads a symlink in `/proc`, without the suffix that marks a deleted target.
-  private static @Nullable Path link(Path link) {
+  private static @Nullable Path readSymlink(Path symlink) {
     try {
-      var target = Files.readSymbolicLink(link).toString();
-      var mark = " (deleted)";
+      var target = Files.readSymbolicLink(symlink).toString();
+      var deletedSuffix = " (deleted)";
       return Path.of(
-          target.endsWith(mark) ? target.substring(0, target.length() - mark.length()) : target);
+          target.endsWith(deletedSuffix)
+              ? target.substring(0, target.length() - deletedSuffix.length())
+              : target);
     } catch (IOException _) {
       return null;
     }
   }
 
   /// Checks all processes. Needed when the pid file was created but not yet written.
-  private static PostmasterState unnamed(Path directory) throws IOException {
-    var real = directory.toRealPath();
+  private static PostmasterState searchProcesses(Path directory) throws IOException {
+    var realDirectory = directory.toRealPath();
     try (var processes = Files.newDirectoryStream(Path.of("/proc"), "[0-9]*")) {
       for (var process : processes) {
-        var pid = number(process.getFileName().toString());
-        if (judge(facts(pid), real) == Verdict.OURS) {
+        var pid = parseNumber(process.getFileName().toString());
+        if (classify(readProcessInfo(pid), realDirectory) == Ownership.OURS) {
           return new Unknown("pid=" + pid + " has not written the pid file yet");
         }
       }
@@ -151,7 +157,7 @@ sealed interface PostmasterState {
   }
 
   /// A server in single-user mode writes a negative pid.
-  private static long number(String text) {
+  private static long parseNumber(String text) {
     try {
       return Math.abs(Long.parseLong(text.strip()));
     } catch (NumberFormatException _) {
@@ -159,8 +165,8 @@ sealed interface PostmasterState {
     }
   }
 
-  private static Status status(List<String> lines) {
-    return switch (line(lines, LINE_STATUS).strip()) {
+  private static Status parseStatus(List<String> lines) {
+    return switch (line(lines, STATUS_LINE).strip()) {
       case "ready", "standby" -> Status.READY;
       case "stopping" -> Status.STOPPING;
       default -> Status.STARTING;

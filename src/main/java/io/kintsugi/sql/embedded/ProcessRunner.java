@@ -10,9 +10,9 @@ import java.util.concurrent.TimeUnit;
 
 /// Runs an external command with a timeout and captures its output.
 final class ProcessRunner {
-  private static final int OUTPUT_BYTES_MAX = 16 * 1024;
+  private static final int MAX_OUTPUT_BYTES = 16 * 1024;
 
-  record Outcome(int exitCode, String output) {
+  record Result(int exitCode, String output) {
     boolean succeeded() {
       return exitCode == 0;
     }
@@ -22,11 +22,11 @@ final class ProcessRunner {
 
   /// Captures output in a file, because a pipe would stay open as long as any child that inherits
   /// it.
-  static Outcome run(List<String> words, Path workDir, int limitSeconds) throws IOException {
+  static Result run(List<String> command, Path workDir, int timeoutSeconds) throws IOException {
     var output = Files.createTempFile(workDir, "command-", ".out");
     try {
       var builder =
-          new ProcessBuilder(words)
+          new ProcessBuilder(command)
               .directory(workDir.toFile())
               .redirectInput(Path.of("/dev/null").toFile())
               .redirectErrorStream(true)
@@ -39,20 +39,20 @@ final class ProcessRunner {
           .removeIf(name -> name.startsWith("PG") || name.startsWith("KINTSUGI_"));
       builder.environment().put("LC_ALL", "C");
       builder.environment().put("TZ", "UTC");
-      var ended = ended(builder.start(), limitSeconds);
-      return new Outcome(ended, text(output));
+      var exitCode = awaitExit(builder.start(), timeoutSeconds);
+      return new Result(exitCode, readOutput(output));
     } finally {
       Files.deleteIfExists(output);
     }
   }
 
-  private static int ended(Process process, int limitSeconds) throws IOException {
+  private static int awaitExit(Process process, int timeoutSeconds) throws IOException {
     try {
-      if (process.waitFor(limitSeconds, TimeUnit.SECONDS)) {
+      if (process.waitFor(timeoutSeconds, TimeUnit.SECONDS)) {
         return process.exitValue();
       }
       process.destroyForcibly();
-      throw new IOException("Command timed out after " + limitSeconds + " s");
+      throw new IOException("Command timed out after " + timeoutSeconds + " s");
     } catch (InterruptedException _) {
       process.destroyForcibly();
       Thread.currentThread().interrupt();
@@ -60,9 +60,9 @@ final class ProcessRunner {
     }
   }
 
-  private static String text(Path output) throws IOException {
+  private static String readOutput(Path output) throws IOException {
     try (var bytes = Files.newInputStream(output)) {
-      return new String(bytes.readNBytes(OUTPUT_BYTES_MAX), UTF_8).strip();
+      return new String(bytes.readNBytes(MAX_OUTPUT_BYTES), UTF_8).strip();
     }
   }
 }

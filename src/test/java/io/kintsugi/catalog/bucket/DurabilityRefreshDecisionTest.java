@@ -1,8 +1,8 @@
 package io.kintsugi.catalog.bucket;
 
-import static io.kintsugi.catalog.bucket.DurabilityRefreshDecision.JOIN;
-import static io.kintsugi.catalog.bucket.DurabilityRefreshDecision.NEEDED;
-import static io.kintsugi.catalog.bucket.DurabilityRefreshDecision.UNLESS_WORSE;
+import static io.kintsugi.catalog.bucket.DurabilityRefreshDecision.JOIN_RUNNING;
+import static io.kintsugi.catalog.bucket.DurabilityRefreshDecision.RECOMPUTE;
+import static io.kintsugi.catalog.bucket.DurabilityRefreshDecision.REUSE_UNLESS_WORSE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.concurrent.TimeUnit;
@@ -13,22 +13,24 @@ class DurabilityRefreshDecisionTest {
   private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
 
   @Test
-  void aCountThatCostsNothingIsMadeForEachWhoAsks() {
-    assertThat(DurabilityRefreshDecision.decide(0, SECOND / 100)).isEqualTo(NEEDED);
+  void cheapReportIsAlwaysRecomputed() {
+    assertThat(DurabilityRefreshDecision.decide(0, SECOND / 100)).isEqualTo(RECOMPUTE);
     assertThat(DurabilityRefreshDecision.decide(0, DurabilityRefreshDecision.CHEAP_NANOS))
-        .isEqualTo(NEEDED);
+        .isEqualTo(RECOMPUTE);
   }
 
   @Test
-  void aCountThatCostsMuchTakesOnePartOfTheTimeInTen() {
-    assertThat(DurabilityRefreshDecision.decide(4 * SECOND, 3 * SECOND)).isEqualTo(UNLESS_WORSE);
-    assertThat(DurabilityRefreshDecision.decide(30 * SECOND, 3 * SECOND)).isEqualTo(UNLESS_WORSE);
-    assertThat(DurabilityRefreshDecision.decide(30 * SECOND + 1, 3 * SECOND)).isEqualTo(NEEDED);
+  void expensiveReportIsCachedForTenTimesItsDuration() {
+    assertThat(DurabilityRefreshDecision.decide(4 * SECOND, 3 * SECOND))
+        .isEqualTo(REUSE_UNLESS_WORSE);
+    assertThat(DurabilityRefreshDecision.decide(30 * SECOND, 3 * SECOND))
+        .isEqualTo(REUSE_UNLESS_WORSE);
+    assertThat(DurabilityRefreshDecision.decide(30 * SECOND + 1, 3 * SECOND)).isEqualTo(RECOMPUTE);
   }
 
   @Test
-  void whoAsksWhileALongCountIsUnderWayWaitsForItAndStartsNoOther() {
-    assertThat(DurabilityRefreshDecision.decide(SECOND / 10, -1)).isEqualTo(NEEDED);
-    assertThat(DurabilityRefreshDecision.decide(SECOND, -1)).isEqualTo(JOIN);
+  void callerJoinsLongRunningQuery() {
+    assertThat(DurabilityRefreshDecision.decide(SECOND / 10, -1)).isEqualTo(RECOMPUTE);
+    assertThat(DurabilityRefreshDecision.decide(SECOND, -1)).isEqualTo(JOIN_RUNNING);
   }
 }

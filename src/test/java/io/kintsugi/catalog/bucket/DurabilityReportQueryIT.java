@@ -2,11 +2,11 @@ package io.kintsugi.catalog.bucket;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.catalog.House;
+import io.kintsugi.catalog.CatalogFixture;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.contract.catalog.CatalogContract.GetStanding;
-import io.kintsugi.contract.catalog.CatalogContract.Standing;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.sql.PgPoolFactory;
@@ -22,37 +22,39 @@ import org.junit.jupiter.api.Test;
 class DurabilityReportQueryIT {
   @Test
   @DisplayName("G5: the previous report is returned during a slow refresh")
-  void theLastCountIsToldWhileTheNextOneLasts() throws SQLException {
-    try (var house = new House();
-        var holder = house.connect()) {
-      house.bucket("aaa");
-      var time = new SimulatedTime(VertxEnvironment.of(house.vertx, new JsonObject()));
-      var pool = PgPoolFactory.open(house.vertx, house.address, 4);
-      var standings =
+  void returnsPreviousReportDuringSlowRefresh() throws SQLException {
+    try (var catalog = new CatalogFixture();
+        var lockHolder = catalog.connect()) {
+      catalog.createBucket("aaa");
+      var time = new SimulatedTime(VertxEnvironment.of(catalog.vertx, new JsonObject()));
+      var pool = PgPoolFactory.open(catalog.vertx, catalog.address, 4);
+      var query =
           new DurabilityReportQuery(new Database(pool, time, new CatalogRollbackDetector()), time);
 
-      var first = begun(house, holder, standings);
-      time.pass(Duration.ofMinutes(1));
-      holder.commit();
-      var counted = House.await(first);
+      var first = startBlockedQuery(catalog, lockHolder, query);
+      time.advance(Duration.ofMinutes(1));
+      lockHolder.commit();
+      var report = CatalogFixture.await(first);
 
-      time.pass(Duration.ofMinutes(11));
-      assertThat(House.await(begun(house, holder, standings))).isSameAs(counted);
-      time.pass(Duration.ofMinutes(1));
-      assertThat(House.await(standings.get(new GetStanding()))).isSameAs(counted);
-      house.awaitWaiting(1);
-      holder.commit();
+      time.advance(Duration.ofMinutes(11));
+      assertThat(CatalogFixture.await(startBlockedQuery(catalog, lockHolder, query)))
+          .isSameAs(report);
+      time.advance(Duration.ofMinutes(1));
+      assertThat(CatalogFixture.await(query.get(new GetDurability()))).isSameAs(report);
+      catalog.awaitLockWaiters(1);
+      lockHolder.commit();
     }
   }
 
-  private static Future<Standing> begun(
-      House house, Connection holder, DurabilityReportQuery standings) throws SQLException {
-    holder.setAutoCommit(false);
-    try (var lock = holder.createStatement()) {
+  private static Future<DurabilityReport> startBlockedQuery(
+      CatalogFixture catalog, Connection lockHolder, DurabilityReportQuery query)
+      throws SQLException {
+    lockHolder.setAutoCommit(false);
+    try (var lock = lockHolder.createStatement()) {
       lock.execute("LOCK TABLE object IN ACCESS EXCLUSIVE MODE");
     }
-    var asked = standings.get(new GetStanding());
-    house.awaitWaiting(1);
-    return asked;
+    var response = query.get(new GetDurability());
+    catalog.awaitLockWaiters(1);
+    return response;
   }
 }

@@ -8,47 +8,47 @@ import org.junit.jupiter.api.Test;
 
 @DisplayName("G1: database rollbacks are detected without false positives")
 class CatalogRollbackDetectorTest {
-  private final CatalogRollbackDetector progress = new CatalogRollbackDetector();
+  private final CatalogRollbackDetector detector = new CatalogRollbackDetector();
 
   @BeforeEach
-  void begin() {
-    progress.begin();
-    progress.met(10, progress.known());
+  void setUp() {
+    detector.enable();
+    detector.checkDatabaseSeq(10, detector.watermark());
   }
 
   @Test
-  void whatEndsBeforeWhatWasMadeIsOlder() {
-    progress.made(12, progress.known());
-    progress.met(11, progress.known());
-    assertThat(progress.older()).contains("last change is 11, but change 12");
+  void detectsDatabaseBehindCommittedChange() {
+    detector.recordCommit(12, detector.watermark());
+    detector.checkDatabaseSeq(11, detector.watermark());
+    assertThat(detector.rollbackReason()).contains("last change is 11, but change 12");
   }
 
   @Test
-  void aLookThatIsOvertakenByACommitIsNotOlder() {
-    var asked = progress.known();
-    progress.made(12, asked);
-    progress.met(10, asked);
-    assertThat(progress.older()).isNull();
-    assertThat(progress.known().seq()).isEqualTo(12);
+  void checkOvertakenByCommitIsNoRollback() {
+    var watermark = detector.watermark();
+    detector.recordCommit(12, watermark);
+    detector.checkDatabaseSeq(10, watermark);
+    assertThat(detector.rollbackReason()).isNull();
+    assertThat(detector.watermark().seq()).isEqualTo(12);
   }
 
   @Test
-  void whatIsBeingRebuiltMayGoBack() {
-    progress.end();
-    progress.met(10, progress.known());
-    progress.met(0, progress.known());
-    assertThat(progress.older()).isNull();
+  void ignoresRollbackWhileDisabled() {
+    detector.disable();
+    detector.checkDatabaseSeq(10, detector.watermark());
+    detector.checkDatabaseSeq(0, detector.watermark());
+    assertThat(detector.rollbackReason()).isNull();
   }
 
   @Test
-  void anAnswerFromBeforeTheLastComparisonTellsNothing() {
-    var asked = progress.known();
-    progress.end();
-    progress.begin();
-    progress.met(3, progress.known());
-    progress.made(12, asked);
-    progress.met(2, asked);
-    progress.met(3, progress.known());
-    assertThat(progress.older()).isNull();
+  void ignoresResultsOfEarlierGeneration() {
+    var watermark = detector.watermark();
+    detector.disable();
+    detector.enable();
+    detector.checkDatabaseSeq(3, detector.watermark());
+    detector.recordCommit(12, watermark);
+    detector.checkDatabaseSeq(2, watermark);
+    detector.checkDatabaseSeq(3, detector.watermark());
+    assertThat(detector.rollbackReason()).isNull();
   }
 }

@@ -19,42 +19,43 @@ class SqlKeyOrderTest {
   private static final List<String> LETTERS =
       List.of("\u0001", "a", "b", "\uD7FF", "\uE000", "\uFFFF", "\uD800\uDC00", "\uDBFF\uDFFF");
 
-  private static String word(Random random, int max) {
-    var word = new StringBuilder();
+  private static String randomKey(Random random, int max) {
+    var key = new StringBuilder();
     for (int i = random.nextInt(max + 1); i > 0; i--) {
-      word.append(LETTERS.get(random.nextInt(LETTERS.size())));
+      key.append(LETTERS.get(random.nextInt(LETTERS.size())));
     }
-    return word.toString();
+    return key.toString();
   }
 
-  private static int byBytes(String a, String b) {
+  private static int compareUtf8(String a, String b) {
     return Arrays.compareUnsigned(
         a.getBytes(StandardCharsets.UTF_8), b.getBytes(StandardCharsets.UTF_8));
   }
 
   @Test
-  void keysSortByTheirBytes() {
+  void keysSortByUtf8Bytes() {
     var random = new Random(1);
     for (int i = 0; i < 20_000; i++) {
-      var a = word(random, 3);
-      var b = word(random, 3);
+      var a = randomKey(random, 3);
+      var b = randomKey(random, 3);
       assertThat(Integer.signum(SqlKeyOrder.compare(a, b)))
-          .isEqualTo(Integer.signum(byBytes(a, b)));
+          .isEqualTo(Integer.signum(compareUtf8(a, b)));
     }
   }
 
   @Test
-  void exactlyWhatBeginsWithAPrefixLiesBetweenItAndWhatIsBehindIt() {
+  void prefixRangeContainsExactlyMatchingKeys() {
     var random = new Random(2);
     for (int i = 0; i < 20_000; i++) {
-      var prefix = word(random, 2);
-      var key = word(random, 4);
-      var behind = SqlKeyOrder.behind(prefix);
-      boolean between = byBytes(key, prefix) >= 0 && (behind == null || byBytes(key, behind) < 0);
+      var prefix = randomKey(random, 2);
+      var key = randomKey(random, 4);
+      var upperBound = SqlKeyOrder.prefixUpperBound(prefix);
+      boolean between =
+          compareUtf8(key, prefix) >= 0 && (upperBound == null || compareUtf8(key, upperBound) < 0);
       assertThat(between).as("%s %s", prefix, key).isEqualTo(key.startsWith(prefix));
     }
-    assertThat(SqlKeyOrder.behind("")).isNull();
-    assertThat(SqlKeyOrder.behind("\uDBFF\uDFFF")).isNull();
+    assertThat(SqlKeyOrder.prefixUpperBound("")).isNull();
+    assertThat(SqlKeyOrder.prefixUpperBound("\uDBFF\uDFFF")).isNull();
   }
 
   @ParameterizedTest
@@ -68,15 +69,14 @@ class SqlKeyOrderTest {
         "p/, /, p/a/x, p/a0",
         "'', -, 'a', 'a\u0001'",
       })
-  void aPageBeginsBehindWhatTheLastOneEndedWith(
-      String prefix, String delimiter, String after, String start) {
-    assertThat(ObjectListQuery.start(new ListObjects("b", prefix, delimiter, after, 1)))
+  void pageStartsAfterCursor(String prefix, String delimiter, String after, String start) {
+    assertThat(ObjectListQuery.lowerBound(new ListObjects("b", prefix, delimiter, after, 1)))
         .isEqualTo(start);
   }
 
   @ParameterizedTest
   @CsvSource({"1,1,0", "2,1,1", "3,2,1", "4,2,2", "5,3,2", "6,4,2", "7,4,2", "8,6,2", "20,6,2"})
-  void theDefaultLayoutFollowsTheNumberOfOrigins(int origins, int k, int m) {
-    assertThat(BucketValidator.layoutFor(origins)).isEqualTo(new ErasureLayout(k, m));
+  void defaultLayoutDependsOnOriginCount(int origins, int k, int m) {
+    assertThat(BucketValidator.defaultLayout(origins)).isEqualTo(new ErasureLayout(k, m));
   }
 }

@@ -2,50 +2,60 @@ package io.kintsugi.catalog.gc;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.catalog.gc.OrphanAction.Seen;
+import io.kintsugi.catalog.gc.OrphanAction.CandidateFacts;
 import org.junit.jupiter.api.Test;
 
 /// Tests the state transitions of orphan candidates (T12).
 class OrphanActionTest {
   @Test
-  void aNameIsNobodysOnlyOnceItsSessionIsOverAndTheGraceHasPassed() {
-    assertThat(seen("seen", false, true)).isEqualTo(OrphanAction.MAY_BE_COMMITTED);
-    assertThat(seen("seen", true, false)).isEqualTo(OrphanAction.SEEN_LATELY);
-    assertThat(seen("seen", true, true)).isEqualTo(OrphanAction.CONDEMN);
+  void marksOnlyUncommittableFilePastGrace() {
+    assertThat(decideUnreferenced("seen", false, true)).isEqualTo(OrphanAction.AWAIT_SESSION);
+    assertThat(decideUnreferenced("seen", true, false)).isEqualTo(OrphanAction.AWAIT_GRACE);
+    assertThat(decideUnreferenced("seen", true, true)).isEqualTo(OrphanAction.MARK);
   }
 
   @Test
-  void aCondemnedNameIsMovedOnceEverybodyKnowsAndAgainByWhoeverDiedMeanwhile() {
-    assertThat(seen("condemned", true, true)).isEqualTo(OrphanAction.CONDEMNED_LATELY);
-    assertThat(OrphanAction.of(new Seen("condemned", false, true, true, false, true)))
+  void quarantinesOnceMarkIsVisible() {
+    assertThat(decideUnreferenced("condemned", true, true))
+        .isEqualTo(OrphanAction.AWAIT_TRANSACTIONS);
+    assertThat(OrphanAction.decide(new CandidateFacts("condemned", false, true, true, false, true)))
         .isEqualTo(OrphanAction.QUARANTINE);
   }
 
   @Test
-  void itLeavesQuarantineOnlyAfterAnotherGraceAndOnceEverybodyKnows() {
-    assertThat(held(true, true, true)).isEqualTo(OrphanAction.REMOVE);
-    assertThat(held(true, false, true)).isEqualTo(OrphanAction.IN_QUARANTINE);
-    assertThat(held(true, true, false)).isEqualTo(OrphanAction.IN_QUARANTINE);
-    assertThat(held(false, true, true)).isEqualTo(OrphanAction.MAY_BE_COMMITTED);
+  void removesOnlyAfterQuarantinePeriodAndVisibleMark() {
+    assertThat(decideQuarantined(true, true, true)).isEqualTo(OrphanAction.REMOVE);
+    assertThat(decideQuarantined(true, false, true)).isEqualTo(OrphanAction.KEEP_IN_QUARANTINE);
+    assertThat(decideQuarantined(true, true, false)).isEqualTo(OrphanAction.KEEP_IN_QUARANTINE);
+    assertThat(decideQuarantined(false, true, true)).isEqualTo(OrphanAction.AWAIT_SESSION);
   }
 
   @Test
-  void aNameWithARowIsNeverTakenAwayAndComesBack() {
-    for (var over : new boolean[] {false, true}) {
+  void referencedFileIsRestoredOrDismissed() {
+    for (var uncommittable : new boolean[] {false, true}) {
       for (var state : new String[] {"condemned", "quarantined"}) {
-        assertThat(OrphanAction.of(new Seen(state, true, over, true, true, true)))
+        assertThat(
+                OrphanAction.decide(
+                    new CandidateFacts(state, true, uncommittable, true, true, true)))
             .isEqualTo(OrphanAction.RESTORE);
       }
-      assertThat(OrphanAction.of(new Seen("seen", true, over, true, true, true)))
-          .isEqualTo(OrphanAction.FORGET);
+      assertThat(
+              OrphanAction.decide(
+                  new CandidateFacts("seen", true, uncommittable, true, true, true)))
+          .isEqualTo(OrphanAction.DISMISS);
     }
   }
 
-  private static OrphanAction seen(String state, boolean over, boolean seenLong) {
-    return OrphanAction.of(new Seen(state, false, over, seenLong, false, false));
+  private static OrphanAction decideUnreferenced(
+      String state, boolean uncommittable, boolean graceElapsed) {
+    return OrphanAction.decide(
+        new CandidateFacts(state, false, uncommittable, graceElapsed, false, false));
   }
 
-  private static OrphanAction held(boolean over, boolean heldLong, boolean settled) {
-    return OrphanAction.of(new Seen("quarantined", false, over, true, heldLong, settled));
+  private static OrphanAction decideQuarantined(
+      boolean uncommittable, boolean quarantineElapsed, boolean markVisible) {
+    return OrphanAction.decide(
+        new CandidateFacts(
+            "quarantined", false, uncommittable, true, quarantineElapsed, markVisible));
   }
 }

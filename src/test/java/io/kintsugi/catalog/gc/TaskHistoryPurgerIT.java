@@ -1,11 +1,11 @@
 package io.kintsugi.catalog.gc;
 
-import static io.kintsugi.contract.catalog.CatalogGcContract.HOLD_COLLECTION;
+import static io.kintsugi.contract.catalog.CatalogGcContract.ACQUIRE_GC_LEASE;
 import static io.kintsugi.contract.catalog.CatalogGcContract.RETIRE_SEGMENTS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.catalog.House;
-import io.kintsugi.contract.catalog.CatalogGcContract.HoldCollection;
+import io.kintsugi.catalog.CatalogFixture;
+import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -13,44 +13,45 @@ import org.junit.jupiter.api.Test;
 /// Tests the retention of heal and scan history.
 class TaskHistoryPurgerIT {
   @Test
-  @DisplayName("Heal tasks and scan issues are purged after 30 days unless they are open or referenced")
-  void whatEndedLongAgoGoes() {
-    try (var house = new House()) {
-      house.sql(
+  @DisplayName(
+      "Heal tasks and scan issues are purged after 30 days unless they are open or referenced")
+  void purgesHistoryOlderThanThirtyDays() {
+    try (var catalog = new CatalogFixture()) {
+      catalog.sql(
           "INSERT INTO heal_task (write_id, state, cause, priority, mode, redundancy, completed)"
               + " SELECT gen_random_uuid(), CASE WHEN i > 3 THEN 'done' ELSE 'open' END, 'scan', 1,"
               + " 'Background', 1, CASE WHEN i > 3 THEN now() - i * interval '1 day' END"
               + " FROM generate_series(1, 12000) i");
-      house.sql(
+      catalog.sql(
           "INSERT INTO heal_damage SELECT task_id, 0, gen_random_uuid(), 'o1', 'MISSING',"
               + " false, 'gone', 0 FROM heal_task");
-      house.sql(
+      catalog.sql(
           "INSERT INTO heal_request (bucket, key, priority, mode, max_retries, status, ended)"
               + " VALUES ('b', 'old', 1, 'x', 1, 'Completed', now() - interval '40 days'),"
               + " ('b', 'open', 1, 'x', 1, NULL, NULL)");
-      house.sql(
+      catalog.sql(
           "INSERT INTO heal_request_task SELECT request_id, 5000 FROM heal_request"
               + " WHERE key = 'open'");
-      house.sql(
+      catalog.sql(
           "INSERT INTO scan (definition, priority, status, ended, issues) VALUES"
               + " ('{}', 1, 'Completed', now() - interval '40 days', '{0,1,0,0}'),"
               + " ('{}', 1, 'Completed', now(), '{0,1,0,0}')");
-      house.sql(
+      catalog.sql(
           "INSERT INTO scan_issue (scan_id, type, severity, bucket, object, version_id,"
               + " write_id, description, detected)"
               + " SELECT scan_id, 'x', 1, 'b', 'o', '', '', 'd', now() FROM scan");
-      var epoch = house.ask(HOLD_COLLECTION, new HoldCollection("me", false)).epoch();
-      int asked = 1;
-      while (house.ask(RETIRE_SEGMENTS, new RetireSegments(epoch, 100)).more()) {
-        asked++;
+      var epoch = catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("me", false)).epoch();
+      int requests = 1;
+      while (catalog.call(RETIRE_SEGMENTS, new RetireSegments(epoch, 100)).more()) {
+        requests++;
       }
-      assertThat(asked).isEqualTo(3);
-      assertThat(house.sql("SELECT count(*) FROM heal_task")).isEqualTo(30);
-      assertThat(house.sql("SELECT count(*) FROM heal_damage")).isEqualTo(30);
-      assertThat(house.sql("SELECT count(*) FROM heal_task WHERE task_id = 5000")).isOne();
-      assertThat(house.sql("SELECT count(*) FROM heal_request WHERE key = 'old'")).isZero();
-      assertThat(house.sql("SELECT count(*) FROM scan_issue")).isOne();
-      assertThat(house.sql("SELECT count(*) FROM scan")).isEqualTo(2);
+      assertThat(requests).isEqualTo(3);
+      assertThat(catalog.sql("SELECT count(*) FROM heal_task")).isEqualTo(30);
+      assertThat(catalog.sql("SELECT count(*) FROM heal_damage")).isEqualTo(30);
+      assertThat(catalog.sql("SELECT count(*) FROM heal_task WHERE task_id = 5000")).isOne();
+      assertThat(catalog.sql("SELECT count(*) FROM heal_request WHERE key = 'old'")).isZero();
+      assertThat(catalog.sql("SELECT count(*) FROM scan_issue")).isOne();
+      assertThat(catalog.sql("SELECT count(*) FROM scan")).isEqualTo(2);
     }
   }
 }

@@ -4,24 +4,24 @@ import static io.kintsugi.contract.catalog.CatalogContract.COMMIT_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.FIND_OBJECT;
 import static io.kintsugi.contract.catalog.CatalogContract.RENEW_SESSION;
 import static io.kintsugi.contract.catalog.CatalogHealContract.CLAIM_HEALS;
-import static io.kintsugi.contract.catalog.CatalogHealContract.GET_QUEUE;
-import static io.kintsugi.contract.catalog.CatalogHealContract.MEND_MANY;
+import static io.kintsugi.contract.catalog.CatalogHealContract.COMPLETE_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.GET_HEAL_QUEUE;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.catalog.House;
-import io.kintsugi.catalog.Plans;
+import io.kintsugi.catalog.CatalogFixture;
+import io.kintsugi.catalog.QueryPlanProbe;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
-import io.kintsugi.contract.catalog.CatalogHealContract.GetQueue;
+import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
-import io.kintsugi.contract.catalog.CatalogHealContract.MendMany;
-import io.kintsugi.contract.catalog.CatalogHealContract.Mended;
-import io.kintsugi.contract.catalog.CatalogHealContract.Move;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
@@ -43,148 +43,161 @@ class HealBatchTransactionIT {
   private static final String DAMAGE_TYPES =
       "uuid[], int[], uuid[], text[], text[], bool[], text[]";
   private static final String CLAIM_TYPES = "text, float8, bool, bigint";
-  private static House house;
+  private static CatalogFixture catalog;
   private static String session;
-  private static int buckets;
+  private static int bucketCounter;
   private String bucket = "";
 
   @BeforeAll
-  static void open() {
-    house = new House();
-    session = house.session();
+  static void setUp() {
+    catalog = new CatalogFixture();
+    session = catalog.openSession();
   }
 
   @AfterAll
-  static void close() {
-    house.close();
+  static void tearDown() {
+    catalog.close();
   }
 
   @BeforeEach
   void emptyQueue() {
-    house.sql("DELETE FROM heal_damage");
-    house.sql("DELETE FROM heal_task");
-    house.sql("UPDATE heal_count SET completed = 0, failed = 0");
-    bucket = "batch-" + ++buckets;
-    house.bucket(bucket);
+    catalog.sql("DELETE FROM heal_damage");
+    catalog.sql("DELETE FROM heal_task");
+    catalog.sql("UPDATE heal_count SET completed = 0, failed = 0");
+    bucket = "batch-" + ++bucketCounter;
+    catalog.createBucket(bucket);
   }
 
   /// Commits a replicated object and reports its first replica as missing.
-  private void damaged(String key, boolean packed) {
-    var made = house.segment(session, 0, 0, 9, new ErasureLayout(1, 2));
-    var places = new ArrayList<ShardLocation>();
-    for (var at : made.locations()) {
-      var place = packed ? new PackLocation("packs/00000000000000aa-1", 0, 5_009) : null;
-      places.add(
+  private void putDamaged(String key, boolean packed) {
+    var unpacked = catalog.segment(session, 0, 0, 9, new ErasureLayout(1, 2));
+    var locations = new ArrayList<ShardLocation>();
+    for (var location : unpacked.locations()) {
+      var packLocation = packed ? new PackLocation("packs/00000000000000aa-1", 0, 5_009) : null;
+      locations.add(
           new ShardLocation(
-              at.index(), at.attemptId(), at.originId(), at.incarnation(), true, place));
+              location.index(),
+              location.attemptId(),
+              location.originId(),
+              location.incarnation(),
+              true,
+              packLocation));
     }
-    var segment = made.withLocations(places);
-    house.ask(
+    var segment = unpacked.withLocations(locations);
+    catalog.call(
         COMMIT_OBJECT,
-        House.commitment(session, bucket, key, WritePrecondition.NONE, List.of(segment)));
+        CatalogFixture.commitRequest(
+            session, bucket, key, WritePrecondition.NONE, List.of(segment)));
     report(segment, 0);
   }
 
   private static void report(Segment segment, int index) {
-    var at = segment.locations().get(index);
+    var location = segment.locations().get(index);
     var damage =
         new Damage(
             segment.writeId(),
             index,
-            at.attemptId(),
-            at.originId(),
+            location.attemptId(),
+            location.originId(),
             ShardStatus.MISSING,
             false,
             "gone");
-    house.ask(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", "scan-1", null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", "scan-1", null));
   }
 
-  private static List<HealTask> claim(int max, int packedMax) {
-    var request = new ClaimHeals(session, max, 60_000, false, null, packedMax, null);
-    return house.ask(CLAIM_HEALS, request).tasks();
+  private static List<HealTask> claim(int max, int maxPacked) {
+    var request = new ClaimHeals(session, max, 60_000, false, null, maxPacked, null);
+    return catalog.call(CLAIM_HEALS, request).tasks();
   }
 
-  private static Mended mended(HealTask task) {
+  private static HealedSegment healed(HealTask task) {
     var old = task.segment().locations().getFirst();
-    var to =
+    var target =
         new ShardLocation(
             0,
-            house.id(session),
+            catalog.nextId(session),
             old.originId(),
             old.incarnation(),
             true,
             new PackLocation("packs/00000000000000ab-1", 64, 5_009));
-    var moves = List.of(new Move(old.attemptId(), to));
-    return new Mended(task.taskId(), task.attempt(), task.segment().writeId(), moves, RESULT);
+    var moves = List.of(new ShardMove(old.attemptId(), target));
+    return new HealedSegment(
+        task.taskId(), task.attempt(), task.segment().writeId(), moves, RESULT);
   }
 
   private Segment segment(String key) {
-    return house.ask(FIND_OBJECT, new FindObject(bucket, key, null)).segments().getFirst();
+    return catalog.call(FIND_OBJECT, new FindObject(bucket, key, null)).segments().getFirst();
   }
 
   @Test
-  void smallSegmentsInPacksAreClaimedBeyondThoseThatAreHealedAlone() {
+  void packedSegmentsAreClaimedInAdditionToLimit() {
     for (int i = 0; i < 6; i++) {
-      damaged("k" + i, i % 2 == 0);
+      putDamaged("k" + i, i % 2 == 0);
     }
     assertThat(claim(1, 10)).extracting(HealTask::key).containsExactlyInAnyOrder("k0", "k2", "k4");
     assertThat(claim(1, 10)).extracting(HealTask::key).containsExactly("k1");
-    assertThat(house.ask(GET_QUEUE, new GetQueue()).running()).isEqualTo(4);
+    assertThat(catalog.call(GET_HEAL_QUEUE, new GetHealQueue()).running()).isEqualTo(4);
   }
 
   @Test
-  void aFileTakesThePlaceOfAFileAndOfNothingElse() {
-    damaged("file", false);
-    damaged("record", true);
+  void fileDoesNotReplacePackedShard() {
+    putDamaged("file", false);
+    putDamaged("record", true);
     var record = segment("record");
-    var all = new ArrayList<Mended>();
+    var batch = new ArrayList<HealedSegment>();
     for (var task : claim(2, 0)) {
       var old = task.segment().locations().getFirst();
-      var to = new ShardLocation(0, house.id(session), old.originId(), old.incarnation(), true);
-      var moves = List.of(new Move(old.attemptId(), to));
-      all.add(new Mended(task.taskId(), task.attempt(), task.segment().writeId(), moves, RESULT));
+      var target =
+          new ShardLocation(0, catalog.nextId(session), old.originId(), old.incarnation(), true);
+      var moves = List.of(new ShardMove(old.attemptId(), target));
+      batch.add(
+          new HealedSegment(
+              task.taskId(), task.attempt(), task.segment().writeId(), moves, RESULT));
     }
-    var file = all.getFirst();
-    assertThat(house.ask(MEND_MANY, new MendMany(session, all)).taskIds())
+    var file = batch.getFirst();
+    assertThat(catalog.call(COMPLETE_HEALS, new CompleteHeals(session, batch)).taskIds())
         .containsExactly(file.taskId());
-    var to = file.moves().getFirst().location();
-    assertThat(segment("file").locations().getFirst()).isEqualTo(to);
-    assertThat(house.sql("SELECT length FROM location WHERE attempt_id = '" + to.attemptId() + "'"))
+    var target = file.moves().getFirst().location();
+    assertThat(segment("file").locations().getFirst()).isEqualTo(target);
+    assertThat(
+            catalog.sql(
+                "SELECT length FROM location WHERE attempt_id = '" + target.attemptId() + "'"))
         .isEqualTo(segment("file").shardBytes());
     assertThat(segment("record")).isEqualTo(record);
   }
 
   @Test
-  void rowsAreMovedAndClaimsEndedTogetherAndOnlyOnce() {
+  void batchMovesAndCompletesIdempotently() {
     for (int i = 0; i < 5; i++) {
-      damaged("k" + i, true);
+      putDamaged("k" + i, true);
     }
     var tasks = claim(1, 10);
     var request =
-        new MendMany(session, tasks.stream().map(HealBatchTransactionIT::mended).toList());
+        new CompleteHeals(session, tasks.stream().map(HealBatchTransactionIT::healed).toList());
     var ids = tasks.stream().map(HealTask::taskId).toList();
     for (int round = 0; round < 2; round++) {
-      assertThat(house.ask(MEND_MANY, request).taskIds()).containsExactlyInAnyOrderElementsOf(ids);
+      assertThat(catalog.call(COMPLETE_HEALS, request).taskIds())
+          .containsExactlyInAnyOrderElementsOf(ids);
     }
     for (int i = 0; i < 5; i++) {
-      var to = request.mended().get(i).moves().getFirst().location();
-      assertThat(segment(tasks.get(i).key()).locations().getFirst()).isEqualTo(to);
+      var target = request.segments().get(i).moves().getFirst().location();
+      assertThat(segment(tasks.get(i).key()).locations().getFirst()).isEqualTo(target);
     }
-    var queue = house.ask(GET_QUEUE, new GetQueue());
+    var queue = catalog.call(GET_HEAL_QUEUE, new GetHealQueue());
     assertThat(queue.running() + queue.due()).isZero();
     assertThat(queue.completed()).isEqualTo(5);
-    assertThat(house.sql("SELECT count(*) FROM heal_damage")).isZero();
-    assertThat(house.sql("SELECT count(*) FROM segment WHERE packed AND live"))
+    assertThat(catalog.sql("SELECT count(*) FROM heal_damage")).isZero();
+    assertThat(catalog.sql("SELECT count(*) FROM segment WHERE packed AND live"))
         .isGreaterThanOrEqualTo(5);
     var writeId = tasks.getFirst().segment().writeId();
     assertThat(
-            house.sql(
+            catalog.sql(
                 "SELECT count(*) FROM change WHERE kind = 'shards-moved' AND body->>'writeId' = '"
                     + writeId
                     + "'"))
         .isEqualTo(1);
     assertThat(
-            house.sql(
+            catalog.sql(
                 "SELECT count(*) FROM remnant WHERE replace(write_id::text, '-', '') = '"
                     + writeId
                     + "'"))
@@ -192,22 +205,22 @@ class HealBatchTransactionIT {
   }
 
   @Test
-  void whoHasLostHisClaimOrHisRowChangesNothingAndHoldsUpNobody() {
+  void staleEntriesAreSkippedWithoutFailingBatch() {
     for (int i = 0; i < 4; i++) {
-      damaged("k" + i, true);
+      putDamaged("k" + i, true);
     }
     var tasks = claim(1, 10);
-    var all = new ArrayList<>(tasks.stream().map(HealBatchTransactionIT::mended).toList());
-    house.sql(
+    var batch = new ArrayList<>(tasks.stream().map(HealBatchTransactionIT::healed).toList());
+    catalog.sql(
         "UPDATE heal_task SET attempt = attempt + 1 WHERE task_id = " + tasks.get(0).taskId());
-    var second = all.get(1);
-    var elsewhere = new Move(house.id(session), second.moves().getFirst().location());
-    all.set(
+    var second = batch.get(1);
+    var staleMove = new ShardMove(catalog.nextId(session), second.moves().getFirst().location());
+    batch.set(
         1,
-        new Mended(
-            second.taskId(), second.attempt(), second.writeId(), List.of(elsewhere), RESULT));
-    house.put(session, bucket, tasks.get(2).key());
-    assertThat(house.ask(MEND_MANY, new MendMany(session, all)).taskIds())
+        new HealedSegment(
+            second.taskId(), second.attempt(), second.writeId(), List.of(staleMove), RESULT));
+    catalog.put(session, bucket, tasks.get(2).key());
+    assertThat(catalog.call(COMPLETE_HEALS, new CompleteHeals(session, batch)).taskIds())
         .containsExactly(tasks.get(3).taskId());
     for (int i = 0; i < 2; i++) {
       assertThat(segment(tasks.get(i).key())).isEqualTo(tasks.get(i).segment());
@@ -215,48 +228,55 @@ class HealBatchTransactionIT {
   }
 
   @Test
-  void damageThatIsReportedMeanwhileKeepsItsRowOpen() {
-    damaged("k", true);
+  void damageReportedDuringBatchKeepsTaskOpen() {
+    putDamaged("k", true);
     var task = claim(1, 10).getFirst();
     report(task.segment(), 2);
-    assertThat(house.ask(MEND_MANY, new MendMany(session, List.of(mended(task)))).taskIds())
+    assertThat(
+            catalog
+                .call(COMPLETE_HEALS, new CompleteHeals(session, List.of(healed(task))))
+                .taskIds())
         .containsExactly(task.taskId());
-    assertThat(house.ask(GET_QUEUE, new GetQueue()).due()).isEqualTo(1);
-    assertThat(claim(1, 0).getFirst().known()).extracting(Damage::shardIndex).containsExactly(2);
+    assertThat(catalog.call(GET_HEAL_QUEUE, new GetHealQueue()).due()).isEqualTo(1);
+    assertThat(claim(1, 0).getFirst().knownDamage())
+        .extracting(Damage::shardIndex)
+        .containsExactly(2);
   }
 
   /// Planner statistics may date from an empty queue when thousands of reports arrive.
   @Test
-  void aQueueThatWasThoughtEmptyIsNotReadOnceForEachDamage() throws SQLException {
-    damaged("k", true);
-    house.sql(
+  void staleStatisticsDoNotCauseRepeatedQueueScans() throws SQLException {
+    putDamaged("k", true);
+    catalog.sql(
         "INSERT INTO heal_task (write_id, cause, priority, mode, redundancy, state)"
             + " SELECT gen_random_uuid(), 'scan', 1, 'Background', 1, 'done'"
             + " FROM generate_series(1, 3000)");
-    house.sql("UPDATE heal_task SET state = 'done'");
-    house.sql("DELETE FROM heal_damage");
-    house.sql("VACUUM ANALYZE heal_task");
-    house.sql("VACUUM ANALYZE heal_damage");
-    house.sql(
+    catalog.sql("UPDATE heal_task SET state = 'done'");
+    catalog.sql("DELETE FROM heal_damage");
+    catalog.sql("VACUUM ANALYZE heal_task");
+    catalog.sql("VACUUM ANALYZE heal_damage");
+    catalog.sql(
         "INSERT INTO segment SELECT (jsonb_populate_record(s,"
             + " jsonb_build_object('write_id', gen_random_uuid(), 'leaf', -7))).*"
             + " FROM (SELECT s FROM segment s WHERE live AND packed LIMIT 1) x,"
             + " generate_series(1, 3000)");
-    house.sql(
+    catalog.sql(
         "INSERT INTO location SELECT write_id, 0, gen_random_uuid(), 'o0', 'aa',"
             + " 'packs/00000000000000aa-1', 0, 5009, 'landed' FROM segment WHERE leaf = -7");
-    house.sql(
+    catalog.sql(
         "INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)"
             + " SELECT write_id, 'scan', 1, 'Background', 1 FROM segment WHERE leaf = -7");
-    house.sql(
+    catalog.sql(
         "INSERT INTO heal_damage SELECT task_id, 0, attempt_id, 'o0', 'MISSING', false, 'gone', 0"
             + " FROM (SELECT * FROM heal_task WHERE state = 'open' ORDER BY task_id LIMIT 2500) t"
             + " JOIN location USING (write_id)");
     try {
-      var plans = new Plans(house);
+      var plans = new QueryPlanProbe(catalog);
       assertThat(
               plans.rowsTouched(
-                  DamageReportRepository.UPSERT_DAMAGES, DAMAGE_TYPES, plans.newest(500)))
+                  DamageReportRepository.UPSERT_DAMAGES,
+                  DAMAGE_TYPES,
+                  plans.newestDamageParameters(500)))
           .isLessThan(20_000);
       assertThat(
               plans.rowsTouched(
@@ -264,66 +284,77 @@ class HealBatchTransactionIT {
           .isLessThan(20_000);
       assertThat(
               plans.rowsTouched(
-                  HealClaimRepository.CLAIM_ASKED,
+                  HealClaimRepository.CLAIM_REQUESTED,
                   CLAIM_TYPES + ", bigint[]",
                   "'s', 60000, true, 8, '{}'"))
           .as("no task is requested")
           .isLessThan(10);
     } finally {
-      house.sql(
-          "DELETE FROM location USING segment s WHERE leaf = -7 AND s.write_id = location.write_id");
-      house.sql("DELETE FROM segment WHERE leaf = -7");
+      catalog.sql(
+          "DELETE FROM location USING segment s WHERE leaf = -7 AND s.write_id ="
+              + " location.write_id");
+      catalog.sql("DELETE FROM segment WHERE leaf = -7");
     }
   }
 
   @Test
-  void nothingIsMendedIntoAPackThatIsBeingCollected() {
-    damaged("k", true);
+  void moveIntoMarkedPackIsRejected() {
+    putDamaged("k", true);
     var task = claim(1, 10).getFirst();
-    var request = new MendMany(session, List.of(mended(task)));
-    house.sql(
+    var request = new CompleteHeals(session, List.of(healed(task)));
+    catalog.sql(
         "INSERT INTO unreferenced (origin_id, name, state)"
             + " VALUES ('o0', 'packs/00000000000000ab-1', 'condemned')");
     try {
-      assertThat(house.refusal(MEND_MANY, request).detail("what")).isEqualTo("session");
+      assertThat(catalog.expectFailure(COMPLETE_HEALS, request).detail("what"))
+          .isEqualTo("session");
     } finally {
-      house.sql("DELETE FROM unreferenced");
+      catalog.sql("DELETE FROM unreferenced");
     }
     assertThat(segment("k")).isEqualTo(task.segment());
   }
 
   /// Shards below the watermark may already have been collected.
   @Test
-  void whatIsBelowTheLowWaterOfItsSessionIsNotPointedTo() {
-    damaged("k", true);
+  void moveBelowLowWatermarkIsRejected() {
+    putDamaged("k", true);
     var task = claim(1, 10).getFirst();
-    var request = new MendMany(session, List.of(mended(task)));
-    house.ask(RENEW_SESSION, new RenewSession(session, 1_000_000));
+    var request = new CompleteHeals(session, List.of(healed(task)));
+    catalog.call(RENEW_SESSION, new RenewSession(session, 1_000_000));
     try {
-      assertThat(house.refusal(MEND_MANY, request).detail("what")).isEqualTo("session");
+      assertThat(catalog.expectFailure(COMPLETE_HEALS, request).detail("what"))
+          .isEqualTo("session");
     } finally {
-      session = house.session();
+      session = catalog.openSession();
     }
     assertThat(segment("k")).isEqualTo(task.segment());
   }
 
   @Test
-  void aSessionThatIsClosedMovesNothing() {
-    damaged("k", true);
+  void moveUnderClosedSessionIsRejected() {
+    putDamaged("k", true);
     var task = claim(1, 10).getFirst();
     var other = "00000000000000ee";
-    var to =
+    var target =
         new ShardLocation(
             0,
             other + "0000000000000001",
             "o0",
-            House.ORIGIN_INCARNATION,
+            CatalogFixture.ORIGIN_INCARNATION,
             true,
             new PackLocation("packs/00000000000000ab-1", 64, 5_009));
     var old = task.segment().locations().getFirst().attemptId();
-    var one =
-        new Mended(task.taskId(), 1, task.segment().writeId(), List.of(new Move(old, to)), RESULT);
-    assertThat(house.refusal(MEND_MANY, new MendMany(other, List.of(one))).detail("what"))
+    var healed =
+        new HealedSegment(
+            task.taskId(),
+            1,
+            task.segment().writeId(),
+            List.of(new ShardMove(old, target)),
+            RESULT);
+    assertThat(
+            catalog
+                .expectFailure(COMPLETE_HEALS, new CompleteHeals(other, List.of(healed)))
+                .detail("what"))
         .isEqualTo("session");
   }
 }

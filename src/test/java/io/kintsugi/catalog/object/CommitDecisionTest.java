@@ -4,18 +4,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.catalog.bucket.VersioningMode;
-import io.kintsugi.catalog.bucket.VersioningMode.Succession;
+import io.kintsugi.catalog.bucket.VersioningMode.VersionTransition;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.object.CommitDecision.AlreadyCommitted;
 import io.kintsugi.catalog.object.CommitDecision.Create;
-import io.kintsugi.catalog.object.CommitDecision.Head;
-import io.kintsugi.catalog.object.CommitDecision.Known;
-import io.kintsugi.catalog.object.CommitDecision.KnownVersion;
-import io.kintsugi.catalog.object.CommitDecision.Refused;
+import io.kintsugi.catalog.object.CommitDecision.ExistingVersion;
+import io.kintsugi.catalog.object.CommitDecision.LockedState;
+import io.kintsugi.catalog.object.CommitDecision.Rejected;
 import io.kintsugi.catalog.object.CommitDecision.Replace;
-import io.kintsugi.catalog.object.CommitDecision.Seen;
+import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
-import io.kintsugi.contract.catalog.CatalogContract.Committed;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
@@ -35,14 +35,14 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// Tests the outcome of a commit for each catalog state.
 class CommitDecisionTest {
   private static final String SESSION = "00000000000000a1";
-  private static final Head HEAD = new Head(new UUID(1, 2), "e1", true);
+  private static final VersionRef HEAD = new VersionRef(new UUID(1, 2), "e1", true);
   private static final LockedBucket BUCKET = new LockedBucket(7, VersioningMode.NEVER);
 
   private static String id(long counter) {
     return SESSION + "%016x".formatted(counter);
   }
 
-  private static CommitObject member(WritePrecondition condition, Segment... segments) {
+  private static CommitObject request(WritePrecondition condition, Segment... segments) {
     long size = 0;
     for (var segment : segments) {
       size += segment.sizeBytes();
@@ -74,9 +74,9 @@ class CommitDecisionTest {
     return segment(0, 0, id(101), id(102));
   }
 
-  private static FailureCode refused(CommitDecision decision) {
-    assertThat(decision).isInstanceOf(Refused.class);
-    return decision instanceof Refused(var failure) ? failure.code() : FailureCode.INTERNAL_ERROR;
+  private static FailureCode rejectionCode(CommitDecision decision) {
+    assertThat(decision).isInstanceOf(Rejected.class);
+    return decision instanceof Rejected(var failure) ? failure.code() : FailureCode.INTERNAL_ERROR;
   }
 
   @ParameterizedTest
@@ -97,18 +97,18 @@ class CommitDecisionTest {
         "-, e1, -, true",
         "e1, e1, e1, false",
       })
-  void aConditionHoldsOrNot(String match, String noneMatch, String etag, boolean holds) {
-    assertThat(CommitDecision.holds(new WritePrecondition(match, noneMatch), etag))
-        .isEqualTo(holds);
+  void evaluatesPreconditions(String match, String noneMatch, String etag, boolean satisfied) {
+    assertThat(CommitDecision.isSatisfied(new WritePrecondition(match, noneMatch), etag))
+        .isEqualTo(satisfied);
   }
 
   @Test
-  void aNewKeyIsCreatedAndAKnownOneReplaced() {
-    var member = member(WritePrecondition.NONE, segment());
-    assertThat(CommitDecision.decide(member, new Seen(null, 0L, BUCKET, null, null)))
+  void createsNewKeyAndReplacesExisting() {
+    var request = request(WritePrecondition.NONE, segment());
+    assertThat(CommitDecision.decide(request, new LockedState(null, 0L, BUCKET, null, null)))
         .isEqualTo(new Create(7, true));
-    assertThat(CommitDecision.decide(member, new Seen(null, 0L, BUCKET, HEAD, null)))
-        .isEqualTo(new Replace(7, new Succession(true, null, List.of(HEAD.versionId()))));
+    assertThat(CommitDecision.decide(request, new LockedState(null, 0L, BUCKET, HEAD, null)))
+        .isEqualTo(new Replace(7, new VersionTransition(true, null, List.of(HEAD.versionId()))));
   }
 
   @ParameterizedTest
@@ -124,82 +124,93 @@ class CommitDecisionTest {
         "SUSPENDED, named, past, true, current, past",
         "SUSPENDED, -, -, true, -, -",
       })
-  void aVersionDiesOnlyWhereTheBucketKeepsNone(
+  void overwritesOnlyNullVersions(
       VersioningMode versioning,
       String current,
       String other,
       boolean nullVersion,
-      String livesOn,
-      String dies) {
+      String superseded,
+      String deleted) {
     var ids = Map.of("current", new UUID(3, 1), "past", new UUID(3, 2));
-    var head = current == null ? null : new Head(new UUID(3, 1), "e", current.equals("null"));
-    var pastNull = other == null ? null : new Head(new UUID(3, 2), "e", true);
-    assertThat(versioning.succeed(head, pastNull))
+    var head = current == null ? null : new VersionRef(new UUID(3, 1), "e", current.equals("null"));
+    var noncurrentNull = other == null ? null : new VersionRef(new UUID(3, 2), "e", true);
+    assertThat(versioning.transition(head, noncurrentNull))
         .isEqualTo(
-            new Succession(
+            new VersionTransition(
                 nullVersion,
-                livesOn == null ? null : ids.get(livesOn),
-                dies == null ? List.of() : List.of(ids.getOrDefault(dies, new UUID(0, 0)))));
+                superseded == null ? null : ids.get(superseded),
+                deleted == null ? List.of() : List.of(ids.getOrDefault(deleted, new UUID(0, 0)))));
   }
 
   @Test
-  void aDeleteMarkerIsNoObjectToAnyCondition() {
+  void preconditionsTreatDeleteMarkerAsAbsent() {
     var enabled = new LockedBucket(7, VersioningMode.ENABLED);
-    var marker = new Head(new UUID(4, 4), null, false);
-    var seen = new Seen(null, 0L, enabled, marker, null);
-    assertThat(CommitDecision.decide(member(new WritePrecondition(null, "*"), segment()), seen))
-        .isEqualTo(new Replace(7, new Succession(false, marker.versionId(), List.of())));
+    var marker = new VersionRef(new UUID(4, 4), null, false);
+    var state = new LockedState(null, 0L, enabled, marker, null);
+    assertThat(CommitDecision.decide(request(new WritePrecondition(null, "*"), segment()), state))
+        .isEqualTo(new Replace(7, new VersionTransition(false, marker.versionId(), List.of())));
     assertThat(
-            refused(
-                CommitDecision.decide(member(new WritePrecondition("*", null), segment()), seen)))
+            rejectionCode(
+                CommitDecision.decide(request(new WritePrecondition("*", null), segment()), state)))
         .isEqualTo(FailureCode.PRECONDITION_FAILED);
   }
 
   @Test
-  void whatWasCommittedBeforeIsAnsweredTheSameWhateverHasHappenedSince() {
-    var member = member(new WritePrecondition(null, "*"), segment());
-    var committed = new Committed(member.versionId(), 5, member.info());
-    var seen = new Seen(new KnownVersion("b/k", committed), null, null, HEAD, null);
-    assertThat(CommitDecision.decide(member, seen)).isEqualTo(new Known(committed));
-    var other = new Seen(new KnownVersion("b/other", committed), 0L, BUCKET, null, null);
-    assertThat(refused(CommitDecision.decide(member, other))).isEqualTo(FailureCode.CONFLICT);
+  void retryReturnsOriginalResult() {
+    var request = request(new WritePrecondition(null, "*"), segment());
+    var committed = new CommitResult(request.versionId(), 5, request.info());
+    var state = new LockedState(new ExistingVersion("b/k", committed), null, null, HEAD, null);
+    assertThat(CommitDecision.decide(request, state)).isEqualTo(new AlreadyCommitted(committed));
+    var other = new LockedState(new ExistingVersion("b/other", committed), 0L, BUCKET, null, null);
+    assertThat(rejectionCode(CommitDecision.decide(request, other)))
+        .isEqualTo(FailureCode.CONFLICT);
   }
 
   @Test
-  void aMemberWithoutSessionBucketOrConditionIsRefusedForThatReason() {
-    var member = member(new WritePrecondition(null, "*"), segment());
-    assertThat(refused(CommitDecision.decide(member, new Seen(null, null, BUCKET, null, null))))
+  void rejectsClosedSessionMissingBucketAndFailedPrecondition() {
+    var request = request(new WritePrecondition(null, "*"), segment());
+    assertThat(
+            rejectionCode(
+                CommitDecision.decide(request, new LockedState(null, null, BUCKET, null, null))))
         .isEqualTo(FailureCode.CONFLICT);
-    assertThat(refused(CommitDecision.decide(member, new Seen(null, 0L, null, null, null))))
+    assertThat(
+            rejectionCode(
+                CommitDecision.decide(request, new LockedState(null, 0L, null, null, null))))
         .isEqualTo(FailureCode.NOT_FOUND);
-    assertThat(refused(CommitDecision.decide(member, new Seen(null, 0L, BUCKET, HEAD, null))))
+    assertThat(
+            rejectionCode(
+                CommitDecision.decide(request, new LockedState(null, 0L, BUCKET, HEAD, null))))
         .isEqualTo(FailureCode.PRECONDITION_FAILED);
   }
 
   @Test
-  void everyCounterMustBeAtOrAboveLowWater() {
-    var member = member(WritePrecondition.NONE, segment());
-    assertThat(CommitDecision.decide(member, new Seen(null, 100L, BUCKET, null, null)))
+  void rejectsCountersBelowLowWatermark() {
+    var request = request(WritePrecondition.NONE, segment());
+    assertThat(CommitDecision.decide(request, new LockedState(null, 100L, BUCKET, null, null)))
         .isEqualTo(new Create(7, true));
-    assertThat(refused(CommitDecision.decide(member, new Seen(null, 101L, BUCKET, null, null))))
-        .isEqualTo(FailureCode.CONFLICT);
-    var lateAttempt = member(WritePrecondition.NONE, segment(0, 0, id(101), id(99)));
     assertThat(
-            refused(CommitDecision.decide(lateAttempt, new Seen(null, 100L, BUCKET, null, null))))
+            rejectionCode(
+                CommitDecision.decide(request, new LockedState(null, 101L, BUCKET, null, null))))
+        .isEqualTo(FailureCode.CONFLICT);
+    var lateAttempt = request(WritePrecondition.NONE, segment(0, 0, id(101), id(99)));
+    assertThat(
+            rejectionCode(
+                CommitDecision.decide(
+                    lateAttempt, new LockedState(null, 100L, BUCKET, null, null))))
         .isEqualTo(FailureCode.CONFLICT);
   }
 
   @Test
-  void aCommitThatNoStateCouldMakeRightIsInvalid() {
-    CommitDecision.require(member(WritePrecondition.NONE, segment()));
+  void rejectsMalformedRequests() {
+    CommitDecision.validate(request(WritePrecondition.NONE, segment()));
     for (var bad :
         List.of(
-            member(WritePrecondition.NONE, segment(1, 0, id(1), id(2))),
-            member(WritePrecondition.NONE, segment(0, 3, id(1), id(2))),
-            member(WritePrecondition.NONE, segment(0, 0, id(1))),
-            member(WritePrecondition.NONE, segment(0, 0, id(1), "ff".repeat(16))),
-            member(WritePrecondition.NONE, segment(0, 0, id(1), "no id")))) {
-      assertThatThrownBy(() -> CommitDecision.require(bad))
+            request(WritePrecondition.NONE, segment(1, 0, id(1), id(2))),
+            request(WritePrecondition.NONE, segment(0, 3, id(1), id(2))),
+            request(WritePrecondition.NONE, segment(0, 0, id(1))),
+            request(WritePrecondition.NONE, segment(0, 0, id(1), "ff".repeat(16))),
+            request(WritePrecondition.NONE, segment(0, 0, id(1), "no id")))) {
+      assertThatThrownBy(() -> CommitDecision.validate(bad))
           .isInstanceOfSatisfying(
               KintsugiException.class,
               f -> assertThat(f.code()).isEqualTo(FailureCode.INVALID_REQUEST));
@@ -208,12 +219,12 @@ class CommitDecisionTest {
 
   @ParameterizedTest
   @CsvSource({"a,true", "ä𝄞,true", "'',false"})
-  void aKeyIsSomeText(String key, boolean good) {
-    assertThat(accepts(key)).isEqualTo(good);
+  void keyMustNotBeEmpty(String key, boolean valid) {
+    assertThat(accepts(key)).isEqualTo(valid);
   }
 
   @Test
-  void aKeyIsWellFormedWithoutNulAndOfAtMost1024Bytes() {
+  void keyMustBeValidUnicodeOfAtMost1024Bytes() {
     assertThat(accepts("a\u0000b")).isFalse();
     assertThat(accepts("a\uD834")).isFalse();
     assertThat(accepts("\uDD1Ea")).isFalse();
@@ -225,8 +236,8 @@ class CommitDecisionTest {
     try {
       SqlIds.requireKey(key);
       return true;
-    } catch (KintsugiException refused) {
-      return !refused.is(FailureCode.INVALID_REQUEST);
+    } catch (KintsugiException failure) {
+      return !failure.is(FailureCode.INVALID_REQUEST);
     }
   }
 }

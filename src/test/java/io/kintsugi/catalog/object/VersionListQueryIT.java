@@ -5,9 +5,9 @@ import static io.kintsugi.contract.catalog.CatalogContract.LIST_OBJECTS;
 import static io.kintsugi.contract.catalog.CatalogContract.LIST_VERSIONS;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.catalog.House;
+import io.kintsugi.catalog.CatalogFixture;
 import io.kintsugi.catalog.VersionModel;
-import io.kintsugi.catalog.VersionModel.Kept;
+import io.kintsugi.catalog.VersionModel.ModelVersion;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
@@ -31,36 +31,38 @@ class VersionListQueryIT {
       List.of(
           "a", "a/1", "a/2", "a/b/c", "b", "b\u0001", "c//", "c/d", "ä/\uFFFD", "ä/\uD834\uDD1E");
 
-  private static House house;
+  private static CatalogFixture catalog;
   private static String session;
 
   @BeforeAll
-  static void open() {
-    house = new House();
-    session = house.session();
+  static void setUp() {
+    catalog = new CatalogFixture();
+    session = catalog.openSession();
   }
 
   @AfterAll
-  static void close() {
-    house.close();
+  static void tearDown() {
+    catalog.close();
   }
 
   @ParameterizedTest
   @ValueSource(ints = {1, 2, 3})
-  void whateverIsDoneTheCatalogSaysWhatTheModelSays(int seed) {
+  void listingsMatchModelAfterRandomOperations(int seed) {
     var random = new Random(seed);
     var bucket = "model-" + seed;
-    house.bucket(bucket);
-    var model = new VersionModel(house, session, bucket, random);
+    catalog.createBucket(bucket);
+    var model = new VersionModel(catalog, session, bucket, random);
     for (int step = 0; step < 120; step++) {
       switch (random.nextInt(step < 10 ? 4 : 10)) {
         case 0, 1 -> model.put(NAMES.get(random.nextInt(NAMES.size())));
-        case 2, 3, 4 -> model.deleteSome(NAMES);
-        case 5 -> model.set(random.nextBoolean() ? "Enabled" : "Suspended");
+        case 2, 3, 4 -> model.deleteRandom(NAMES);
+        case 5 -> model.setVersioning(random.nextBoolean() ? "Enabled" : "Suspended");
         default -> model.put(NAMES.get(random.nextInt(4)));
       }
       if (step % 10 == 9) {
-        assertThat(VersionModel.strayRows(house)).as("seed %s step %s", seed, step).isZero();
+        assertThat(VersionModel.countInconsistentRows(catalog))
+            .as("seed %s step %s", seed, step)
+            .isZero();
         assertCurrent(bucket, model);
         for (var delimiter : new String[] {null, "/", "//", "b"}) {
           assertPages(bucket, model, random.nextBoolean() ? "" : "a", delimiter, random);
@@ -70,52 +72,52 @@ class VersionListQueryIT {
   }
 
   private static void assertCurrent(String bucket, VersionModel model) {
-    var shown = new ArrayList<String>();
+    var visibleKeys = new ArrayList<String>();
     model.keys.forEach((key, versions) -> {
       var newest = versions.getFirst();
       if (newest.marker()) {
-        assertThat(house.refusal(FIND_OBJECT, new FindObject(bucket, key, null)).code())
+        assertThat(catalog.expectFailure(FIND_OBJECT, new FindObject(bucket, key, null)).code())
             .isEqualTo(FailureCode.NOT_FOUND);
       } else {
-        shown.add(key);
-        assertThat(house.ask(FIND_OBJECT, new FindObject(bucket, key, null)).versionId())
+        visibleKeys.add(key);
+        assertThat(catalog.call(FIND_OBJECT, new FindObject(bucket, key, null)).versionId())
             .isEqualTo(newest.id());
       }
-      for (var kept : versions) {
-        if (!kept.marker()) {
-          var found = house.ask(FIND_OBJECT, new FindObject(bucket, key, kept.publicId()));
-          assertThat(found.versionId()).isEqualTo(kept.id());
+      for (var version : versions) {
+        if (!version.marker()) {
+          var found = catalog.call(FIND_OBJECT, new FindObject(bucket, key, version.publicId()));
+          assertThat(found.versionId()).isEqualTo(version.id());
         }
       }
     });
-    assertThat(house.ask(LIST_OBJECTS, new ListObjects(bucket, "", null, null, 1000)).objects())
+    assertThat(catalog.call(LIST_OBJECTS, new ListObjects(bucket, "", null, null, 1000)).objects())
         .extracting(ListedObject::key)
-        .containsExactlyElementsOf(shown);
+        .containsExactlyElementsOf(visibleKeys);
   }
 
   private static void assertPages(
       String bucket, VersionModel model, String prefix, @Nullable String delimiter, Random random) {
     var expected = entries(model, prefix, delimiter);
     int max = 1 + random.nextInt(7);
-    var told = new ArrayList<String>();
+    var actual = new ArrayList<String>();
     String key = null;
     String version = null;
     do {
       var request = new ListVersions(bucket, prefix, delimiter, key, version, max);
-      var page = house.ask(LIST_VERSIONS, request);
+      var page = catalog.call(LIST_VERSIONS, request);
       var entries = entries(page);
-      told.addAll(entries);
+      actual.addAll(entries);
       key = page.nextKey();
       version = page.nextVersion();
       if (key != null) {
         assertThat(entries).as("%s is full", request).hasSize(max);
       }
     } while (key != null);
-    assertThat(told)
+    assertThat(actual)
         .as("%s by %s, %s at a time", prefix, delimiter, max)
         .containsExactlyInAnyOrderElementsOf(expected);
     if (delimiter == null) {
-      assertThat(told).containsExactlyElementsOf(expected);
+      assertThat(actual).containsExactlyElementsOf(expected);
     }
   }
 
@@ -123,26 +125,26 @@ class VersionListQueryIT {
       VersionModel model, String prefix, @Nullable String delimiter) {
     var entries = new ArrayList<String>();
     model.keys.forEach((key, versions) -> {
-      int at = delimiter == null ? -1 : key.indexOf(delimiter, prefix.length());
+      int index = delimiter == null ? -1 : key.indexOf(delimiter, prefix.length());
       if (!key.startsWith(prefix)) {
         return;
       }
-      if (at >= 0 && delimiter != null) {
-        var common = "common " + key.substring(0, at + delimiter.length());
+      if (index >= 0 && delimiter != null) {
+        var common = "common " + key.substring(0, index + delimiter.length());
         if (!entries.contains(common)) {
           entries.add(common);
         }
         return;
       }
-      for (var kept : versions) {
-        entries.add(entry(key, kept.publicId(), kept.marker(), isLatest(versions, kept)));
+      for (var version : versions) {
+        entries.add(entry(key, version.publicId(), version.marker(), isLatest(versions, version)));
       }
     });
     return entries;
   }
 
-  private static boolean isLatest(List<Kept> versions, Kept kept) {
-    return versions.getFirst().equals(kept);
+  private static boolean isLatest(List<ModelVersion> versions, ModelVersion version) {
+    return versions.getFirst().equals(version);
   }
 
   private static String entry(String key, String version, boolean marker, boolean latest) {
@@ -151,26 +153,28 @@ class VersionListQueryIT {
 
   private static List<String> entries(VersionPage page) {
     var entries = new ArrayList<String>();
-    page.versions().forEach(v -> entries.add(entry(v.key(), v.publicId(), v.marker(), v.latest())));
+    page.versions()
+        .forEach(v -> entries.add(entry(v.key(), v.publicId(), v.deleteMarker(), v.latest())));
     page.commonPrefixes().forEach(prefix -> entries.add("common " + prefix));
     return entries;
   }
 
   @Test
-  void pagesGoOnBehindAVersionThatWasDeletedMeanwhile() {
-    house.bucket("emptied");
-    var model = new VersionModel(house, session, "emptied", new Random(1));
+  void paginationContinuesAfterDeletedVersion() {
+    catalog.createBucket("emptied");
+    var model = new VersionModel(catalog, session, "emptied", new Random(1));
     model.put("k");
-    model.set("Enabled");
+    model.setVersioning("Enabled");
     IntStream.range(0, 6).forEach(_ -> model.put("k"));
-    var told = new ArrayList<String>();
+    var actual = new ArrayList<String>();
     String key = null;
     String version = null;
     do {
-      var page = house.ask(LIST_VERSIONS, new ListVersions("emptied", "", null, key, version, 2));
+      var page =
+          catalog.call(LIST_VERSIONS, new ListVersions("emptied", "", null, key, version, 2));
       for (var listed : page.versions()) {
-        told.add(listed.publicId());
-        house.ask(
+        actual.add(listed.publicId());
+        catalog.call(
             io.kintsugi.contract.catalog.CatalogContract.DELETE_OBJECTS,
             new io.kintsugi.contract.catalog.CatalogContract.DeleteObjects(
                 "emptied",
@@ -183,14 +187,14 @@ class VersionListQueryIT {
       key = page.nextKey();
       version = page.nextVersion();
     } while (key != null);
-    assertThat(told).hasSize(7).doesNotHaveDuplicates().endsWith("null");
+    assertThat(actual).hasSize(7).doesNotHaveDuplicates().endsWith("null");
   }
 
   @Test
-  void aKeyWithManyVersionsIsReadPageByPage() {
-    house.bucket("deep");
-    house.put(session, "deep", "k");
-    house.sql(
+  void pagesThroughKeyWithManyVersions() {
+    catalog.createBucket("deep");
+    catalog.put(session, "deep", "k");
+    catalog.sql(
         "INSERT INTO version (version_id, bucket_id, key, seq, size_bytes, etag, headers, metadata,"
             + " created, segments, part_sizes, null_version, past)"
             + " SELECT gen_random_uuid(), bucket_id, key, -i, 1, 'e', '{}', '{}', now(), 1, '{}',"
@@ -200,12 +204,13 @@ class VersionListQueryIT {
     String version = null;
     int versions = 0;
     do {
-      var page = house.ask(LIST_VERSIONS, new ListVersions("deep", "", null, key, version, 1000));
+      var page =
+          catalog.call(LIST_VERSIONS, new ListVersions("deep", "", null, key, version, 1000));
       versions += page.versions().size();
       key = page.nextKey();
       version = page.nextVersion();
     } while (key != null);
     assertThat(versions).isEqualTo(50_001);
-    house.sql("DELETE FROM version WHERE past AND seq < 0");
+    catalog.sql("DELETE FROM version WHERE past AND seq < 0");
   }
 }

@@ -3,7 +3,7 @@ package io.kintsugi.cli.demo;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.cli.demo.DamagePlan.Kind;
-import io.kintsugi.cli.demo.DamagePlan.Stored;
+import io.kintsugi.cli.demo.DamagePlan.ObjectShards;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -19,26 +19,26 @@ import org.junit.jupiter.params.provider.MethodSource;
 /// Checks that the demo's damage exceeds parity only for the chosen objects.
 class DamagePlanProperties {
   private static final int ORIGINS = 8;
-  private static final String EMPTIED = "disk-3";
+  private static final String WIPED_ORIGIN = "disk-3";
 
   static LongStream seeds() {
     return LongStream.range(0, 50);
   }
 
-  private static List<Stored> stored(long seed, int count) {
+  private static List<ObjectShards> stored(long seed, int count) {
     var random = new Random(seed);
     return IntStream.range(0, count).mapToObj(i -> stored(random, "b/object-" + i)).toList();
   }
 
-  private static Stored stored(Random random, String object) {
+  private static ObjectShards stored(Random random, String object) {
     boolean copies = random.nextBoolean();
     int k = copies ? 1 : 6;
     var origins = new ArrayList<>(IntStream.rangeClosed(1, ORIGINS).boxed().toList());
     Collections.shuffle(origins, random);
     long blockBytes = copies && random.nextInt(4) == 0 ? 0 : 1_000;
-    int head = copies ? DemoShardFile.HEADER_BYTES : DemoShardFile.BLOCKS_AT;
+    int head = copies ? DemoShardFile.HEADER_BYTES : DemoShardFile.BLOCKS_OFFSET;
     // Small objects share packs, at different offsets.
-    long at = copies ? 2_048L * random.nextInt(10_000) : 0;
+    long offset = copies ? 2_048L * random.nextInt(10_000) : 0;
     var shards =
         IntStream.range(0, k + 2)
             .mapToObj(i ->
@@ -49,29 +49,29 @@ class DamagePlanProperties {
                     i,
                     k,
                     2,
-                    at,
+                    offset,
                     head + blockBytes + 500,
                     500,
                     copies,
                     object))
             .toList();
-    return new Stored(object, k, 2, shards);
+    return new ObjectShards(object, k, 2, shards);
   }
 
   /// Counts the missing or corrupt shards per object.
-  private static Map<String, Integer> losses(List<Stored> stored, DamagePlan damage) {
+  private static Map<String, Integer> losses(List<ObjectShards> stored, DamagePlan damage) {
     var losses = new HashMap<String, Integer>();
     for (var object : stored) {
       losses.put(
           object.object(),
-          (int) object.shards().stream().filter(s -> s.origin().equals(EMPTIED)).count());
+          (int) object.shards().stream().filter(s -> s.origin().equals(WIPED_ORIGIN)).count());
     }
-    for (var blow : damage.blows()) {
-      assertThat(blow.shard().origin()).isNotEqualTo(EMPTIED);
-      assertThat(blow.kind().fits(blow.shard())).as("%s", blow).isTrue();
-      losses.merge(blow.shard().object(), 1, Integer::sum);
-      if (blow.other() != null) {
-        losses.merge(blow.other().object(), 1, Integer::sum);
+    for (var fault : damage.faults()) {
+      assertThat(fault.shard().origin()).isNotEqualTo(WIPED_ORIGIN);
+      assertThat(fault.kind().appliesTo(fault.shard())).as("%s", fault).isTrue();
+      losses.merge(fault.shard().object(), 1, Integer::sum);
+      if (fault.other() != null) {
+        losses.merge(fault.other().object(), 1, Integer::sum);
       }
     }
     return losses;
@@ -81,7 +81,7 @@ class DamagePlanProperties {
   @MethodSource("seeds")
   void damageStaysWithinParity(long seed) {
     var stored = stored(seed, 60);
-    var damage = DamagePlan.plan(stored, EMPTIED, 0, seed);
+    var damage = DamagePlan.plan(stored, WIPED_ORIGIN, 0, seed);
     assertThat(damage.lost()).isEmpty();
     assertThat(losses(stored, damage).values()).allMatch(lost -> lost <= 2);
     assertThat(damage.counts().keySet()).doesNotContain(Kind.DESTROY).hasSize(10);
@@ -89,9 +89,9 @@ class DamagePlanProperties {
 
   @ParameterizedTest
   @MethodSource("seeds")
-  void beyondParityExactlyTheChosenAreLost(long seed) {
+  void onlyChosenObjectsAreLost(long seed) {
     var stored = stored(seed, 60);
-    var damage = DamagePlan.plan(stored, EMPTIED, 10, seed);
+    var damage = DamagePlan.plan(stored, WIPED_ORIGIN, 10, seed);
     assertThat(damage.lost()).hasSize(10).doesNotHaveDuplicates();
     losses(stored, damage)
         .forEach((object, lost) ->
@@ -101,28 +101,28 @@ class DamagePlanProperties {
   /// An object with duplicate shards is affected only by pack faults and the wiped origin.
   @ParameterizedTest
   @MethodSource("seeds")
-  void whatLiesThereTwiceIsNeitherChosenNorCounted(long seed) {
+  void skipsObjectsWithDuplicateShards(long seed) {
     var stored = new ArrayList<>(stored(seed, 60));
     var once = stored.getFirst();
     var shards = new ArrayList<>(once.shards());
     shards.add(shards.getFirst());
-    var twice = new Stored(once.object(), once.k(), once.m(), shards);
+    var twice = new ObjectShards(once.object(), once.k(), once.m(), shards);
     stored.set(0, twice);
-    var damage = DamagePlan.plan(stored, EMPTIED, 10, seed);
-    assertThat(twice.isWhole()).isTrue();
+    var damage = DamagePlan.plan(stored, WIPED_ORIGIN, 10, seed);
+    assertThat(twice.hasAllShards()).isTrue();
     assertThat(damage.lost()).doesNotContain(twice.object());
-    assertThat(damage.hit(stored)).doesNotContain(twice.object());
-    assertThat(DamagePlan.doubtful(stored)).containsExactly(twice.object());
-    assertThat(damage.blows())
-        .filteredOn(blow -> blow.shard().object().equals(twice.object()))
-        .allMatch(blow -> blow.kind() == Kind.DELETE_PACK || blow.kind() == Kind.TRUNCATE_PACK);
+    assertThat(damage.damagedObjects(stored)).doesNotContain(twice.object());
+    assertThat(DamagePlan.ambiguousObjects(stored)).containsExactly(twice.object());
+    assertThat(damage.faults())
+        .filteredOn(fault -> fault.shard().object().equals(twice.object()))
+        .allMatch(fault -> fault.kind() == Kind.DELETE_PACK || fault.kind() == Kind.TRUNCATE_PACK);
   }
 
   @ParameterizedTest
   @MethodSource("seeds")
-  void theSameSeedBreaksTheSame(long seed) {
+  void planIsDeterministic(long seed) {
     var stored = stored(seed, 30);
-    assertThat(DamagePlan.plan(stored, EMPTIED, 3, seed))
-        .isEqualTo(DamagePlan.plan(stored, EMPTIED, 3, seed));
+    assertThat(DamagePlan.plan(stored, WIPED_ORIGIN, 3, seed))
+        .isEqualTo(DamagePlan.plan(stored, WIPED_ORIGIN, 3, seed));
   }
 }

@@ -29,13 +29,13 @@ class RcloneOptionsTest {
 
   @Test
   @DisplayName("B12: credentials are passed in the environment only")
-  void keysAreNotAmongTheWords() {
+  void commandLineContainsNoCredentials() {
     var rclone = rclone(false, null);
     assertThat(rclone.command())
         .startsWith("setsid", "sh", "-c")
         .containsSequence(
             "/mnt/my photos", "rclone", "mount", "kintsugi:photos", "/mnt/my photos", "--devname")
-        .noneMatch(word -> word.contains("very-secret") || word.contains("mine"));
+        .noneMatch(arg -> arg.contains("very-secret") || arg.contains("mine"));
     assertThat(rclone.toString()).doesNotContain("very-secret");
     assertThat(rclone.environment())
         .containsEntry("RCLONE_CONFIG_KINTSUGI_SECRET_ACCESS_KEY", "very-secret")
@@ -45,7 +45,7 @@ class RcloneOptionsTest {
   }
 
   @Test
-  void whoDoesNotAllowWritesGetsNoneAndKeepsNothing() {
+  void cacheModeFollowsOptions() {
     assertThat(rclone(false, null).command())
         .contains("--read-only")
         .containsSequence("--vfs-cache-mode", "off")
@@ -62,20 +62,21 @@ class RcloneOptionsTest {
   }
 
   @Test
-  void whatCouldNotBeStoredIsFoundInTheCache(@TempDir Path directory) throws Exception {
+  void findsDirtyFilesInCache(@TempDir Path directory) throws Exception {
     var cache = new RcloneCache(directory.resolve("cache"));
-    assertThat(cache.unstored()).isEmpty();
-    var notes = Files.createDirectories(cache.directory().resolve("vfsMeta/kintsugi/photos/a b"));
-    Files.writeString(notes.resolve("stored"), "{\"Size\": 3, \"Dirty\": false}");
-    assertThat(cache.unstored()).isEmpty();
-    Files.writeString(notes.resolve("lost"), "{\"Size\": 3, \"Dirty\": true}");
-    assertThat(cache.unstored()).containsExactly("a b/lost");
+    assertThat(cache.dirtyFiles()).isEmpty();
+    var metadata =
+        Files.createDirectories(cache.directory().resolve("vfsMeta/kintsugi/photos/a b"));
+    Files.writeString(metadata.resolve("stored"), "{\"Size\": 3, \"Dirty\": false}");
+    assertThat(cache.dirtyFiles()).isEmpty();
+    Files.writeString(metadata.resolve("lost"), "{\"Size\": 3, \"Dirty\": true}");
+    assertThat(cache.dirtyFiles()).containsExactly("a b/lost");
     cache.remove();
     assertThat(directory).isEmptyDirectory();
   }
 
   @Test
-  void theKernelsListOfMountsIsRead() {
+  void parsesMountInfo() {
     var list =
         """
         22 28 0:20 / /proc rw,nosuid shared:5 - proc proc rw
@@ -83,16 +84,16 @@ class RcloneOptionsTest {
         92 28 0:53 / /mnt/box rw shared:9 master:1 - fuse.sshfs box:/ rw
         93 28 0:54 / /mnt/box rw - fuse.rclone other:box rw
         """;
-    assertThat(ActiveMounts.at(list, "/mnt/my photos"))
+    assertThat(ActiveMounts.find(list, "/mnt/my photos"))
         .hasValueSatisfying(mount -> {
-          assertThat(mount.isOurs()).isTrue();
+          assertThat(mount.isKintsugi()).isTrue();
           assertThat(mount.source()).isEqualTo("kintsugi:photos");
         });
-    assertThat(ActiveMounts.at(list, "/mnt/box"))
+    assertThat(ActiveMounts.find(list, "/mnt/box"))
         .hasValueSatisfying(mount -> {
           assertThat(mount.source()).isEqualTo("other:box");
-          assertThat(mount.isOurs()).isFalse();
+          assertThat(mount.isKintsugi()).isFalse();
         });
-    assertThat(ActiveMounts.at(list, "/mnt")).isEmpty();
+    assertThat(ActiveMounts.find(list, "/mnt")).isEmpty();
   }
 }

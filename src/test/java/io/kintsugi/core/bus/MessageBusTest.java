@@ -24,33 +24,33 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /// Tests requests, failures and streamed bodies within one JVM (F1, F2).
 @ExtendWith(VertxExtension.class)
 class MessageBusTest {
-  record Ask(String word, StreamOffer body) {}
+  record CountRequest(String text, StreamOffer body) {}
 
-  record Question(String word) {}
+  record EchoRequest(String text) {}
 
-  record Answer(String word) {}
+  record EchoResponse(String text) {}
 
-  private static final RpcMethod<Question, Answer> ECHO =
-      new RpcMethod<>("test.call.echo.v1", Question.class, Answer.class);
-  private static final RpcMethod<Ask, Answer> COUNT =
-      new RpcMethod<>("test.call.count.v1", Ask.class, Answer.class);
+  private static final RpcMethod<EchoRequest, EchoResponse> ECHO =
+      new RpcMethod<>("test.call.echo.v1", EchoRequest.class, EchoResponse.class);
+  private static final RpcMethod<CountRequest, EchoResponse> COUNT =
+      new RpcMethod<>("test.call.count.v1", CountRequest.class, EchoResponse.class);
 
   @Test
-  void aQuestionIsAnswered(Vertx vertx, VertxTestContext test) {
+  void requestReceivesResponse(Vertx vertx, VertxTestContext test) {
     var env = VertxEnvironment.of(vertx, new JsonObject());
-    env.bus().handle(ECHO, q -> Future.succeededFuture(new Answer(q.word() + "!")));
+    env.bus().handle(ECHO, q -> Future.succeededFuture(new EchoResponse(q.text() + "!")));
     env.bus()
-        .request(ECHO, new Question("hello"))
+        .request(ECHO, new EchoRequest("hello"))
         .onComplete(
             test.succeeding(response ->
                 test.verify(() -> {
-                  assertThat(response.word()).isEqualTo("hello!");
+                  assertThat(response.text()).isEqualTo("hello!");
                   test.completeNow();
                 })));
   }
 
   @Test
-  void aFailureKeepsItsCodeWordsAndDetails(Vertx vertx, VertxTestContext test) {
+  void failurePreservesCodeMessageAndDetails(Vertx vertx, VertxTestContext test) {
     var env = VertxEnvironment.of(vertx, new JsonObject());
     env.bus()
         .handle(
@@ -59,7 +59,7 @@ class MessageBusTest {
                 Future.failedFuture(
                     KintsugiException.of(FailureCode.NOT_FOUND, "no bucket b", "what", "bucket")));
     env.bus()
-        .request(ECHO, new Question("x"))
+        .request(ECHO, new EchoRequest("x"))
         .onComplete(
             test.failing(cause ->
                 test.verify(() -> {
@@ -72,10 +72,10 @@ class MessageBusTest {
   }
 
   @Test
-  void nobodyThereIsUnavailable(Vertx vertx, VertxTestContext test) {
+  void missingHandlerFailsWithUnavailable(Vertx vertx, VertxTestContext test) {
     var env = VertxEnvironment.of(vertx, new JsonObject());
     env.bus()
-        .request(ECHO, new Question("x"))
+        .request(ECHO, new EchoRequest("x"))
         .onComplete(
             test.failing(cause ->
                 test.verify(() -> {
@@ -86,12 +86,12 @@ class MessageBusTest {
   }
 
   @Test
-  void pushedBytesArriveInOrderAndTheAnswerComesAfterThem(Vertx vertx, VertxTestContext test) {
+  void responseFollowsStreamedBody(Vertx vertx, VertxTestContext test) {
     vertx.runOnContext(_ -> {
       var env = VertxEnvironment.of(vertx, new JsonObject());
-      env.bus().handle(COUNT, ask -> count(env, ask));
+      env.bus().handle(COUNT, request -> count(env, request));
       var sink = env.streams().offer();
-      var response = env.bus().requestWithBody(sink, COUNT, new Ask("go", sink.offer()));
+      var response = env.bus().requestWithBody(sink, COUNT, new CountRequest("go", sink.offer()));
       var writes = new ArrayList<Future<Void>>();
       for (int i = 0; i < 100; i++) {
         writes.add(sink.write(Buffer.buffer("x".repeat(10_000))));
@@ -102,30 +102,30 @@ class MessageBusTest {
           .onComplete(
               test.succeeding(counted ->
                   test.verify(() -> {
-                    assertThat(counted.word()).isEqualTo("1000000");
+                    assertThat(counted.text()).isEqualTo("1000000");
                     test.completeNow();
                   })));
     });
   }
 
-  private static Future<Answer> count(RuntimeEnvironment env, Ask ask) {
-    var promise = Promise.<Answer>promise();
+  private static Future<EchoResponse> count(RuntimeEnvironment env, CountRequest request) {
+    var promise = Promise.<EchoResponse>promise();
     long[] bytes = {0};
     env.streams()
-        .accept(ask.body(), 64 * 1024)
+        .accept(request.body(), 64 * 1024)
         .handler(buffer -> bytes[0] += buffer.length())
         .exceptionHandler(promise::tryFail)
-        .endHandler(_ -> promise.complete(new Answer(Long.toString(bytes[0]))));
+        .endHandler(_ -> promise.complete(new EchoResponse(Long.toString(bytes[0]))));
     return promise.future();
   }
 
   @Test
-  void anAbortedBodyFailsTheAnswererAndTheAsker(Vertx vertx, VertxTestContext test) {
+  void abortedBodyFailsHandlerAndCaller(Vertx vertx, VertxTestContext test) {
     vertx.runOnContext(_ -> {
       var env = VertxEnvironment.of(vertx, new JsonObject());
-      env.bus().handle(COUNT, ask -> count(env, ask));
+      env.bus().handle(COUNT, request -> count(env, request));
       var sink = env.streams().offer();
-      var response = env.bus().requestWithBody(sink, COUNT, new Ask("go", sink.offer()));
+      var response = env.bus().requestWithBody(sink, COUNT, new CountRequest("go", sink.offer()));
       var written = sink.write(Buffer.buffer("half"));
       written.onComplete(
           _ -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "the client went away")));
@@ -139,14 +139,14 @@ class MessageBusTest {
   }
 
   @Test
-  void aBodyAbortedBeforeItWasTakenFailsTheAnswererAtOnce(Vertx vertx, VertxTestContext test) {
+  void bodyAbortedBeforeAcceptFailsHandlerImmediately(Vertx vertx, VertxTestContext test) {
     vertx.runOnContext(_ -> {
       var env = VertxEnvironment.of(vertx, new JsonObject());
       env.bus()
           .handle(
               COUNT,
-              ask ->
-                  count(env, ask)
+              request ->
+                  count(env, request)
                       .onComplete(
                           test.failing(cause ->
                               test.verify(() -> {
@@ -155,20 +155,20 @@ class MessageBusTest {
                                 test.completeNow();
                               }))));
       var sink = env.streams().offer();
-      var response = env.bus().requestWithBody(sink, COUNT, new Ask("go", sink.offer()));
+      var response = env.bus().requestWithBody(sink, COUNT, new CountRequest("go", sink.offer()));
       sink.abort(KintsugiException.of(FailureCode.CANCELLED, "never mind"));
       response.onSuccess(_ -> test.failNow("Request with an aborted body succeeded"));
     });
   }
 
   @Test
-  void anAnswererThatThrowsAnywhereStillAnswers(Vertx vertx, VertxTestContext test) {
+  void throwingHandlerStillResponds(Vertx vertx, VertxTestContext test) {
     var env = VertxEnvironment.of(vertx, new JsonObject());
     env.bus()
         .handle(
             ECHO,
             q ->
-                switch (q.word()) {
+                switch (q.text()) {
                   case "at once" -> throw new IllegalStateException("a bug");
                   case "an error" -> throw new AssertionError("a bug");
                   case "its own" -> throw KintsugiException.of(FailureCode.CONFLICT, "not now");
@@ -179,32 +179,37 @@ class MessageBusTest {
                           });
                 });
     Future.all(
-            fails(env, "at once", FailureCode.INTERNAL_ERROR),
-            fails(env, "an error", FailureCode.INTERNAL_ERROR),
-            fails(env, "its own", FailureCode.CONFLICT),
-            fails(env, "in a chain", FailureCode.INTERNAL_ERROR))
+            assertFails(env, "at once", FailureCode.INTERNAL_ERROR),
+            assertFails(env, "an error", FailureCode.INTERNAL_ERROR),
+            assertFails(env, "its own", FailureCode.CONFLICT),
+            assertFails(env, "in a chain", FailureCode.INTERNAL_ERROR))
         .onComplete(test.succeedingThenComplete());
   }
 
-  private static Future<Void> fails(RuntimeEnvironment env, String word, FailureCode code) {
+  private static Future<Void> assertFails(RuntimeEnvironment env, String text, FailureCode code) {
     return env.bus()
-        .request(ECHO, new Question(word))
-        .transform(answered -> {
-          assertThat(answered.cause()).isInstanceOf(KintsugiException.class);
-          assertThat(KintsugiException.from(answered.cause()).code()).isEqualTo(code);
+        .request(ECHO, new EchoRequest(text))
+        .transform(result -> {
+          assertThat(result.cause()).isInstanceOf(KintsugiException.class);
+          assertThat(KintsugiException.from(result.cause()).code()).isEqualTo(code);
           return Future.<Void>succeededFuture();
         });
   }
 
   @Test
-  void anAnswererWhoDiesAfterTheBytesLeavesTheOutcomeUnknown(Vertx vertx, VertxTestContext test) {
-    var brief = new RpcMethod<>(COUNT.address(), Ask.class, Answer.class, 200);
+  void timesOutWhenHandlerHangsAfterBody(Vertx vertx, VertxTestContext test) {
+    var shortTimeout =
+        new RpcMethod<>(COUNT.address(), CountRequest.class, EchoResponse.class, 200);
     vertx.runOnContext(_ -> {
       var env = VertxEnvironment.of(vertx, new JsonObject());
       env.bus()
-          .handle(brief, ask -> count(env, ask).compose(_ -> Promise.<Answer>promise().future()));
+          .handle(
+              shortTimeout,
+              request ->
+                  count(env, request).compose(_ -> Promise.<EchoResponse>promise().future()));
       var sink = env.streams().offer();
-      var response = env.bus().requestWithBody(sink, brief, new Ask("go", sink.offer()));
+      var response =
+          env.bus().requestWithBody(sink, shortTimeout, new CountRequest("go", sink.offer()));
       sink.write(Buffer.buffer("all"));
       sink.end();
       response.onComplete(
@@ -218,7 +223,7 @@ class MessageBusTest {
   }
 
   @Test
-  void anAnswererWhoRefusesEarlyStopsTheBytes(Vertx vertx, VertxTestContext test) {
+  void earlyRejectionAbortsBody(Vertx vertx, VertxTestContext test) {
     vertx.runOnContext(_ -> {
       var env = VertxEnvironment.of(vertx, new JsonObject());
       env.bus()
@@ -228,7 +233,7 @@ class MessageBusTest {
       var sink = env.streams().offer();
       var write = sink.write(Buffer.buffer("never taken"));
       env.bus()
-          .requestWithBody(sink, COUNT, new Ask("go", sink.offer()))
+          .requestWithBody(sink, COUNT, new CountRequest("go", sink.offer()))
           .onComplete(
               test.failing(cause ->
                   test.verify(() -> {
@@ -242,11 +247,11 @@ class MessageBusTest {
   }
 
   @Test
-  void aTraceGoesWithQuestionsEventsTimersAndComputation(Vertx vertx, VertxTestContext test) {
+  void propagatesTraceToRequestsEventsTimersAndCompute(Vertx vertx, VertxTestContext test) {
     var env = VertxEnvironment.of(vertx, new JsonObject());
-    var topic = new Topic<>("test.event.said.v1", Question.class);
-    var heard = Promise.<String>promise();
-    env.bus().subscribe(topic, _ -> heard.complete("" + TraceContext.current()));
+    var topic = new Topic<>("test.event.said.v1", EchoRequest.class);
+    var eventTrace = Promise.<String>promise();
+    env.bus().subscribe(topic, _ -> eventTrace.complete("" + TraceContext.current()));
     env.bus()
         .handle(
             ECHO,
@@ -256,32 +261,32 @@ class MessageBusTest {
               return later
                   .future()
                   .compose(timed -> env.compute(() -> timed + " " + TraceContext.current()))
-                  .map(both -> new Answer(both + " " + TraceContext.current()));
+                  .map(both -> new EchoResponse(both + " " + TraceContext.current()));
             });
-    onContextOfItsOwn(
+    runOnDuplicateContext(
         vertx,
         () -> {
           TraceContext.set("t1");
-          env.bus().publish(topic, new Question("x"));
+          env.bus().publish(topic, new EchoRequest("x"));
           env.bus()
-              .request(ECHO, new Question("x"))
-              .compose(response -> heard.future().map(event -> response.word() + " " + event))
+              .request(ECHO, new EchoRequest("x"))
+              .compose(response -> eventTrace.future().map(event -> response.text() + " " + event))
               .onComplete(
-                  test.succeeding(words ->
+                  test.succeeding(traces ->
                       test.verify(() -> {
-                        assertThat(words).isEqualTo("t1 t1 t1 t1");
+                        assertThat(traces).isEqualTo("t1 t1 t1 t1");
                         assertThat(TraceContext.current()).isEqualTo("t1");
                         test.completeNow();
                       })));
         });
   }
 
-  private static void onContextOfItsOwn(Vertx vertx, Runnable work) {
+  private static void runOnDuplicateContext(Vertx vertx, Runnable work) {
     ((VertxInternal) vertx).createEventLoopContext().duplicate().runOnContext(_ -> work.run());
   }
 
   @Test
-  void aFailureInUnknownWordsIsAnInternalError() {
+  void unparseableFailureBecomesInternalError() {
     assertThat(FailureBody.parse("{\"code\":\"FROM_THE_FUTURE\",\"message\":\"m\"}"))
         .satisfies(failure -> {
           assertThat(failure.code()).isEqualTo(FailureCode.INTERNAL_ERROR);

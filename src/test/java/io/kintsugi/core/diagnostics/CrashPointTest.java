@@ -17,15 +17,16 @@ import org.junit.jupiter.params.provider.ValueSource;
 class CrashPointTest {
   @ParameterizedTest
   @EnumSource
-  void everyPointIsPassedSomewhereAndExplained(CrashPoint point) throws IOException {
-    assertThat(Files.readString(Path.of("docs/torture.md"))).contains("| `" + point.word() + "` |");
+  void everyPointIsUsedAndDocumented(CrashPoint point) throws IOException {
+    assertThat(Files.readString(Path.of("docs/torture.md")))
+        .contains("| `" + point.externalName() + "` |");
     try (var files = Files.walk(Path.of("src/main/java"))) {
-      var passing =
+      var usages =
           files
               .filter(file -> file.toString().endsWith(".java"))
               .filter(file -> text(file).contains("CrashPoint." + point + ".pass()"))
               .collect(Collectors.toSet());
-      assertThat(passing).isNotEmpty();
+      assertThat(usages).isNotEmpty();
     }
   }
 
@@ -38,31 +39,31 @@ class CrashPointTest {
   }
 
   @Test
-  void whoIsNotToldToDieLivesOn() {
+  void doesNothingUnlessConfigured() {
     assertThat(CrashPoint.armed()).isEmpty();
     for (var point : CrashPoint.values()) {
-      point.pass();
+      point.hit();
     }
-    assertThat(CrashInjector.of(null)).isNull();
+    assertThat(CrashInjector.parse(null)).isNull();
   }
 
   @Test
-  void onlyThatPassingOfThatPointIsMeant() {
-    var fuse = requireNonNull(CrashInjector.of("pack.flushed:3"));
-    assertThat(fuse).hasToString("pack.flushed:3");
-    fuse.pass(CrashPoint.PACK_WRITTEN);
-    fuse.pass(CrashPoint.PACK_FLUSHED);
-    fuse.pass(CrashPoint.PACK_FLUSHED);
-    assertThat(CrashInjector.of("heal.moved")).hasToString("heal.moved:1");
+  void ignoresOtherPointsAndEarlierOccurrences() {
+    var injector = requireNonNull(CrashInjector.parse("pack.flushed:3"));
+    assertThat(injector).hasToString("pack.flushed:3");
+    injector.hit(CrashPoint.PACK_WRITTEN);
+    injector.hit(CrashPoint.PACK_FLUSHED);
+    injector.hit(CrashPoint.PACK_FLUSHED);
+    assertThat(CrashInjector.parse("heal.moved")).hasToString("heal.moved:1");
   }
 
   @Test
-  void whatAStartPassesNeedNotCount() {
-    var fuse = requireNonNull(CrashInjector.of("pack.flushed:2:serving"));
-    fuse.pass(CrashPoint.PACK_FLUSHED);
-    fuse.pass(CrashPoint.PACK_FLUSHED);
-    fuse.serving();
-    fuse.pass(CrashPoint.PACK_FLUSHED);
+  void servingSuffixIgnoresStartupHits() {
+    var injector = requireNonNull(CrashInjector.parse("pack.flushed:2:serving"));
+    injector.hit(CrashPoint.PACK_FLUSHED);
+    injector.hit(CrashPoint.PACK_FLUSHED);
+    injector.markServing();
+    injector.hit(CrashPoint.PACK_FLUSHED);
   }
 
   @ParameterizedTest
@@ -77,8 +78,8 @@ class CrashPointTest {
         "pack.flushed:1:",
         "pack.flushed:1:later"
       })
-  void whatIsNoPointIsRefused(String text) {
-    assertThatThrownBy(() -> CrashInjector.of(text))
+  void rejectsInvalidSpec(String text) {
+    assertThatThrownBy(() -> CrashInjector.parse(text))
         .isInstanceOf(IllegalArgumentException.class)
         .hasMessageContaining(CrashPoint.PROPERTY);
   }

@@ -35,7 +35,7 @@ class LogLayoutTest {
   }
 
   @Test
-  void jsonHasEveryFieldOfTheProtocol() {
+  void jsonContainsAllFields() {
     var event = event("damaged", null);
     event.addKeyValuePair(new KeyValuePair("task", "scan-1"));
     event.addKeyValuePair(new KeyValuePair("bucket", "b"));
@@ -59,7 +59,7 @@ class LogLayoutTest {
   }
 
   @Test
-  void jsonHoldsAStackTraceWithinItsOneLine() {
+  void jsonKeepsStackTraceOnOneLine() {
     var line = json.doLayout(event("failed", new IllegalStateException("two\nlines")));
     assertThat(line).containsOnlyOnce("\n");
     assertThat(new JsonObject(line).getString("error"))
@@ -67,13 +67,13 @@ class LogLayoutTest {
   }
 
   @Test
-  void theCodeOfAThrownFailureIsTheCodeOfTheEvent() {
+  void takesCodeFromLoggedException() {
     var line = json.doLayout(event("failed", KintsugiException.of(FailureCode.TIMEOUT, "late")));
     assertThat(new JsonObject(line).getString("code")).isEqualTo("TIMEOUT");
   }
 
   @Test
-  void textIsOneLineWhateverWasLogged() {
+  void textReplacesControlCharacters() {
     var event = event("first\r\n2026-01-01 forged\u001b[2J", null);
     event.addKeyValuePair(new KeyValuePair("object", "key\n2026 forged"));
     assertThat(text.doLayout(event))
@@ -83,7 +83,7 @@ class LogLayoutTest {
   }
 
   @Test
-  void inTextAStackTraceFollowsIndented() {
+  void textIndentsStackTrace() {
     var lines =
         text.doLayout(event("failed", new IllegalStateException("two\n2026 forged"))).lines();
     assertThat(lines)
@@ -95,7 +95,7 @@ class LogLayoutTest {
   }
 
   @Test
-  void theTraceOfTheWorkGoingOnStandsInTheLine(Vertx vertx, VertxTestContext test) {
+  void includesCurrentTraceId(Vertx vertx, VertxTestContext test) {
     ((VertxInternal) vertx)
         .createEventLoopContext()
         .duplicate()
@@ -110,9 +110,9 @@ class LogLayoutTest {
   }
 
   @Test
-  void aFeatureIsThePackageBelowOurs() {
-    assertThat(LogLayout.feature(NAME)).isEqualTo("scan");
-    assertThat(LogLayout.feature("io.kintsugi.KintsugiNode")).isEqualTo("node");
-    assertThat(LogLayout.feature("io.vertx.core.impl.VertxImpl")).isEqualTo("VertxImpl");
+  void derivesFeatureFromPackage() {
+    assertThat(LogLayout.featureOf(NAME)).isEqualTo("scan");
+    assertThat(LogLayout.featureOf("io.kintsugi.KintsugiNode")).isEqualTo("node");
+    assertThat(LogLayout.featureOf("io.vertx.core.impl.VertxImpl")).isEqualTo("VertxImpl");
   }
 }

@@ -21,8 +21,8 @@ import org.slf4j.LoggerFactory;
 
 /// Tests per-feature log levels and the log format (F9).
 class LoggingConfiguratorTest {
-  private static final Logger TRIAL = LoggerFactory.getLogger("io.kintsugi.delta.Scanner");
-  private static final Logger OTHER = LoggerFactory.getLogger("io.kintsugi.erasure.Healer");
+  private static final Logger DELTA_LOG = LoggerFactory.getLogger("io.kintsugi.delta.Scanner");
+  private static final Logger ERASURE_LOG = LoggerFactory.getLogger("io.kintsugi.erasure.Healer");
 
   private final LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
   private final PrintStream standardError = System.err;
@@ -43,14 +43,14 @@ class LoggingConfiguratorTest {
   }
 
   @Test
-  void aLevelHoldsForOneFeatureFromTheMomentItIsSet() {
+  void levelChangeAppliesToOneFeatureImmediately() {
     LoggingConfigurator.apply("node-1", "text", Map.of("root", "info", "delta", "debug"));
-    assertThat(TRIAL.isDebugEnabled()).isTrue();
-    assertThat(OTHER.isDebugEnabled()).isFalse();
+    assertThat(DELTA_LOG.isDebugEnabled()).isTrue();
+    assertThat(ERASURE_LOG.isDebugEnabled()).isFalse();
     LoggingConfigurator.setLevel("delta", "WARN");
     LoggingConfigurator.setLevel("erasure", "trace");
-    assertThat(TRIAL.isInfoEnabled()).isFalse();
-    assertThat(OTHER.isTraceEnabled()).isTrue();
+    assertThat(DELTA_LOG.isInfoEnabled()).isFalse();
+    assertThat(ERASURE_LOG.isTraceEnabled()).isTrue();
     assertThat(LoggingConfigurator.levels())
         .containsEntry("root", "info")
         .containsEntry("delta", "warn")
@@ -58,15 +58,15 @@ class LoggingConfiguratorTest {
   }
 
   @Test
-  void theLevelOfTheNodeIsNotThatOfItsFeatures() {
+  void featuresDoNotInheritNodeLevel() {
     LoggingConfigurator.setLevel("node", "error");
     assertThat(context.getLogger("io.kintsugi.KintsugiNode").getLevel()).isEqualTo(Level.ERROR);
-    assertThat(TRIAL.isInfoEnabled()).isTrue();
+    assertThat(DELTA_LOG.isInfoEnabled()).isTrue();
     assertThat(LoggingConfigurator.levels()).containsEntry("node", "error");
   }
 
   @Test
-  void anUnknownLevelOrAnImpossibleFeatureIsRefused() {
+  void rejectsUnknownLevelOrFeature() {
     assertThatThrownBy(() -> LoggingConfigurator.setLevel("delta", "loud"))
         .isInstanceOfSatisfying(
             KintsugiException.class,
@@ -77,10 +77,10 @@ class LoggingConfiguratorTest {
   }
 
   @Test
-  void jsonGoesToTheStandardErrorOneEventALine() {
+  void writesJsonLinesToStandardError() {
     LoggingConfigurator.apply("node-3", "json", Map.of());
-    TRIAL.atInfo().addKeyValue("task", "t").log("one");
-    TRIAL.atError().setCause(new IllegalStateException("x\ny")).log("two");
+    DELTA_LOG.atInfo().addKeyValue("task", "t").log("one");
+    DELTA_LOG.atError().setCause(new IllegalStateException("x\ny")).log("two");
     var messages = new ArrayList<String>();
     // Other tests may log concurrently.
     for (var line :

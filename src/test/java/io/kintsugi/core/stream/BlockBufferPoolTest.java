@@ -9,32 +9,34 @@ import org.junit.jupiter.api.Test;
 class BlockBufferPoolTest {
 
   @Test
-  void whatIsGivenBackIsUsedAgainUpToTheBound() {
-    int many = BlockBufferPool.IDLE_MAX + 3;
-    var taken = Stream.generate(() -> BlockBufferPool.take(BLOCK_BYTES)).limit(many).toList();
-    taken.forEach(block -> BufferLease.giveBack(BlockBufferPool.lend(block, 64, 100)));
+  void reusesReleasedBlocksUpToLimit() {
+    int count = BlockBufferPool.MAX_IDLE_BLOCKS + 3;
+    var acquired =
+        Stream.generate(() -> BlockBufferPool.acquire(BLOCK_BYTES)).limit(count).toList();
+    acquired.forEach(block -> BufferLease.release(BlockBufferPool.lease(block, 64, 100)));
 
-    var again = Stream.generate(() -> BlockBufferPool.take(BLOCK_BYTES)).limit(many);
-    assertThat(again.filter(taken::contains).count()).isEqualTo(BlockBufferPool.IDLE_MAX);
+    var reacquired = Stream.generate(() -> BlockBufferPool.acquire(BLOCK_BYTES)).limit(count);
+    assertThat(reacquired.filter(acquired::contains).count())
+        .isEqualTo(BlockBufferPool.MAX_IDLE_BLOCKS);
   }
 
   /// Other tests rely on this to detect use after release.
   @Test
-  void inTestsWhatIsGivenBackIsSpoiled() {
+  void poisonsReleasedBlocksInTests() {
     var block = new byte[BLOCK_BYTES];
-    BlockBufferPool.giveBack(block);
+    BlockBufferPool.release(block);
 
     assertThat(block[100]).isNotZero();
   }
 
   @Test
-  void onlyWhatWasLentIsTakenOverWithoutACopyAndOnlyOnce() {
+  void takesOwnershipWithoutCopyOnlyFromLeasedBuffer() {
     var block = new byte[BLOCK_BYTES];
-    assertThat(BlockBufferPool.takeOver(ZeroCopyBuffers.of(block), 0, BLOCK_BYTES))
+    assertThat(BlockBufferPool.takeOwnership(ZeroCopyBuffers.wrap(block), 0, BLOCK_BYTES))
         .isNotSameAs(block);
 
-    var lent = BlockBufferPool.lend(block, 0, BLOCK_BYTES);
-    assertThat(BlockBufferPool.takeOver(lent, 0, BLOCK_BYTES)).isSameAs(block);
-    assertThat(BlockBufferPool.takeOver(lent, 0, BLOCK_BYTES)).isNotSameAs(block);
+    var leased = BlockBufferPool.lease(block, 0, BLOCK_BYTES);
+    assertThat(BlockBufferPool.takeOwnership(leased, 0, BLOCK_BYTES)).isSameAs(block);
+    assertThat(BlockBufferPool.takeOwnership(leased, 0, BLOCK_BYTES)).isNotSameAs(block);
   }
 }

@@ -10,41 +10,41 @@ import org.junit.jupiter.api.Test;
 class BufferLeaseTest {
 
   private final AtomicInteger returns = new AtomicInteger();
-  private final BufferLease loan = new BufferLease(returns::incrementAndGet);
+  private final BufferLease lease = new BufferLease(returns::incrementAndGet);
   private final ByteBuffer memory = ByteBuffer.allocate(8);
 
   @Test
-  void memoryReturnsWithItsLastHolderHoweverOftenTheOthersLetGo() {
-    var first = loan.share(memory);
-    var second = loan.share(memory);
-    loan.close();
-    loan.close();
-    BufferLease.giveBack(first);
-    BufferLease.giveBack(first);
-    BufferLease.giveBack(second.slice());
+  void returnsMemoryAfterLastReleaseAndIgnoresDuplicates() {
+    var first = lease.share(memory);
+    var second = lease.share(memory);
+    lease.close();
+    lease.close();
+    BufferLease.release(first);
+    BufferLease.release(first);
+    BufferLease.release(second.slice());
     assertThat(returns).hasValue(0);
 
-    BufferLease.giveBack(second);
+    BufferLease.release(second);
     assertThat(returns).hasValue(1);
-    assertThatIllegalStateException().isThrownBy(() -> loan.share(memory));
+    assertThatIllegalStateException().isThrownBy(() -> lease.share(memory));
   }
 
   @Test
-  void theLenderMayBeTheLast() {
-    BufferLease.giveBack(loan.share(memory));
+  void returnsMemoryWhenOwnerClosesLast() {
+    BufferLease.release(lease.share(memory));
     assertThat(returns).hasValue(0);
 
-    loan.close();
+    lease.close();
     assertThat(returns).hasValue(1);
   }
 
   @Test
-  void whatIsKeptNeverReturns() {
-    var kept = loan.share(memory);
-    loan.close();
+  void neverReturnsDetachedMemory() {
+    var detached = lease.share(memory);
+    lease.close();
 
-    assertThat(BufferLease.keep(kept)).isTrue();
-    BufferLease.giveBack(kept);
+    assertThat(BufferLease.detach(detached)).isTrue();
+    BufferLease.release(detached);
     assertThat(returns).hasValue(0);
   }
 }

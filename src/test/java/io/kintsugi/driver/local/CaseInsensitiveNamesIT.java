@@ -22,7 +22,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /// FAT.
 class CaseInsensitiveNamesIT {
   @TempDir static Path directory;
-  private static Path point;
+  private static Path mountPoint;
   private static ServerProcess rclone;
   private static LocalDriver driver;
 
@@ -33,7 +33,7 @@ class CaseInsensitiveNamesIT {
     Files.writeString(files.resolve("Photos/A.jpg"), "the only one");
     Files.writeString(files.resolve("Photos/x"), "one of two");
     Files.writeString(files.resolve("Photos/X"), "the other");
-    point = Files.createDirectory(directory.resolve("mount"));
+    mountPoint = Files.createDirectory(directory.resolve("mount"));
     rclone =
         ServerProcess.start(
             directory.resolve("rclone.log"),
@@ -42,22 +42,23 @@ class CaseInsensitiveNamesIT {
             "--config=" + directory.resolve("none"),
             "--vfs-case-insensitive",
             files.toString(),
-            point.toString());
-    rclone.await("nothing is mounted at " + point, () -> MountTable.has(point));
-    driver = new LocalDriver(point);
+            mountPoint.toString());
+    rclone.await("nothing is mounted at " + mountPoint, () -> MountTable.isMounted(mountPoint));
+    driver = new LocalDriver(mountPoint);
   }
 
   @AfterAll
   static void stop() throws Exception {
     driver.close();
-    ServerProcess.run("", "/usr/bin/fusermount", "-u", "-z", point.toString());
+    ServerProcess.run("", "/usr/bin/fusermount", "-u", "-z", mountPoint.toString());
     rclone.kill();
   }
 
-  private static DriverError fault(ThrowingCallable deed) {
-    var met = new DriverError[1];
-    assertThatThrownBy(deed).isInstanceOfSatisfying(DriverException.class, e -> met[0] = e.fault());
-    return met[0];
+  private static DriverError errorOf(ThrowingCallable action) {
+    var caught = new DriverError[1];
+    assertThatThrownBy(action)
+        .isInstanceOfSatisfying(DriverException.class, e -> caught[0] = e.error());
+    return caught[0];
   }
 
   @ParameterizedTest
@@ -69,21 +70,21 @@ class CaseInsensitiveNamesIT {
     "photos/2024/new.jpg, Photos/2024"
   })
   @DisplayName("B2: a file cannot be seen or replaced under a differently cased name")
-  void aFileAnswersToItsOwnNameAlone(String asked, String borne) {
-    assertThat(fault(() -> driver.stat(asked))).isInstanceOf(DriverError.NotFound.class);
-    assertThat(fault(() -> driver.createReplacing(asked, 1)))
-        .isEqualTo(new DriverError.Alike(asked, borne));
-    assertThat(fault(() -> driver.createAssembling(asked, null, 1)))
-        .isEqualTo(new DriverError.Alike(asked, borne));
+  void rejectsDifferentlyCasedNames(String requested, String stored) {
+    assertThat(errorOf(() -> driver.stat(requested))).isInstanceOf(DriverError.NotFound.class);
+    assertThat(errorOf(() -> driver.createReplacing(requested, 1)))
+        .isEqualTo(new DriverError.CaseConflict(requested, stored));
+    assertThat(errorOf(() -> driver.createAssembling(requested, null, 1)))
+        .isEqualTo(new DriverError.CaseConflict(requested, stored));
   }
 
   @Test
-  void whatIsAskedForByItsNameIsThere() throws Exception {
-    assertThat(Files.readString(point.resolve("photos/a.JPG")))
+  void acceptsExactNames() throws Exception {
+    assertThat(Files.readString(mountPoint.resolve("photos/a.JPG")))
         .as("the mount is case-insensitive")
         .isEqualTo("the only one");
     for (var name : new String[] {"Photos/A.jpg", "Photos/x", "Photos/X", "Photos/2024"}) {
-      assertThat(driver.stat(name).name()).isEqualTo(PathValidator.last(name));
+      assertThat(driver.stat(name).name()).isEqualTo(PathValidator.fileName(name));
     }
     driver.createReplacing("Photos/A.jpg", 1).close();
     driver.createReplacing("Photos/2024/new.jpg", 1).close();

@@ -11,27 +11,27 @@ class HugePagePoolTest {
 
   @Test
   @Timeout(60)
-  void soManyAreLentAndWhatIsForgottenMakesRoom() throws Exception {
-    var lent = new ArrayList<StorageDriver.Lent>();
-    while (lent.size() < HugePagePool.LENT_MAX) {
-      lent.add(awaited());
+  void limitsLeasesAndReclaimsLeakedPermits() throws Exception {
+    var leases = new ArrayList<StorageDriver.BorrowedBuffer>();
+    while (leases.size() < HugePagePool.MAX_LEASES) {
+      leases.add(awaitLease());
     }
-    assertThat(HugePagePool.lend()).isNull();
+    assertThat(HugePagePool.tryLease()).isNull();
 
-    var forgotten = lent.removeLast().bytes();
-    lent.add(awaited());
+    var leaked = leases.removeLast().bytes();
+    leases.add(awaitLease());
 
-    assertThat(lent.getLast().bytes()).isNotSameAs(forgotten);
-    assertThat(HugePagePool.lend()).isNull();
-    lent.forEach(page -> page.giveBack().run());
+    assertThat(leases.getLast().bytes()).isNotSameAs(leaked);
+    assertThat(HugePagePool.tryLease()).isNull();
+    leases.forEach(page -> page.release().run());
   }
 
-  private static StorageDriver.Lent awaited() throws InterruptedException {
-    var page = HugePagePool.lend();
+  private static StorageDriver.BorrowedBuffer awaitLease() throws InterruptedException {
+    var page = HugePagePool.tryLease();
     while (page == null) {
       System.gc();
       Thread.sleep(10);
-      page = HugePagePool.lend();
+      page = HugePagePool.tryLease();
     }
     return page;
   }

@@ -22,17 +22,17 @@ class LocalDisksIT {
 
   @Test
   @DisplayName("B3: a replacement disk with the same device number has a new identity")
-  void anotherDiskInTheSameSlotIsAnotherIdentity() throws Exception {
+  void replacementDiskHasNewIdentity() throws Exception {
     try (var disks = SmallDisks.mount(directory, 1, 1 << 20);
-        var driver = new LocalDriver(disks.inside(1))) {
+        var driver = new LocalDriver(disks.hostPath(1))) {
       boolean sameSlot = false;
       for (int i = 0; i < TRIES && !sameSlot; i++) {
-        var device = device(disks.inside(1));
+        var device = device(disks.hostPath(1));
         var identity = driver.identity();
         assertThat(driver.identity()).isEqualTo(identity);
-        assertThat(driver.wasToldAs(device)).isTrue();
+        assertThat(driver.matchesLegacyIdentity(device)).isTrue();
         disks.swap(1);
-        sameSlot = device.equals(device(disks.inside(1)));
+        sameSlot = device.equals(device(disks.hostPath(1)));
         assertThat(driver.identity()).isNotEqualTo(identity);
       }
       assertThat(sameSlot).as("device and inode were the same at least once").isTrue();
@@ -40,18 +40,18 @@ class LocalDisksIT {
   }
 
   @Test
-  void aFileSystemThatTellsTheNumberOfItsDeviceIsKnownByWhatTheMachineCallsIt() throws Exception {
+  void usesUuidWhenFileSystemIdIsDeviceNumber() throws Exception {
     var device = (long) Files.getAttribute(Path.of("/dev/null"), "unix:rdev");
-    var pulledOut =
+    var dangling =
         Files.createSymbolicLink(directory.resolve("pulled-out"), Path.of("/dev/no-such-device"));
-    assertThat(FileSystemIdentity.name(device, device, directory)).isEmpty();
-    var there = Files.createSymbolicLink(directory.resolve("1234-ABCD"), Path.of("/dev/null"));
-    assertThat(FileSystemIdentity.name(device, device, directory)).contains("1234-ABCD");
-    assertThat(FileSystemIdentity.name(device, device, directory.resolve("none"))).isEmpty();
-    assertThat(FileSystemIdentity.name(255, device, directory)).contains("ff");
-    assertThat(FileSystemIdentity.name(0, device, directory)).isEmpty();
-    assertThat(FileSystemIdentity.name(StatVfs.UNKNOWN, device, directory)).isEmpty();
-    Files.delete(pulledOut);
-    Files.delete(there);
+    assertThat(FileSystemIdentity.stableId(device, device, directory)).isEmpty();
+    var present = Files.createSymbolicLink(directory.resolve("1234-ABCD"), Path.of("/dev/null"));
+    assertThat(FileSystemIdentity.stableId(device, device, directory)).contains("1234-ABCD");
+    assertThat(FileSystemIdentity.stableId(device, device, directory.resolve("none"))).isEmpty();
+    assertThat(FileSystemIdentity.stableId(255, device, directory)).contains("ff");
+    assertThat(FileSystemIdentity.stableId(0, device, directory)).isEmpty();
+    assertThat(FileSystemIdentity.stableId(StatVfs.UNKNOWN, device, directory)).isEmpty();
+    Files.delete(dangling);
+    Files.delete(present);
   }
 }

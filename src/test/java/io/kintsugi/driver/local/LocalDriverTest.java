@@ -27,12 +27,12 @@ class LocalDriverTest extends DriverConformance {
   }
 
   @Override
-  public Path onDisk() {
+  public Path localRoot() {
     return directory.resolve("deep/down/origin");
   }
 
   @Override
-  public StorageDriver newDriverOfTheSameRoot() {
+  public StorageDriver newDriverForSameRoot() {
     return newDriver();
   }
 
@@ -42,7 +42,7 @@ class LocalDriverTest extends DriverConformance {
   }
 
   @Test
-  void anotherFolderAtTheSamePathIsAnotherIdentity() throws Exception {
+  void recreatedRootHasNewIdentity() throws Exception {
     var path = directory.resolve("origin");
     var driver = new LocalDriver(path);
     driver.createRoot();
@@ -53,60 +53,60 @@ class LocalDriverTest extends DriverConformance {
   }
 
   @Test
-  void aFileWhereTheRootShouldBeIsAnErrorAndNoAbsence() throws Exception {
+  void fileAtRootPathIsIoError() throws Exception {
     var path = Files.createFile(directory.resolve("origin"));
     assertThatThrownBy(() -> new LocalDriver(path).identity())
         .isInstanceOfSatisfying(
-            DriverException.class, e -> assertThat(e.fault()).isInstanceOf(DriverError.Io.class));
+            DriverException.class, e -> assertThat(e.error()).isInstanceOf(DriverError.Io.class));
   }
 
   @Test
   @DisplayName("replacements and copies preserve owner and mode")
-  void whatTakesAFilesPlaceIsAsPrivate() throws Exception {
+  void replacementPreservesOwnerAndMode() throws Exception {
     var driver = new LocalDriver(directory);
-    var letter = Files.writeString(directory.resolve("letter"), "dear");
-    boolean root = Files.getAttribute(letter, "unix:uid").equals(0);
+    var privateFile = Files.writeString(directory.resolve("letter"), "dear");
+    boolean root = Files.getAttribute(privateFile, "unix:uid").equals(0);
     if (root) {
-      Files.setAttribute(letter, "unix:uid", 1234);
-      Files.setAttribute(letter, "unix:gid", 1235);
+      Files.setAttribute(privateFile, "unix:uid", 1234);
+      Files.setAttribute(privateFile, "unix:gid", 1235);
     }
-    Files.setAttribute(letter, "unix:mode", 0600);
-    var before = Files.readAttributes(letter, "unix:mode,uid,gid");
+    Files.setAttribute(privateFile, "unix:mode", 0600);
+    var before = Files.readAttributes(privateFile, "unix:mode,uid,gid");
     try (var file = driver.createAssembling("aside", "letter", 4)) {
       file.copy(0, 4);
       file.publish();
     }
     assertThat(Files.readAttributes(directory.resolve("aside"), "unix:mode,uid,gid"))
         .isEqualTo(before);
-    for (boolean pieced : new boolean[] {false, true}) {
+    for (boolean assembled : new boolean[] {false, true}) {
       try (var file =
-          pieced
+          assembled
               ? driver.createAssembling("letter", null, 0)
               : driver.createReplacing("letter", 0)) {
         file.publish();
       }
-      assertThat(Files.readAttributes(letter, "unix:mode,uid,gid")).isEqualTo(before);
+      assertThat(Files.readAttributes(privateFile, "unix:mode,uid,gid")).isEqualTo(before);
     }
   }
 
   @Test
-  void theWordsOfTheSystemBecomeFaults() {
-    assertThat(ErrnoMapper.byWords("x", "No space left on device"))
-        .isEqualTo(new DriverError.Full("x"));
-    assertThat(ErrnoMapper.byWords("x", "Disk quota exceeded"))
-        .isEqualTo(new DriverError.Full("x"));
-    assertThat(ErrnoMapper.byWords("x", "Read-only file system"))
+  void mapsStrerrorMessages() {
+    assertThat(ErrnoMapper.fromMessage("x", "No space left on device"))
+        .isEqualTo(new DriverError.NoSpace("x"));
+    assertThat(ErrnoMapper.fromMessage("x", "Disk quota exceeded"))
+        .isEqualTo(new DriverError.NoSpace("x"));
+    assertThat(ErrnoMapper.fromMessage("x", "Read-only file system"))
         .isEqualTo(new DriverError.ReadOnly("x"));
-    assertThat(ErrnoMapper.byWords("x", "Too many open files"))
-        .isEqualTo(new DriverError.TooManyFiles("x"));
-    assertThat(ErrnoMapper.byWords("x", "Operation not permitted"))
-        .isEqualTo(new DriverError.Denied("x"));
-    assertThat(ErrnoMapper.byWords("x", "Input/output error"))
+    assertThat(ErrnoMapper.fromMessage("x", "Too many open files"))
+        .isEqualTo(new DriverError.TooManyOpenFiles("x"));
+    assertThat(ErrnoMapper.fromMessage("x", "Operation not permitted"))
+        .isEqualTo(new DriverError.AccessDenied("x"));
+    assertThat(ErrnoMapper.fromMessage("x", "Input/output error"))
         .isEqualTo(new DriverError.Io("x", "Input/output error"));
   }
 
   @Test
-  void freeInodesAreToldWhereTheFileSystemCountsThem() throws Exception {
+  void reportsFreeInodes() throws Exception {
     var driver = new LocalDriver(directory.resolve("origin"));
     driver.createRoot();
     long inodes = driver.space().freeInodes();
@@ -114,27 +114,27 @@ class LocalDriverTest extends DriverConformance {
   }
 
   @Test
-  void aNameThatErrsHidesNoOtherAndIsToldAsSuch() throws Exception {
+  void unreadableEntryDoesNotFailListing() throws Exception {
     var path = Path.of("folder/ill");
-    var told =
-        LocalDirectoryLister.present(
+    var entry =
+        LocalDirectoryLister.readIfPresent(
             path,
             () -> {
               throw new FileSystemException("ill", null, "Input/output error");
             });
-    assertThat(told)
+    assertThat(entry)
         .isNotNull()
         .extracting(StorageDriver.Entry::kind)
-        .isEqualTo(StorageDriver.Kind.UNTOLD);
+        .isEqualTo(StorageDriver.Kind.UNREADABLE);
     assertThat(
-            LocalDirectoryLister.present(
+            LocalDirectoryLister.readIfPresent(
                 path,
                 () -> {
                   throw new NoSuchFileException("ill");
                 }))
         .isNull();
     assertThatThrownBy(() ->
-            LocalDirectoryLister.present(
+            LocalDirectoryLister.readIfPresent(
                 path,
                 () -> {
                   throw new FileSystemException("ill", null, "Stale file handle");
@@ -144,7 +144,7 @@ class LocalDriverTest extends DriverConformance {
 
   @Test
   @DisplayName("B2: files with non-UTF-8 names can be listed, read and moved")
-  void namesThatAreNoUtf8() throws Exception {
+  void supportsNonUtf8Names() throws Exception {
     var root = directory.resolve("origin");
     var driver = new LocalDriver(root);
     driver.createRoot();
@@ -154,9 +154,9 @@ class LocalDriverTest extends DriverConformance {
     Files.writeString(Path.of(URI.create(latin1 + "%E9")), "e acute");
     Files.writeString(root.resolve("\uEFFC"), "a name like any other");
 
-    var found = new DirectoryWalker(driver, "", "").next(100).found();
-    assertThat(found.stream().filter(one -> one.entry().kind() == StorageDriver.Kind.FILE))
-        .extracting(DirectoryWalker.Found::path)
+    var found = new DirectoryWalker(driver, "", "").next(100).entries();
+    assertThat(found.stream().filter(visited -> visited.entry().kind() == StorageDriver.Kind.FILE))
+        .extracting(DirectoryWalker.WalkEntry::path)
         .containsExactly("M\uEFFCller ä/\uEFE8", "M\uEFFCller ä/\uEFE9", "\uEFFC");
     assertThat(driver.readSmall("M\uEFFCller ä/\uEFE9", 10)).asString().isEqualTo("e acute");
     assertThat(driver.readSmall("\uEFFC", 30)).asString().isEqualTo("a name like any other");

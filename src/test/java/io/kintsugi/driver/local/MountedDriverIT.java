@@ -45,22 +45,24 @@ class MountedDriverIT extends DriverConformance {
   @Override
   public StorageDriver newDriver() {
     root = "deep/root" + ROOTS.incrementAndGet();
-    return new MountedDriver(new MountSettings(mount.point().resolve(root), mount.point()));
+    return new MountedDriver(
+        new MountSettings(mount.mountPoint().resolve(root), mount.mountPoint()));
   }
 
   @Override
-  public Path onDisk() {
+  public Path localRoot() {
     return server.data().resolve(root);
   }
 
   @Override
-  public StorageDriver newDriverOfTheSameRoot() {
-    return new MountedDriver(new MountSettings(mount.point().resolve(root), mount.point()));
+  public StorageDriver newDriverForSameRoot() {
+    return new MountedDriver(
+        new MountSettings(mount.mountPoint().resolve(root), mount.mountPoint()));
   }
 
   /// sshfs has no server-side copy.
   @Override
-  public boolean copiesRanges() {
+  public boolean supportsRangeCopy() {
     return false;
   }
 
@@ -70,7 +72,7 @@ class MountedDriverIT extends DriverConformance {
   }
 
   @Test
-  void itDoesNotWatchAndTellsNoTags() throws Exception {
+  void supportsNeitherWatchNorTags() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[1]);
     assertThat(driver.watch("", _ -> {})).isNull();
@@ -78,59 +80,59 @@ class MountedDriverIT extends DriverConformance {
   }
 
   @Test
-  void aFolderThatIsNoMountIsNotTakenForOne() throws Exception {
+  void rejectsUnmountedDirectory() throws Exception {
     var path = Files.createDirectory(directory.resolve("unmounted" + ROOTS.incrementAndGet()));
     try (var unmounted = new MountedDriver(new MountSettings(path))) {
-      assertFault(DriverError.Disconnected.class, unmounted::identity);
-      assertFault(DriverError.Disconnected.class, unmounted::createRoot);
-      assertFault(DriverError.Disconnected.class, () -> unmounted.createNew("x"));
-      assertFault(DriverError.Disconnected.class, () -> unmounted.list("", "", 10));
+      assertFailsWith(DriverError.Disconnected.class, unmounted::identity);
+      assertFailsWith(DriverError.Disconnected.class, unmounted::createRoot);
+      assertFailsWith(DriverError.Disconnected.class, () -> unmounted.createNew("x"));
+      assertFailsWith(DriverError.Disconnected.class, () -> unmounted.list("", "", 10));
     }
     assertThat(path).isEmptyDirectory();
-    try (var said = new MountedDriver(new MountSettings(path, null))) {
-      said.createSmall("x", new byte[1]);
+    try (var unchecked = new MountedDriver(new MountSettings(path, null))) {
+      unchecked.createSmall("x", new byte[1]);
     }
   }
 
   @Test
   @DisplayName("B3: identity survives a remount with a new device number")
-  void whatIsMountedAgainIsTheSame() throws Exception {
-    var point = directory.resolve("again" + ROOTS.incrementAndGet());
-    try (var mounted = new MountedDriver(new MountSettings(point))) {
+  void identitySurvivesRemount() throws Exception {
+    var mountPoint = directory.resolve("again" + ROOTS.incrementAndGet());
+    try (var mounted = new MountedDriver(new MountSettings(mountPoint))) {
       StorageDriver.Identity before;
-      try (var _ = SshfsMount.start(server, point)) {
+      try (var _ = SshfsMount.start(server, mountPoint)) {
         before = mounted.identity();
       }
       try (var _ =
               SshfsMount.start(server, directory.resolve("between" + ROOTS.incrementAndGet()));
-          var _ = SshfsMount.start(server, point)) {
+          var _ = SshfsMount.start(server, mountPoint)) {
         assertThat(mounted.identity()).isEqualTo(before);
       }
     }
   }
 
   @Test
-  void whatGoesToAMountThatIsGoneDoesNotLandOnTheDiskBelow() throws Exception {
-    var point = directory.resolve("brief" + ROOTS.incrementAndGet());
-    try (var brief = SshfsMount.start(server, point);
-        var mounted = new MountedDriver(new MountSettings(point))) {
+  void neverWritesBeneathLostMount() throws Exception {
+    var mountPoint = directory.resolve("brief" + ROOTS.incrementAndGet());
+    try (var temporary = SshfsMount.start(server, mountPoint);
+        var mounted = new MountedDriver(new MountSettings(mountPoint))) {
       mounted.createSmall("brief", new byte[1]);
-      var walk = new DirectoryWalker(mounted, "", "", 1);
-      assertThat(walk.next(1).end()).isFalse();
-      brief.unmount();
-      assertFault(DriverError.Disconnected.class, () -> mounted.createSmall("y", new byte[1]));
-      assertFault(DriverError.Disconnected.class, () -> walk.next(1000));
+      var walker = new DirectoryWalker(mounted, "", "", 1);
+      assertThat(walker.next(1).end()).isFalse();
+      temporary.unmount();
+      assertFailsWith(DriverError.Disconnected.class, () -> mounted.createSmall("y", new byte[1]));
+      assertFailsWith(DriverError.Disconnected.class, () -> walker.next(1000));
     }
-    assertThat(point).isEmptyDirectory();
+    assertThat(mountPoint).isEmptyDirectory();
   }
 
   @Test
-  void aFrozenMountHoldsOnlyWhoAsksItAndGoesOnAfterwards() throws Exception {
+  void frozenMountBlocksOnlyCallerAndRecovers() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[10]);
     mount.process().freeze();
     var size = new long[1];
-    var asking =
+    var caller =
         Thread.ofPlatform()
             .start(() -> {
               try {
@@ -140,12 +142,12 @@ class MountedDriverIT extends DriverConformance {
               }
             });
     try {
-      assertThat(asking.join(Duration.ofMillis(700))).isFalse();
-      assertThat(MountTable.has(mount.point())).isTrue();
+      assertThat(caller.join(Duration.ofMillis(700))).isFalse();
+      assertThat(MountTable.isMounted(mount.mountPoint())).isTrue();
     } finally {
       mount.process().thaw();
     }
-    assertThat(asking.join(Duration.ofSeconds(30))).isTrue();
+    assertThat(caller.join(Duration.ofSeconds(30))).isTrue();
     assertThat(size[0]).isEqualTo(10);
   }
 }

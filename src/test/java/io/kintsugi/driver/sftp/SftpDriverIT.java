@@ -8,8 +8,8 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.ServerProcess;
 import io.kintsugi.driver.SshServer;
+import io.kintsugi.driver.StackTraces;
 import io.kintsugi.driver.StorageDriver;
-import io.kintsugi.driver.Traces;
 import io.kintsugi.driver.support.ConnectionPoolSettings;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -26,10 +26,10 @@ import org.junit.jupiter.api.io.TempDir;
 /// Runs the driver conformance suite and connection failure tests against OpenSSH (B1, B9).
 class SftpDriverIT extends DriverConformance {
   /// Still long enough to connect on a slow machine.
-  private static final Duration LIMIT = Duration.ofSeconds(5);
+  private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(5);
 
   /// Below the default timeout.
-  private static final Duration SOON = Duration.ofSeconds(20);
+  private static final Duration MAX_ELAPSED = Duration.ofSeconds(20);
 
   private static final AtomicInteger ROOTS = new AtomicInteger();
 
@@ -55,12 +55,12 @@ class SftpDriverIT extends DriverConformance {
   }
 
   @Override
-  public Path onDisk() {
+  public Path localRoot() {
     return server.data().resolve(root);
   }
 
   @Override
-  public StorageDriver newDriverOfTheSameRoot() {
+  public StorageDriver newDriverForSameRoot() {
     return new SftpDriver(server.settings(root));
   }
 
@@ -70,63 +70,64 @@ class SftpDriverIT extends DriverConformance {
   }
 
   @Test
-  void opensshLacksNothingButTheFlushOfAFolder() throws Exception {
+  void openSshLacksOnlyDirectoryFlush() throws Exception {
     driver.createRoot();
-    assertThat(driver.shortcomings()).containsExactly("SFTP cannot flush directories");
+    assertThat(driver.limitations()).containsExactly("SFTP cannot flush directories");
     assertThat(driver.watch("", _ -> {})).isNull();
   }
 
   @Test
-  void whatTakesAFilesPlaceIsAsPrivate() throws Exception {
+  void replacementPreservesMode() throws Exception {
     driver.createRoot();
-    var letter = Files.writeString(onDisk().resolve("letter"), "dear");
-    Files.setAttribute(letter, "unix:mode", 0600);
-    var before = Files.getAttribute(letter, "unix:mode");
+    var privateFile = Files.writeString(localRoot().resolve("letter"), "dear");
+    Files.setAttribute(privateFile, "unix:mode", 0600);
+    var before = Files.getAttribute(privateFile, "unix:mode");
     try (var file = driver.createReplacing("letter", 0)) {
       file.publish();
     }
-    assertThat(letter).isEmptyFile();
-    assertThat(Files.getAttribute(letter, "unix:mode")).isEqualTo(before);
+    assertThat(privateFile).isEmptyFile();
+    assertThat(Files.getAttribute(privateFile, "unix:mode")).isEqualTo(before);
   }
 
   @Test
-  void anUnknownHostIsRefusedAtOnceAndSoIsEveryOneWithoutAListOfHosts() {
+  void rejectsUnknownHostKey() {
     for (var hosts : new String[] {"wrong_hosts", "missing_hosts"}) {
-      refuses(server.withFiles("x", server.file("user"), server.file(hosts)), hosts);
+      assertMisconfigured(server.withFiles("x", server.file("user"), server.file(hosts)), hosts);
     }
   }
 
   @Test
-  void aKeyOrAPasswordThatTheServerRefusesIsAMisconfigurationAtOnce() throws Exception {
-    refuses(
+  void badCredentialsAreMisconfiguration() throws Exception {
+    assertMisconfigured(
         server.withFiles("x", server.file("other"), server.file("known_hosts")), SshServer.USER);
-    refuses(server.withPassword("x", "s3cr3t-wrong"), SshServer.USER);
-    refuses(server.withFiles("x", server.file("nothing"), server.file("known_hosts")), "nothing");
-    refuses(
+    assertMisconfigured(server.withPassword("x", "s3cr3t-wrong"), SshServer.USER);
+    assertMisconfigured(
+        server.withFiles("x", server.file("nothing"), server.file("known_hosts")), "nothing");
+    assertMisconfigured(
         server.withFiles("x", server.file("known_hosts"), server.file("known_hosts")),
         "no private key");
   }
 
-  private static void refuses(SftpSettings settings, String word) {
-    long begin = System.nanoTime();
+  private static void assertMisconfigured(SftpSettings settings, String expectedMessage) {
+    long startNanos = System.nanoTime();
     try (var refused = new SftpDriver(settings)) {
       assertThatThrownBy(refused::identity)
           .isInstanceOfSatisfying(
               DriverException.class,
               e -> {
-                assertThat(e.fault()).isInstanceOf(DriverError.Misconfigured.class);
-                assertThat(e).hasMessageContaining(word);
-                assertThat(Traces.of(e)).doesNotContain("s3cr3t");
+                assertThat(e.error()).isInstanceOf(DriverError.Misconfigured.class);
+                assertThat(e).hasMessageContaining(expectedMessage);
+                assertThat(StackTraces.render(e)).doesNotContain("s3cr3t");
               });
     }
-    assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(SOON);
+    assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(MAX_ELAPSED);
     assertThat(settings.toString()).doesNotContain("s3cr3t");
   }
 
   @Test
-  void nobodyThereIsNotConnected() throws Exception {
+  void closedPortIsDisconnected() throws Exception {
     var settings = server.settings("x");
-    var nobody =
+    var closedPort =
         new SftpSettings(
             settings.host(),
             ServerProcess.freePort(),
@@ -136,28 +137,29 @@ class SftpDriverIT extends DriverConformance {
             settings.keyFile(),
             null,
             settings.knownHosts(),
-            settings.links());
-    try (var unconnected = new SftpDriver(nobody)) {
-      assertFault(DriverError.Disconnected.class, unconnected::identity);
+            settings.pool());
+    try (var unconnected = new SftpDriver(closedPort)) {
+      assertFailsWith(DriverError.Disconnected.class, unconnected::identity);
     }
   }
 
   @Test
-  void aServerThatDiesBreaksWhatIsOpenAndIsFoundAgain() throws Exception {
+  void serverCrashFailsOpenFilesThenReconnects() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[1000]);
-    try (var reading = driver.openRead("x");
-        var writing = driver.createNew("y")) {
-      writing.write(ByteBuffer.allocate(100_000));
+    try (var reader = driver.openRead("x");
+        var writer = driver.createNew("y")) {
+      writer.write(ByteBuffer.allocate(100_000));
       server.process().kill();
-      assertFault(DriverError.Disconnected.class, () -> reading.read(ByteBuffer.allocate(1000), 0));
-      assertFault(
+      assertFailsWith(
+          DriverError.Disconnected.class, () -> reader.read(ByteBuffer.allocate(1000), 0));
+      assertFailsWith(
           DriverError.Disconnected.class,
           () -> {
-            writing.write(ByteBuffer.allocate(100_000));
-            writing.flush();
+            writer.write(ByteBuffer.allocate(100_000));
+            writer.flush();
           });
-      assertFault(DriverError.Disconnected.class, () -> driver.sizeOf("x"));
+      assertFailsWith(DriverError.Disconnected.class, () -> driver.sizeOf("x"));
     } finally {
       server.restart();
     }
@@ -166,7 +168,7 @@ class SftpDriverIT extends DriverConformance {
   }
 
   @Test
-  void aConnectionThatDiedUnusedIsReplacedWithoutAWord() throws Exception {
+  void replacesDeadIdleConnection() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[10]);
     server.process().kill();
@@ -175,90 +177,90 @@ class SftpDriverIT extends DriverConformance {
   }
 
   @Test
-  void aFrozenServerIsATimeoutWithinTheLimitAndWorksAgainAfterwards() throws Exception {
+  void frozenServerTimesOutAndRecovers() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[10]);
-    try (var brief = new SftpDriver(server.settings(root, LIMIT))) {
-      assertThat(brief.sizeOf("x")).isEqualTo(10);
+    try (var shortTimeout = new SftpDriver(server.settings(root, SHORT_TIMEOUT))) {
+      assertThat(shortTimeout.sizeOf("x")).isEqualTo(10);
       server.process().freeze();
       try {
-        timesOut(brief);
-        timesOut(brief);
+        assertTimesOut(shortTimeout);
+        assertTimesOut(shortTimeout);
       } finally {
         server.process().thaw();
       }
-      assertThat(brief.sizeOf("x")).isEqualTo(10);
+      assertThat(shortTimeout.sizeOf("x")).isEqualTo(10);
     }
   }
 
   @Test
-  @DisplayName(
-      "B9: closing files on a frozen server does not time out once per file")
-  void whatWasOpenAtAFrozenServerIsClosedSoon() throws Exception {
+  @DisplayName("B9: closing files on a frozen server does not time out once per file")
+  void closesFilesPromptlyOnFrozenServer() throws Exception {
     driver.createRoot();
-    var usual = server.settings(root, LIMIT);
-    var one =
+    var defaults = server.settings(root, SHORT_TIMEOUT);
+    var singleConnection =
         new SftpSettings(
-            usual.host(),
-            usual.port(),
-            usual.user(),
-            usual.root(),
+            defaults.host(),
+            defaults.port(),
+            defaults.user(),
+            defaults.root(),
             null,
-            usual.keyFile(),
+            defaults.keyFile(),
             null,
-            usual.knownHosts(),
-            new ConnectionPoolSettings(1, LIMIT, LIMIT, LIMIT));
-    try (var brief = new SftpDriver(one)) {
-      var files = new ArrayList<StorageDriver.Writing>();
+            defaults.knownHosts(),
+            new ConnectionPoolSettings(1, SHORT_TIMEOUT, SHORT_TIMEOUT, SHORT_TIMEOUT));
+    try (var shortTimeout = new SftpDriver(singleConnection)) {
+      var files = new ArrayList<StorageDriver.WriteHandle>();
       for (int i = 0; i < 12; i++) {
-        files.add(brief.createNew("w" + i));
+        files.add(shortTimeout.createNew("w" + i));
       }
       server.process().freeze();
-      long begin = System.nanoTime();
+      long startNanos = System.nanoTime();
       try {
         var first = files.getFirst();
         first.write(ByteBuffer.allocate(1000));
-        assertFault(DriverError.Timeout.class, first::flush);
+        assertFailsWith(DriverError.Timeout.class, first::flush);
         for (var file : files) {
           file.close();
         }
-        assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(SOON);
+        assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(MAX_ELAPSED);
       } finally {
         server.process().thaw();
       }
     }
   }
 
-  private static void timesOut(StorageDriver brief) {
-    long begin = System.nanoTime();
-    assertFault(DriverError.Timeout.class, () -> brief.sizeOf("x"));
-    assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(SOON);
+  private static void assertTimesOut(StorageDriver shortTimeout) {
+    long startNanos = System.nanoTime();
+    assertFailsWith(DriverError.Timeout.class, () -> shortTimeout.sizeOf("x"));
+    assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(MAX_ELAPSED);
   }
 
   @Test
-  void closingFreesWhoWaitsForAFrozenServer() throws Exception {
+  void closeUnblocksPendingCalls() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[10]);
     server.process().freeze();
     try {
       var waiting =
           Thread.ofPlatform()
-              .start(() -> assertFault(DriverError.Disconnected.class, () -> driver.sizeOf("x")));
+              .start(
+                  () -> assertFailsWith(DriverError.Disconnected.class, () -> driver.sizeOf("x")));
       waiting.join(Duration.ofMillis(300));
-      long begin = System.nanoTime();
+      long startNanos = System.nanoTime();
       driver.close();
-      assertThat(waiting.join(SOON)).isTrue();
-      assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(SOON);
+      assertThat(waiting.join(MAX_ELAPSED)).isTrue();
+      assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(MAX_ELAPSED);
     } finally {
       server.process().thaw();
     }
   }
 
   @Test
-  void aFileIsNotThereInADirectoryThatIsAFile() throws Exception {
+  void openBelowFileFails() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[10]);
     assertThatThrownBy(() -> driver.openRead("x/y")).isInstanceOf(DriverException.class);
-    assertThat(Files.exists(onDisk().resolve("x"))).isTrue();
+    assertThat(Files.exists(localRoot().resolve("x"))).isTrue();
   }
 }

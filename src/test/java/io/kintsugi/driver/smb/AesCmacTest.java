@@ -28,16 +28,16 @@ class AesCmacTest {
     "40, dfa66747de9ae63030ca32611497c827",
     "64, 51f0bebf7e3b9d92fc49741779363cfe"
   })
-  void itIsTheOneOfTheStandard(int length, String wanted) throws Exception {
+  void matchesRfc4493Vectors(int length, String expected) throws Exception {
     var mac = new AesCmac();
     mac.init(KEY);
     mac.update(MESSAGE, 0, length);
-    assertThat(HexFormat.of().formatHex(mac.doFinal())).isEqualTo(wanted);
+    assertThat(HexFormat.of().formatHex(mac.doFinal())).isEqualTo(expected);
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
-  void inPiecesOfAnySizeItIsWhatTheLibraryMakesOfTheWhole(long seed) throws Exception {
+  void matchesBouncyCastleForAnyChunking(long seed) throws Exception {
     var random = new Random(seed);
     var key = new byte[16];
     var mac = new AesCmac();
@@ -45,25 +45,25 @@ class AesCmacTest {
       random.nextBytes(key);
       var message = new byte[random.nextInt(70_000)];
       random.nextBytes(message);
-      var wanted = new BCSecurityProvider().getMac("AesCmac");
-      wanted.init(key);
-      wanted.update(message);
+      var expected = new BCSecurityProvider().getMac("AesCmac");
+      expected.init(key);
+      expected.update(message);
       mac.init(key);
-      for (int at = 0; at < message.length; ) {
-        int length = Math.min(message.length - at, 1 + random.nextInt(40_000));
+      for (int pos = 0; pos < message.length; ) {
+        int length = Math.min(message.length - pos, 1 + random.nextInt(40_000));
         if (length == 1) {
-          mac.update(message[at]);
+          mac.update(message[pos]);
         } else {
-          mac.update(message, at, length);
+          mac.update(message, pos, length);
         }
-        at += length;
+        pos += length;
       }
-      assertThat(mac.doFinal()).isEqualTo(wanted.doFinal());
+      assertThat(mac.doFinal()).isEqualTo(expected.doFinal());
     }
   }
 
   @Test
-  void itBeginsAnewAfterEachMessageAndWhenItIsReset() throws Exception {
+  void isReusableAfterDoFinalAndReset() throws Exception {
     var mac = new AesCmac();
     mac.init(KEY);
     mac.update(MESSAGE);

@@ -11,9 +11,9 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.SambaServer;
 import io.kintsugi.driver.ServerProcess;
+import io.kintsugi.driver.StackTraces;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileCleanup;
-import io.kintsugi.driver.Traces;
 import io.kintsugi.driver.support.ConnectionPoolSettings;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
@@ -34,13 +34,13 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Runs the driver conformance suite and connection failure tests against Samba (B1, B9).
 class SmbDriverIT extends DriverConformance {
-  private static final Duration USUAL = ConnectionPoolSettings.USUAL.timeout();
+  private static final Duration DEFAULT_TIMEOUT = ConnectionPoolSettings.DEFAULT.timeout();
 
   /// Still long enough to connect on a slow machine.
-  private static final Duration LIMIT = Duration.ofSeconds(5);
+  private static final Duration SHORT_TIMEOUT = Duration.ofSeconds(5);
 
   /// Below the default timeout.
-  private static final Duration SOON = Duration.ofSeconds(20);
+  private static final Duration MAX_ELAPSED = Duration.ofSeconds(20);
 
   private static final AtomicInteger ROOTS = new AtomicInteger();
 
@@ -66,12 +66,12 @@ class SmbDriverIT extends DriverConformance {
   }
 
   @Override
-  public Path onDisk() {
+  public Path localRoot() {
     return server.data().resolve(root);
   }
 
   @Override
-  public StorageDriver newDriverOfTheSameRoot() {
+  public StorageDriver newDriverForSameRoot() {
     return new SmbDriver(server.settings(root));
   }
 
@@ -82,141 +82,152 @@ class SmbDriverIT extends DriverConformance {
 
   /// Samba either hides symlinks or follows them transparently.
   @Override
-  public boolean tellsLinks() {
+  public boolean reportsSymlinks() {
     return false;
   }
 
   @Test
-  void itDoesNotWatch() throws Exception {
+  void doesNotSupportWatch() throws Exception {
     driver.createRoot();
     assertThat(driver.watch("", _ -> {})).isNull();
-    assertThat(driver.shortcomings()).isEmpty();
+    assertThat(driver.limitations()).isEmpty();
   }
 
   @Test
-  void namesThatTheServerWouldTakeForSomethingElseAreRefused() throws Exception {
+  void rejectsReservedCharacters() throws Exception {
     driver.createRoot();
     for (var name : new String[] {"a:b", "a*", "a?", "a\\b", "a.", "a ", "a<b", "a|b", "a\"b"}) {
-      assertFault(DriverError.Unsayable.class, () -> driver.createNew(name));
-      assertFault(DriverError.Unsayable.class, () -> driver.stat(name));
+      assertFailsWith(DriverError.InvalidName.class, () -> driver.createNew(name));
+      assertFailsWith(DriverError.InvalidName.class, () -> driver.stat(name));
     }
     assertThat(driver.list("")).isEmpty();
   }
 
   @Test
-  @DisplayName(
-      "B9: on a case-insensitive share only the listed spelling is accessible")
-  void whereCaseMakesNoDifferenceOnlyTheListedNameIsThere() throws Exception {
+  @DisplayName("B9: on a case-insensitive share only the listed spelling is accessible")
+  void caseInsensitiveShareRequiresExactName() throws Exception {
     driver.createRoot();
     driver.createSmall("Docs/A", bytes("old").array());
-    try (var blind = new SmbDriver(server.settings("blind", root, SambaServer.PASSWORD, USUAL))) {
-      assertThat(blind.stat("Docs/A").sizeBytes()).isEqualTo(3);
+    try (var caseInsensitive =
+        new SmbDriver(server.settings("blind", root, SambaServer.PASSWORD, DEFAULT_TIMEOUT))) {
+      assertThat(caseInsensitive.stat("Docs/A").sizeBytes()).isEqualTo(3);
       for (var name : new String[] {"Docs/a", "docs/A"}) {
-        assertFault(DriverError.NotFound.class, () -> blind.stat(name));
-        assertFault(DriverError.NotFound.class, () -> blind.sizeOf(name));
-        assertFault(DriverError.NotFound.class, () -> blind.openRead(name));
-        assertFault(DriverError.NotFound.class, () -> blind.flushFile(name));
-        assertFault(DriverError.NotFound.class, () -> blind.createAssembling("Docs/new", name, 3));
-        assertFault(DriverError.NotFound.class, () -> blind.move(name, "elsewhere"));
-        assertFault(DriverError.Alike.class, () -> blind.rewriteSmall(name, new byte[1]));
-        assertFault(DriverError.Alike.class, () -> blind.createReplacing(name, 1));
-        assertFault(DriverError.Alike.class, () -> blind.createAssembling(name, null, 1));
-        assertFault(DriverError.Exists.class, () -> blind.createNew(name, 1));
-        blind.remove(name);
+        assertFailsWith(DriverError.NotFound.class, () -> caseInsensitive.stat(name));
+        assertFailsWith(DriverError.NotFound.class, () -> caseInsensitive.sizeOf(name));
+        assertFailsWith(DriverError.NotFound.class, () -> caseInsensitive.openRead(name));
+        assertFailsWith(DriverError.NotFound.class, () -> caseInsensitive.flushFile(name));
+        assertFailsWith(
+            DriverError.NotFound.class,
+            () -> caseInsensitive.createAssembling("Docs/new", name, 3));
+        assertFailsWith(DriverError.NotFound.class, () -> caseInsensitive.move(name, "elsewhere"));
+        assertFailsWith(
+            DriverError.CaseConflict.class, () -> caseInsensitive.rewriteSmall(name, new byte[1]));
+        assertFailsWith(
+            DriverError.CaseConflict.class, () -> caseInsensitive.createReplacing(name, 1));
+        assertFailsWith(
+            DriverError.CaseConflict.class, () -> caseInsensitive.createAssembling(name, null, 1));
+        assertFailsWith(DriverError.AlreadyExists.class, () -> caseInsensitive.createNew(name, 1));
+        caseInsensitive.remove(name);
       }
-      assertFault(DriverError.NotFound.class, () -> blind.list("docs"));
-      assertFault(DriverError.NotFound.class, () -> blind.list("docs", "", 10));
-      assertFault(DriverError.Alike.class, () -> blind.createDirectory("docs"));
-      assertFault(DriverError.Alike.class, () -> blind.createDirectory("docs/new"));
-      assertFault(DriverError.Alike.class, () -> blind.createReplacing("docs/new", 1));
-      assertThat(blind.list("")).containsExactly("Docs");
-      assertThat(blind.list("Docs")).containsExactly("A");
-      assertThat(blind.readSmall("Docs/A", 10)).isEqualTo(bytes("old").array());
+      assertFailsWith(DriverError.NotFound.class, () -> caseInsensitive.list("docs"));
+      assertFailsWith(DriverError.NotFound.class, () -> caseInsensitive.list("docs", "", 10));
+      assertFailsWith(
+          DriverError.CaseConflict.class, () -> caseInsensitive.createDirectory("docs"));
+      assertFailsWith(
+          DriverError.CaseConflict.class, () -> caseInsensitive.createDirectory("docs/new"));
+      assertFailsWith(
+          DriverError.CaseConflict.class, () -> caseInsensitive.createReplacing("docs/new", 1));
+      assertThat(caseInsensitive.list("")).containsExactly("Docs");
+      assertThat(caseInsensitive.list("Docs")).containsExactly("A");
+      assertThat(caseInsensitive.readSmall("Docs/A", 10)).isEqualTo(bytes("old").array());
     }
   }
 
   @Test
-  void whatIsPublishedTakesNoNameThatAnotherCameToBearMeanwhile() throws Exception {
+  void publishDetectsConcurrentCaseConflict() throws Exception {
     driver.createRoot();
     driver.createDirectory("docs");
-    try (var blind = new SmbDriver(server.settings("blind", root, SambaServer.PASSWORD, USUAL))) {
-      try (var file = blind.createReplacing("docs/a", 3)) {
+    try (var caseInsensitive =
+        new SmbDriver(server.settings("blind", root, SambaServer.PASSWORD, DEFAULT_TIMEOUT))) {
+      try (var file = caseInsensitive.createReplacing("docs/a", 3)) {
         file.write(bytes("new"));
         driver.createSmall("docs/A", bytes("old").array());
-        assertFault(DriverError.Alike.class, file::publish);
+        assertFailsWith(DriverError.CaseConflict.class, file::publish);
       }
-      assertThat(blind.list("docs")).containsExactly("A");
-      assertThat(blind.readSmall("docs/A", 10)).isEqualTo(bytes("old").array());
+      assertThat(caseInsensitive.list("docs")).containsExactly("A");
+      assertThat(caseInsensitive.readSmall("docs/A", 10)).isEqualTo(bytes("old").array());
     }
   }
 
   @Test
   @DisplayName("B2: an unreadable directory is reported and does not hide its siblings")
-  void aFolderThatMayNotBeReadHidesNothingElse() throws Exception {
+  void unreadableDirectoryDoesNotHideSiblings() throws Exception {
     driver.createRoot();
     for (var name : List.of("a", "lost+found", "z")) {
       driver.createDirectory(name);
       write(name + "/x", "x");
     }
-    for (Path above = onDisk();
-        above != null && above.startsWith(directory);
-        above = above.getParent()) {
-      Files.setPosixFilePermissions(above, PosixFilePermissions.fromString("rwxr-xr-x"));
+    for (Path ancestor = localRoot();
+        ancestor != null && ancestor.startsWith(directory);
+        ancestor = ancestor.getParent()) {
+      Files.setPosixFilePermissions(ancestor, PosixFilePermissions.fromString("rwxr-xr-x"));
     }
     Files.setPosixFilePermissions(
-        onDisk().resolve("lost+found"), PosixFilePermissions.fromString("rwx------"));
-    var settings = server.settings("guarded", root, SambaServer.PASSWORD, USUAL);
-    try (var nobody = new SmbDriver(settings)) {
-      assertFault(DriverError.Denied.class, () -> nobody.list("lost+found", "", 10));
-      assertFault(DriverError.Denied.class, () -> nobody.stat("lost+found/x"));
-      var batch = DirectoryWalker.patient(nobody, "", "").next(100);
+        localRoot().resolve("lost+found"), PosixFilePermissions.fromString("rwx------"));
+    var settings = server.settings("guarded", root, SambaServer.PASSWORD, DEFAULT_TIMEOUT);
+    try (var unprivileged = new SmbDriver(settings)) {
+      assertFailsWith(
+          DriverError.AccessDenied.class, () -> unprivileged.list("lost+found", "", 10));
+      assertFailsWith(DriverError.AccessDenied.class, () -> unprivileged.stat("lost+found/x"));
+      var batch = DirectoryWalker.skippingUnreadable(unprivileged, "", "").next(100);
       assertThat(batch.end()).isTrue();
-      assertThat(batch.found())
-          .extracting(DirectoryWalker.Found::cursor)
+      assertThat(batch.entries())
+          .extracting(DirectoryWalker.WalkEntry::cursor)
           .containsExactly("a/", "a/x", "lost+found/", "z/", "z/x");
-      assertThat(batch.unread())
-          .extracting(DirectoryWalker.Unread::path)
+      assertThat(batch.unreadable())
+          .extracting(DirectoryWalker.UnreadablePath::path)
           .containsExactly("lost+found/");
-      assertFault(
-          DriverError.Denied.class,
+      assertFailsWith(
+          DriverError.AccessDenied.class,
           () -> {
-            var walk = new DirectoryWalker(nobody, "", "");
-            while (!walk.next(100).end()) {
-              assertThat(walk).isNotNull();
+            var walker = new DirectoryWalker(unprivileged, "", "");
+            while (!walker.next(100).end()) {
+              assertThat(walker).isNotNull();
             }
           });
       var swept =
-          new TempFileCleanup(nobody, Instant.now(), Set.of(), _ -> false)
+          new TempFileCleanup(unprivileged, Instant.now(), Set.of(), _ -> false)
               .sweep(Duration.ofMinutes(1), new Random(1));
-      assertThat(swept.whole()).isTrue();
-      assertThat(swept.unread()).isPositive();
+      assertThat(swept.complete()).isTrue();
+      assertThat(swept.unreadable()).isPositive();
     }
   }
 
   @Test
-  void aWrongPasswordOrShareIsAMisconfigurationAtOnce() {
-    refuses(server.settings("data", "x", "s3cr3t-wrong", USUAL), "password");
-    refuses(server.settings("nothing", "x", SambaServer.PASSWORD, USUAL), "share");
+  void wrongPasswordOrShareIsMisconfiguration() {
+    assertMisconfigured(server.settings("data", "x", "s3cr3t-wrong", DEFAULT_TIMEOUT), "password");
+    assertMisconfigured(
+        server.settings("nothing", "x", SambaServer.PASSWORD, DEFAULT_TIMEOUT), "share");
   }
 
-  private static void refuses(SmbSettings settings, String word) {
-    long begin = System.nanoTime();
+  private static void assertMisconfigured(SmbSettings settings, String expectedMessage) {
+    long startNanos = System.nanoTime();
     try (var refused = new SmbDriver(settings)) {
       assertThatThrownBy(refused::identity)
           .isInstanceOfSatisfying(
               DriverException.class,
               e -> {
-                assertThat(e.fault()).isInstanceOf(DriverError.Misconfigured.class);
-                assertThat(e).hasMessageContaining(word);
-                assertThat(Traces.of(e)).doesNotContain("s3cr3t", "correct horse");
+                assertThat(e.error()).isInstanceOf(DriverError.Misconfigured.class);
+                assertThat(e).hasMessageContaining(expectedMessage);
+                assertThat(StackTraces.render(e)).doesNotContain("s3cr3t", "correct horse");
               });
     }
-    assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(SOON);
+    assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(MAX_ELAPSED);
     assertThat(settings.toString()).doesNotContain("s3cr3t", "correct horse");
   }
 
   @Test
-  void whatIsEncryptedIsTheSame() throws Exception {
+  void supportsEncryption() throws Exception {
     driver.createRoot();
     var plain = server.settings(root);
     var settings =
@@ -229,7 +240,7 @@ class SmbDriverIT extends DriverConformance {
             plain.domain(),
             new Secret(SambaServer.PASSWORD),
             true,
-            plain.links());
+            plain.pool());
     try (var encrypted = new SmbDriver(settings)) {
       encrypted.createSmall("x", new byte[] {1, 2, 3});
       assertThat(driver.readSmall("x", 10)).containsExactly(1, 2, 3);
@@ -237,9 +248,9 @@ class SmbDriverIT extends DriverConformance {
   }
 
   @Test
-  void nobodyThereIsNotConnected() throws Exception {
+  void closedPortIsDisconnected() throws Exception {
     var settings = server.settings("x");
-    var nobody =
+    var closedPort =
         new SmbSettings(
             settings.host(),
             ServerProcess.freePort(),
@@ -249,28 +260,29 @@ class SmbDriverIT extends DriverConformance {
             null,
             settings.password(),
             false,
-            settings.links());
-    try (var unconnected = new SmbDriver(nobody)) {
-      assertFault(DriverError.Disconnected.class, unconnected::identity);
+            settings.pool());
+    try (var unconnected = new SmbDriver(closedPort)) {
+      assertFailsWith(DriverError.Disconnected.class, unconnected::identity);
     }
   }
 
   @Test
-  void aServerThatDiesBreaksWhatIsOpenAndIsFoundAgain() throws Exception {
+  void serverCrashFailsOpenFilesThenReconnects() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[1000]);
-    try (var reading = driver.openRead("x");
-        var writing = driver.createNew("y")) {
-      writing.write(ByteBuffer.allocate(100_000));
+    try (var reader = driver.openRead("x");
+        var writer = driver.createNew("y")) {
+      writer.write(ByteBuffer.allocate(100_000));
       server.process().kill();
-      assertFault(DriverError.Disconnected.class, () -> reading.read(ByteBuffer.allocate(1000), 0));
-      assertFault(
+      assertFailsWith(
+          DriverError.Disconnected.class, () -> reader.read(ByteBuffer.allocate(1000), 0));
+      assertFailsWith(
           DriverError.Disconnected.class,
           () -> {
-            writing.write(ByteBuffer.allocate(100_000));
-            writing.flush();
+            writer.write(ByteBuffer.allocate(100_000));
+            writer.flush();
           });
-      assertFault(DriverError.Disconnected.class, () -> driver.sizeOf("x"));
+      assertFailsWith(DriverError.Disconnected.class, () -> driver.sizeOf("x"));
     } finally {
       server.restart();
     }
@@ -279,7 +291,7 @@ class SmbDriverIT extends DriverConformance {
   }
 
   @Test
-  void aConnectionThatDiedUnusedIsReplacedWithoutAWord() throws Exception {
+  void replacesDeadIdleConnection() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[10]);
     server.process().kill();
@@ -288,64 +300,65 @@ class SmbDriverIT extends DriverConformance {
   }
 
   @Test
-  void aFrozenServerIsATimeoutWithinTheLimitAndWorksAgainAfterwards() throws Exception {
+  void frozenServerTimesOutAndRecovers() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[10]);
-    var settings = server.settings("data", root, SambaServer.PASSWORD, LIMIT);
-    try (var brief = new SmbDriver(settings)) {
-      assertThat(brief.sizeOf("x")).isEqualTo(10);
+    var settings = server.settings("data", root, SambaServer.PASSWORD, SHORT_TIMEOUT);
+    try (var shortTimeout = new SmbDriver(settings)) {
+      assertThat(shortTimeout.sizeOf("x")).isEqualTo(10);
       server.process().freeze();
       try {
-        timesOut(brief);
-        timesOut(brief);
+        assertTimesOut(shortTimeout);
+        assertTimesOut(shortTimeout);
       } finally {
         server.process().thaw();
       }
-      assertThat(brief.sizeOf("x")).isEqualTo(10);
+      assertThat(shortTimeout.sizeOf("x")).isEqualTo(10);
     }
   }
 
-  private static void timesOut(StorageDriver brief) {
-    long begin = System.nanoTime();
-    assertFault(DriverError.Timeout.class, () -> brief.sizeOf("x"));
-    assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(SOON);
+  private static void assertTimesOut(StorageDriver shortTimeout) {
+    long startNanos = System.nanoTime();
+    assertFailsWith(DriverError.Timeout.class, () -> shortTimeout.sizeOf("x"));
+    assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(MAX_ELAPSED);
   }
 
   @Test
   @DisplayName("B9: writes to a stalled server time out")
-  void aServerThatTakesNoMoreBytesHoldsNobody() throws Exception {
+  void writesToStalledServerTimeOut() throws Exception {
     driver.createRoot();
-    var usual = server.settings(root);
-    var one = new ConnectionPoolSettings(1, LIMIT, Duration.ofMinutes(5), Duration.ofHours(1));
+    var defaults = server.settings(root);
+    var singleConnection =
+        new ConnectionPoolSettings(1, SHORT_TIMEOUT, Duration.ofMinutes(5), Duration.ofHours(1));
     var settings =
         new SmbSettings(
-            usual.host(),
-            usual.port(),
-            usual.share(),
-            usual.root(),
-            usual.user(),
+            defaults.host(),
+            defaults.port(),
+            defaults.share(),
+            defaults.root(),
+            defaults.user(),
             null,
             new Secret(SambaServer.PASSWORD),
             false,
-            one);
+            singleConnection);
     var busy = new SmbDriver(settings);
-    var files = new ArrayList<StorageDriver.Writing>();
+    var files = new ArrayList<StorageDriver.WriteHandle>();
     for (int i = 0; i < 16; i++) {
       files.add(busy.createNew("w" + i));
     }
     server.process().freeze();
-    var writing = new ArrayList<Thread>();
+    var writer = new ArrayList<Thread>();
     try {
       for (var file : files) {
-        writing.add(
+        writer.add(
             Thread.ofPlatform()
                 .daemon()
                 .start(() ->
                     assertThatThrownBy(() -> file.write(ByteBuffer.allocate(4 << 20)))
                         .isInstanceOf(DriverException.class)));
       }
-      for (var thread : writing) {
-        assertThat(thread.join(SOON)).isTrue();
+      for (var thread : writer) {
+        assertThat(thread.join(MAX_ELAPSED)).isTrue();
       }
     } finally {
       server.process().thaw();
@@ -356,36 +369,38 @@ class SmbDriverIT extends DriverConformance {
 
   @Test
   @DisplayName("B9: an SMB 2 server is rejected without leaking threads")
-  void aServerOfAnOldProtocolKeepsNothing() throws Exception {
+  void rejectsSmb2WithoutLeakingThreads() throws Exception {
     var old = "server min protocol = SMB2_02\nserver max protocol = SMB2_10";
-    try (var elder = SambaServer.start(Files.createDirectory(directory.resolve("elder")), old);
-        var refused = new SmbDriver(elder.settings("x"))) {
-      long before = readers();
+    try (var smb2Server =
+            SambaServer.start(Files.createDirectory(directory.resolve("elder")), old);
+        var refused = new SmbDriver(smb2Server.settings("x"))) {
+      long before = countReaderThreads();
       for (int i = 0; i < 5; i++) {
-        assertFault(DriverError.Misconfigured.class, refused::identity);
+        assertFailsWith(DriverError.Misconfigured.class, refused::identity);
       }
-      await().untilAsserted(() -> assertThat(readers()).isLessThanOrEqualTo(before));
+      await().untilAsserted(() -> assertThat(countReaderThreads()).isLessThanOrEqualTo(before));
     }
   }
 
-  private static long readers() {
+  private static long countReaderThreads() {
     return Thread.getAllStackTraces().keySet().stream()
         .filter(thread -> thread.getName().startsWith("Packet Reader"))
         .count();
   }
 
   @Test
-  void closingFreesWhoWaitsForAFrozenServer() throws Exception {
+  void closeUnblocksPendingCalls() throws Exception {
     driver.createRoot();
     driver.createSmall("x", new byte[10]);
     server.process().freeze();
     try {
       var waiting =
           Thread.ofPlatform()
-              .start(() -> assertFault(DriverError.Disconnected.class, () -> driver.sizeOf("x")));
+              .start(
+                  () -> assertFailsWith(DriverError.Disconnected.class, () -> driver.sizeOf("x")));
       waiting.join(Duration.ofMillis(300));
       driver.close();
-      assertThat(waiting.join(SOON)).isTrue();
+      assertThat(waiting.join(MAX_ELAPSED)).isTrue();
     } finally {
       server.process().thaw();
     }

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Test;
 class ConnectionPoolTest {
   private static final Duration LONG = Duration.ofMinutes(1);
 
-  private static final class Line implements Closeable {
+  private static final class FakeConnection implements Closeable {
     private volatile boolean open = true;
 
     @Override
@@ -27,74 +27,74 @@ class ConnectionPoolTest {
     }
   }
 
-  private static final class Exchange implements ConnectionPool.Maker<Line> {
-    private final List<Line> made = new ArrayList<>();
-    private @Nullable DriverError refusal;
-    private int refused;
+  private static final class FakeFactory implements ConnectionPool.Factory<FakeConnection> {
+    private final List<FakeConnection> created = new ArrayList<>();
+    private @Nullable DriverError connectError;
+    private int failedConnects;
 
     @Override
-    public synchronized Line connect(Deadline deadline) throws DriverException {
-      if (refusal != null) {
-        refused++;
-        throw new DriverException(refusal);
+    public synchronized FakeConnection connect(Deadline deadline) throws DriverException {
+      if (connectError != null) {
+        failedConnects++;
+        throw new DriverException(connectError);
       }
-      made.add(new Line());
-      return made.getLast();
+      created.add(new FakeConnection());
+      return created.getLast();
     }
 
     @Override
-    public boolean isUsable(Line connection) {
+    public boolean isUsable(FakeConnection connection) {
       return connection.open;
     }
 
-    long open() {
-      return made.stream().filter(line -> line.open).count();
+    long openCount() {
+      return created.stream().filter(connection -> connection.open).count();
     }
   }
 
-  private final Exchange exchange = new Exchange();
+  private final FakeFactory factory = new FakeFactory();
 
-  private ConnectionPool<Line> pool(int connections) {
+  private ConnectionPool<FakeConnection> pool(int connections) {
     return pool(connections, LONG, LONG);
   }
 
-  private ConnectionPool<Line> pool(int connections, Duration idle, Duration maxAge) {
+  private ConnectionPool<FakeConnection> pool(int connections, Duration idle, Duration maxAge) {
     return new ConnectionPool<>(
-        new ConnectionPoolSettings(connections, LONG, idle, maxAge), exchange);
+        new ConnectionPoolSettings(connections, LONG, idle, maxAge), factory);
   }
 
   @Test
-  void oneUserAfterTheOtherUsesOneConnection() throws Exception {
+  void sequentialBorrowersReuseConnection() throws Exception {
     var pool = pool(4);
     for (int i = 0; i < 10; i++) {
-      pool.lease("x").close();
+      pool.acquire("x").close();
     }
-    assertThat(exchange.made).hasSize(1);
+    assertThat(factory.created).hasSize(1);
   }
 
   @Test
-  void usersAtATimeGetOneEachUntilTheyHaveToShare() throws Exception {
+  void concurrentBorrowersShareAtLimit() throws Exception {
     var pool = pool(2);
-    var leases = new ArrayList<ConnectionPool<Line>.Lease>();
+    var leases = new ArrayList<ConnectionPool<FakeConnection>.Lease>();
     for (int i = 0; i < 4; i++) {
-      leases.add(pool.lease("x"));
+      leases.add(pool.acquire("x"));
     }
-    assertThat(exchange.made).hasSize(2);
+    assertThat(factory.created).hasSize(2);
     assertThat(leases.get(0).connection()).isNotSameAs(leases.get(1).connection());
     assertThat(leases.get(2).connection()).isNotSameAs(leases.get(3).connection());
   }
 
   @Test
-  void theIdleAndTheOldAreGivenUpButNotUnderTheirUsers() throws Exception {
+  void retiresIdleAndOldConnectionsOnlyWhenUnused() throws Exception {
     var idle = pool(4, Duration.ofNanos(1), LONG);
-    idle.lease("x").close();
-    idle.lease("x").close();
-    assertThat(exchange.made).hasSize(2);
-    assertThat(exchange.open()).isEqualTo(1);
+    idle.acquire("x").close();
+    idle.acquire("x").close();
+    assertThat(factory.created).hasSize(2);
+    assertThat(factory.openCount()).isEqualTo(1);
     idle.close();
     var old = pool(4, LONG, Duration.ofNanos(1));
-    var lease = old.lease("x");
-    old.lease("x").close();
+    var lease = old.acquire("x");
+    old.acquire("x").close();
     assertThat(lease.connection().open).isTrue();
     lease.close();
     assertThat(lease.connection().open).isFalse();
@@ -102,105 +102,108 @@ class ConnectionPoolTest {
 
   @Test
   @DisplayName("B9: long-lived files do not exceed the connection limit")
-  void whatStaysOpenForLongKeepsNoMoreConnectionsThanWereSaid() throws Exception {
+  void longLivedLeasesRespectLimit() throws Exception {
     var pool = pool(2, LONG, Duration.ofNanos(1));
     for (int i = 0; i < 20; i++) {
-      assertThat(pool.lease("kept open").connection().open).isTrue();
+      assertThat(pool.acquire("kept open").connection().open).isTrue();
     }
-    assertThat(exchange.open()).isEqualTo(2);
+    assertThat(factory.openCount()).isEqualTo(2);
     for (int i = 0; i < 20; i++) {
-      pool.lease("kept open where something was late").discard();
+      pool.acquire("kept open where something was late").invalidate();
     }
-    assertThat(exchange.open()).isLessThanOrEqualTo(4);
+    assertThat(factory.openCount()).isLessThanOrEqualTo(4);
   }
 
   @Test
   @DisplayName("B9: existing connections are shared when the server refuses more")
-  void whereNoMoreAreLetInThoseThereAreServeAll() throws Exception {
+  void sharesConnectionsWhenServerRefusesMore() throws Exception {
     var pool = pool(4);
-    var first = pool.lease("x");
-    exchange.refusal = new DriverError.Disconnected("", "too many connections");
+    var first = pool.acquire("x");
+    factory.connectError = new DriverError.Disconnected("", "too many connections");
     for (int i = 0; i < 5; i++) {
-      assertThat(pool.lease("x").connection()).isSameAs(first.connection());
+      assertThat(pool.acquire("x").connection()).isSameAs(first.connection());
     }
-    assertThat(exchange.refused).as("failed connection attempts").isEqualTo(1);
+    assertThat(factory.failedConnects).as("failed connection attempts").isEqualTo(1);
     first.connection().close();
-    assertThatThrownBy(() -> pool.lease("x")).hasMessageContaining("too many");
-    exchange.refusal = null;
-    var silent = pool(4);
-    var only = silent.lease("x");
-    exchange.refusal = new DriverError.Timeout("");
-    assertThatThrownBy(() -> silent.lease("x")).hasMessageContaining("timed out");
-    assertThat(silent.lease("x").connection()).isSameAs(only.connection());
-    exchange.refusal = null;
-    assertThat(pool.lease("x").connection().open).isTrue();
+    assertThatThrownBy(() -> pool.acquire("x")).hasMessageContaining("too many");
+    factory.connectError = null;
+    var timingOut = pool(4);
+    var only = timingOut.acquire("x");
+    factory.connectError = new DriverError.Timeout("");
+    assertThatThrownBy(() -> timingOut.acquire("x")).hasMessageContaining("timed out");
+    assertThat(timingOut.acquire("x").connection()).isSameAs(only.connection());
+    factory.connectError = null;
+    assertThat(pool.acquire("x").connection().open).isTrue();
   }
 
   @Test
-  void whatMayBeDoneTwiceIsDoneOnceMoreWhereAUsedConnectionIsDead() throws Exception {
+  void retriesIdempotentOperationOnDeadConnection() throws Exception {
     var pool = pool(4);
     var calls = new AtomicInteger();
-    ConnectionPool.Work<Line, Integer> dead =
-        line -> {
+    ConnectionPool.Operation<FakeConnection, Integer> failsOnSecondCall =
+        connection -> {
           if (calls.incrementAndGet() == 2) {
             throw new DriverException(new DriverError.Disconnected("x", "reset"));
           }
-          return exchange.made.indexOf(line);
+          return factory.created.indexOf(connection);
         };
-    assertThat(pool.<Integer>run("x", true, dead)).isZero();
-    assertThat(pool.<Integer>run("x", true, dead)).isEqualTo(1);
+    assertThat(pool.<Integer>run("x", true, failsOnSecondCall)).isZero();
+    assertThat(pool.<Integer>run("x", true, failsOnSecondCall)).isEqualTo(1);
     assertThat(calls).hasValue(3);
-    assertThat(exchange.open()).isEqualTo(1);
+    assertThat(factory.openCount()).isEqualTo(1);
   }
 
   @Test
-  void nothingIsDoneTwiceThatMustNotBeNorAfterAnythingElse() throws Exception {
+  void doesNotRetryOtherFailures() throws Exception {
     var pool = pool(4);
-    pool.lease("x").close();
+    pool.acquire("x").close();
     var calls = new AtomicInteger();
     assertFails(pool, false, new DriverError.Disconnected("x", "reset"), calls);
-    pool.lease("x").close();
+    pool.acquire("x").close();
     assertFails(pool, true, new DriverError.Timeout("x"), calls);
-    pool.lease("x").close();
+    pool.acquire("x").close();
     assertFails(pool, true, new DriverError.NotFound("x"), calls);
     assertThat(calls).hasValue(3);
-    assertThat(exchange.made).as("NotFound does not retire the connection").hasSize(3);
+    assertThat(factory.created).as("NotFound does not retire the connection").hasSize(3);
   }
 
   private static void assertFails(
-      ConnectionPool<Line> pool, boolean repeatable, DriverError fault, AtomicInteger calls) {
+      ConnectionPool<FakeConnection> pool,
+      boolean idempotent,
+      DriverError error,
+      AtomicInteger calls) {
     assertThatThrownBy(() ->
             pool.run(
                 "x",
-                repeatable,
+                idempotent,
                 _ -> {
                   calls.incrementAndGet();
-                  throw new DriverException(fault);
+                  throw new DriverException(error);
                 }))
-        .isInstanceOfSatisfying(DriverException.class, e -> assertThat(e.fault()).isEqualTo(fault));
+        .isInstanceOfSatisfying(DriverException.class, e -> assertThat(e.error()).isEqualTo(error));
   }
 
   @Test
-  void aRefusalLeavesRoomForTheNextAttempt() throws Exception {
+  void failedConnectReleasesSlot() throws Exception {
     var pool = pool(1);
-    exchange.refusal = new DriverError.Misconfigured("", "no");
+    factory.connectError = new DriverError.Misconfigured("", "no");
     for (int i = 0; i < 3; i++) {
-      assertThatThrownBy(() -> pool.lease("x")).isInstanceOf(DriverException.class);
+      assertThatThrownBy(() -> pool.acquire("x")).isInstanceOf(DriverException.class);
     }
-    exchange.refusal = null;
-    assertThat(pool.lease("x").connection().open).isTrue();
+    factory.connectError = null;
+    assertThat(pool.acquire("x").connection().open).isTrue();
   }
 
   @Test
-  void closingCutsAllAndLetsNobodyIn() throws Exception {
+  void closeClosesConnectionsAndRejectsBorrowers() throws Exception {
     var pool = pool(2);
-    pool.lease("x").close();
-    var used = pool.lease("x");
-    used.discard();
-    var other = pool.lease("x");
+    pool.acquire("x").close();
+    var used = pool.acquire("x");
+    used.invalidate();
+    var other = pool.acquire("x");
     pool.close();
     assertThat(used.connection().open).isFalse();
     assertThat(other.connection().open).isFalse();
-    assertThatThrownBy(() -> pool.lease("x")).hasMessageContaining("closed");
+    assertThatThrownBy(() -> pool.acquire("x")).hasMessageContaining("closed");
   }
 }

@@ -41,43 +41,43 @@ class LocalDirectoryWatcherTest {
     driver.close();
   }
 
-  private StorageDriver.Watching watch() throws DriverException {
+  private StorageDriver.WatchHandle watch() throws DriverException {
     return Objects.requireNonNull(driver.watch("", changes::add));
   }
 
   @Test
-  void whatOthersMakeChangeAndRemoveIsTold() throws Exception {
+  void reportsCreationAndDeletion() throws Exception {
     Files.createDirectories(root.resolve("a/b"));
-    try (var watching = watch()) {
-      assertThat(watching).isNotNull();
+    try (var watch = watch()) {
+      assertThat(watch).isNotNull();
       Files.writeString(root.resolve("a/b/x"), "one");
-      await(new Change.Appeared("a/b/x", false));
+      await(new Change.Updated("a/b/x", false));
       Files.delete(root.resolve("a/b/x"));
-      await(new Change.Vanished("a/b/x"));
+      await(new Change.Deleted("a/b/x"));
     }
   }
 
   @Test
-  void onlyWhatLiesBelowTheFolderIsToldByPathsFromTheRoot() throws Exception {
+  void reportsOnlyWatchedSubtreeWithRootRelativePaths() throws Exception {
     Files.createDirectories(root.resolve("a/b"));
-    try (var watching = driver.watch("a", changes::add)) {
-      assertThat(watching).isNotNull();
+    try (var watch = driver.watch("a", changes::add)) {
+      assertThat(watch).isNotNull();
       Files.writeString(root.resolve("outside"), "x");
       Files.writeString(root.resolve("a/b/x"), "x");
-      await(new Change.Appeared("a/b/x", false));
-      assertThat(changes).doesNotContain(new Change.Appeared("outside", false));
+      await(new Change.Updated("a/b/x", false));
+      assertThat(changes).doesNotContain(new Change.Updated("outside", false));
     }
   }
 
   @Test
-  void whatIsMadeInANewFolderBeforeItIsWatchedIsToldToo() throws Exception {
-    try (var watching = watch()) {
-      assertThat(watching).isNotNull();
+  void reportsFilesCreatedBeforeRegistration() throws Exception {
+    try (var watch = watch()) {
+      assertThat(watch).isNotNull();
       var expected = new HashSet<Change>();
       for (int i = 0; i < 50; i++) {
         var directory = Files.createDirectories(root.resolve("new" + i + "/deep/er"));
         Files.writeString(directory.resolve("x"), "x");
-        expected.add(new Change.Appeared("new" + i + "/deep/er/x", false));
+        expected.add(new Change.Updated("new" + i + "/deep/er/x", false));
       }
       for (var change : expected) {
         await(change);
@@ -86,63 +86,63 @@ class LocalDirectoryWatcherTest {
   }
 
   @Test
-  void aFolderThatIsMovedGoesOnToBeWatchedUnderItsNewName() throws Exception {
+  void followsMovedDirectory() throws Exception {
     Files.createDirectories(root.resolve("a/b"));
-    try (var watching = watch()) {
-      assertThat(watching).isNotNull();
+    try (var watch = watch()) {
+      assertThat(watch).isNotNull();
       Files.move(root.resolve("a"), root.resolve("c"));
-      await(new Change.Appeared("c/b", true));
+      await(new Change.Updated("c/b", true));
       Files.writeString(root.resolve("c/b/x"), "x");
-      await(new Change.Appeared("c/b/x", false));
+      await(new Change.Updated("c/b/x", false));
     }
   }
 
   @Test
-  void moreThanCanBeToldIsAnOverflowAndTheWatchGoesOn() throws Exception {
+  void reportsOverflowAndContinues() throws Exception {
     Files.createDirectory(root.resolve("a"));
-    var held = new CountDownLatch(1);
-    try (var watching =
+    var release = new CountDownLatch(1);
+    try (var watch =
         driver.watch(
             "",
             change -> {
               changes.add(change);
-              hold(held);
+              block(release);
             })) {
-      assertThat(watching).isNotNull();
+      assertThat(watch).isNotNull();
       for (int i = 0; i < 2_000; i++) {
         Files.writeString(root.resolve("a/" + i), "x");
       }
-      held.countDown();
+      release.countDown();
       await(new Change.Overflowed("a"));
       Files.writeString(root.resolve("later"), "x");
-      await(new Change.Appeared("later", false));
+      await(new Change.Updated("later", false));
     }
   }
 
   @Test
-  void theEndOfTheFolderIsToldAsTheEnd() throws Exception {
+  void deletingWatchedDirectoryEndsWatch() throws Exception {
     var directory = Files.createDirectory(root.resolve("a"));
-    try (var watching = driver.watch("a", changes::add)) {
-      assertThat(watching).isNotNull();
+    try (var watch = driver.watch("a", changes::add)) {
+      assertThat(watch).isNotNull();
       Files.delete(directory);
-      await(new Change.Ended(new DriverError.NotFound("a")));
+      await(new Change.WatchFailed(new DriverError.NotFound("a")));
     }
     assertThatThrownBy(() -> driver.watch("a", changes::add)).isInstanceOf(DriverException.class);
   }
 
   @Test
-  void whatIsOnItsWayToANameIsNotTold() throws Exception {
-    try (var watching = watch();
+  void ignoresTempFiles() throws Exception {
+    try (var watch = watch();
         var file = driver.createReplacing("x", 1)) {
-      assertThat(watching).isNotNull();
+      assertThat(watch).isNotNull();
       file.publish();
-      await(new Change.Appeared("x", false));
+      await(new Change.Updated("x", false));
       assertThat(changes).noneMatch(change -> change.toString().contains(".part"));
     }
   }
 
   @Test
-  void aWatchThatIsClosedLeavesNoThreadAndNoDescriptor() throws Exception {
+  void closeReleasesThreadAndDescriptor() throws Exception {
     Files.createDirectories(root.resolve("a/b"));
     var before = inotifyDescriptors();
     for (int i = 0; i < 20; i++) {
@@ -155,7 +155,7 @@ class LocalDirectoryWatcherTest {
   }
 
   @Test
-  void closingTheDriverClosesItsWatches() throws Exception {
+  void closingDriverClosesWatches() throws Exception {
     var before = inotifyDescriptors();
     watch();
     watch();
@@ -166,18 +166,18 @@ class LocalDirectoryWatcherTest {
     assertThat(changes.poll(100, TimeUnit.MILLISECONDS)).isNull();
   }
 
-  private void await(Change wanted) throws InterruptedException {
-    var told = new HashSet<Change>();
-    while (!told.contains(wanted)) {
+  private void await(Change expected) throws InterruptedException {
+    var received = new HashSet<Change>();
+    while (!received.contains(expected)) {
       var change = changes.poll(30, TimeUnit.SECONDS);
-      assertThat(change).as("%s, after %s", wanted, told).isNotNull();
-      told.add(Objects.requireNonNull(change));
+      assertThat(change).as("%s, after %s", expected, received).isNotNull();
+      received.add(Objects.requireNonNull(change));
     }
     // Requeue the events so that later assertions can find them.
-    changes.addAll(told);
+    changes.addAll(received);
   }
 
-  private static void hold(CountDownLatch latch) {
+  private static void block(CountDownLatch latch) {
     try {
       latch.await();
     } catch (InterruptedException e) {

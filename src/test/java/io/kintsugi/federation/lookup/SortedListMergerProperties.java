@@ -3,7 +3,7 @@ package io.kintsugi.federation.lookup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.TreeContract.Source;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -19,21 +19,21 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Compares the merge of random listings with a reference model (B2).
 class SortedListMergerProperties {
-  private static final FileStamp STAMP = new FileStamp(1, Instant.EPOCH, null);
+  private static final Fingerprint STAMP = new Fingerprint(1, Instant.EPOCH, null);
   private static final String[] PIECES = {"a", "b", "/", "-", " ", "é", "\uFF5E", "😀", ".", "0"};
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
   @DisplayName("B2: the merge yields each key once, in UTF-8 order, with all its sources")
-  void theMergeIsTheSortedUnion(long seed) {
+  void mergeEqualsSortedUnion(long seed) {
     var random = new Random(seed);
-    var lines = new ArrayList<List<String>>();
+    var listings = new ArrayList<List<String>>();
     var sources = new ArrayList<Source>();
     for (int i = 0; i < 1 + random.nextInt(6); i++) {
       sources.add(new Source("o" + i, "", i));
-      lines.add(keys(random));
+      listings.add(keys(random));
     }
-    assertThat(merged(sources, lines, random)).isEqualTo(model(lines));
+    assertThat(merged(sources, listings, random)).isEqualTo(model(listings));
   }
 
   private static List<String> keys(Random random) {
@@ -50,42 +50,42 @@ class SortedListMergerProperties {
 
   /// Feeds the merger pages of random length, including empty ones.
   private static List<String> merged(
-      List<Source> sources, List<List<String>> lines, Random random) {
-    var merge = new SortedListMerger(sources.size());
-    var given = new int[sources.size()];
-    var told = new ArrayList<String>();
+      List<Source> sources, List<List<String>> listings, Random random) {
+    var merger = new SortedListMerger(sources.size());
+    var offsets = new int[sources.size()];
+    var result = new ArrayList<String>();
     while (true) {
-      for (int i : merge.wanting()) {
-        var line = lines.get(i);
-        int to = Math.min(line.size(), given[i] + random.nextInt(4));
+      for (int i : merger.sourcesNeedingInput()) {
+        var listing = listings.get(i);
+        int to = Math.min(listing.size(), offsets[i] + random.nextInt(4));
         var source = sources.get(i);
-        merge.add(
+        merger.add(
             i,
-            line.subList(given[i], to).stream()
+            listing.subList(offsets[i], to).stream()
                 .map(key -> new SourceListEntry(source, key, STAMP))
                 .toList());
-        given[i] = to;
-        if (to == line.size()) {
-          merge.end(i);
+        offsets[i] = to;
+        if (to == listing.size()) {
+          merger.end(i);
         }
       }
-      if (!merge.wanting().isEmpty()) {
+      if (!merger.sourcesNeedingInput().isEmpty()) {
         continue;
       }
-      var group = merge.next();
+      var group = merger.next();
       if (group == null) {
-        return told;
+        return result;
       }
-      told.add(
+      result.add(
           group.getFirst().key()
               + group.stream().map(item -> "|" + item.source().originId()).toList());
     }
   }
 
-  private static List<String> model(List<List<String>> lines) {
+  private static List<String> model(List<List<String>> listings) {
     Map<String, List<String>> owners = new HashMap<>();
-    for (int i = 0; i < lines.size(); i++) {
-      for (var key : lines.get(i)) {
+    for (int i = 0; i < listings.size(); i++) {
+      for (var key : listings.get(i)) {
         owners.computeIfAbsent(key, _ -> new ArrayList<>()).add("|o" + i);
       }
     }

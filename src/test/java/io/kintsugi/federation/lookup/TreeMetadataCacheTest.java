@@ -7,10 +7,10 @@ import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FoundEntry;
 import io.kintsugi.contract.TreeContract.ListEntries;
-import io.kintsugi.contract.TreeContract.Silent;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import java.time.Instant;
 import java.time.InstantSource;
 import java.util.ArrayList;
@@ -27,24 +27,25 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Tests caching, invalidation and the memory bound of tree metadata (B7).
 class TreeMetadataCacheTest {
   private static final Instant AT = Instant.parse("2026-05-01T00:00:00Z");
-  private static final List<Silent> SILENT = List.of(new Silent("nas", "asleep"));
+  private static final List<UnreachableOrigin> UNREACHABLE =
+      List.of(new UnreachableOrigin("nas", "asleep"));
   private static final Tree TREE =
       new Tree("photos", List.of(new Source("nas", "", 1)), "priority", AT, 1);
 
-  private TreeMetadataCache recall = new TreeMetadataCache(InstantSource.fixed(AT), 10_000_000);
+  private TreeMetadataCache cache = new TreeMetadataCache(InstantSource.fixed(AT), 10_000_000);
 
   private static Entry entry(String key) {
-    var stamp = new FileStamp(3, AT, null);
+    var stamp = new Fingerprint(3, AT, null);
     var copy = new Copy("nas", key, stamp, Copy.CHOSEN, null, null);
     return new Entry(key, stamp, "e", "nas", null, List.of(copy));
   }
 
-  private static ListEntries asks(
+  private static ListEntries listRequest(
       String prefix, @Nullable String delimiter, @Nullable String after, int max) {
     return new ListEntries("photos", prefix, delimiter, after, max);
   }
 
-  private void learn(String... keys) {
+  private void cacheListing(String... keys) {
     var page =
         new EntryPage(
             Arrays.stream(keys).map(TreeMetadataCacheTest::entry).toList(),
@@ -52,39 +53,39 @@ class TreeMetadataCacheTest {
             null,
             true,
             List.of());
-    recall.learn(recall.now(), TREE, asks("", null, null, 1000), page);
+    cache.update(cache.currentSequence(), TREE, listRequest("", null, null, 1000), page);
   }
 
-  private List<String> recalled(String prefix, @Nullable String delimiter, int max) {
-    var told = new ArrayList<String>();
+  private List<String> listCached(String prefix, @Nullable String delimiter, int max) {
+    var result = new ArrayList<String>();
     String after = null;
     do {
-      var page = recall.page(TREE, asks(prefix, delimiter, after, max), SILENT);
+      var page = cache.list(TREE, listRequest(prefix, delimiter, after, max), UNREACHABLE);
       if (page == null) {
-        return told;
+        return result;
       }
       assertThat(page.complete()).isFalse();
       assertThat(page.asOf()).isEqualTo(AT);
-      var units = new ArrayList<>(page.entries().stream().map(Entry::key).toList());
-      units.addAll(page.commonPrefixes());
-      units.sort(TreeKeyOrder.INSTANCE);
-      assertThat(units).isNotEmpty().hasSizeLessThanOrEqualTo(max);
-      told.addAll(units);
+      var rows = new ArrayList<>(page.entries().stream().map(Entry::key).toList());
+      rows.addAll(page.commonPrefixes());
+      rows.sort(TreeKeyOrder.INSTANCE);
+      assertThat(rows).isNotEmpty().hasSizeLessThanOrEqualTo(max);
+      result.addAll(rows);
       after = page.next();
     } while (after != null);
-    return told;
+    return result;
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4})
   @DisplayName("B7: cached listings do not depend on the page size")
-  void pagesAreAsTheyWere(long seed) {
+  void listingIsIndependentOfPageSize(long seed) {
     var random = new Random(seed);
     var all = new TreeSet<>(TreeKeyOrder.INSTANCE);
     for (int i = 0; i < 60; i++) {
       all.add("dir" + random.nextInt(4) + (random.nextBoolean() ? "/" : "-") + random.nextInt(30));
     }
-    learn(all.toArray(String[]::new));
+    cacheListing(all.toArray(String[]::new));
     for (var prefix : List.of("", "dir1", "dir1/", "dir2/1", "nothing")) {
       for (var delimiter : Arrays.asList(null, "/", "-")) {
         var expected = new TreeSet<>(TreeKeyOrder.INSTANCE);
@@ -95,7 +96,7 @@ class TreeMetadataCacheTest {
           }
         }
         int max = 1 + random.nextInt(7);
-        assertThat(recalled(prefix, delimiter, max))
+        assertThat(listCached(prefix, delimiter, max))
             .as("prefix=%s delimiter=%s max=%d", prefix, delimiter, max)
             .containsExactlyElementsOf(expected);
       }
@@ -104,107 +105,112 @@ class TreeMetadataCacheTest {
 
   @Test
   @DisplayName("B7: common prefixes are cached")
-  void foldersAreRemembered() {
+  void cachesCommonPrefixes() {
     var page = new EntryPage(List.of(entry("a")), List.of("2025/", "2026/"), null, true, List.of());
-    recall.learn(recall.now(), TREE, asks("", "/", null, 1000), page);
-    assertThat(recalled("", "/", 10)).containsExactly("2025/", "2026/", "a");
-    assertThat(recalled("", null, 10)).containsExactly("a");
-    assertThat(recall.page(TREE, asks("2026/", "/", null, 10), SILENT)).isNull();
+    cache.update(cache.currentSequence(), TREE, listRequest("", "/", null, 1000), page);
+    assertThat(listCached("", "/", 10)).containsExactly("2025/", "2026/", "a");
+    assertThat(listCached("", null, 10)).containsExactly("a");
+    assertThat(cache.list(TREE, listRequest("2026/", "/", null, 10), UNREACHABLE)).isNull();
   }
 
   @Test
   @DisplayName("B7: stale results do not restore an invalidated key")
-  void whatChangedDoesNotComeBack() {
-    learn("a", "b", "c");
-    long asked = recall.now();
-    recall.changes("photos", "b");
-    assertThat(recalled("", null, 10)).containsExactly("a", "c");
-    assertThat(recall.find(TREE, "b", SILENT)).isNull();
+  void staleResultDoesNotRestoreInvalidatedKey() {
+    cacheListing("a", "b", "c");
+    long startSequence = cache.currentSequence();
+    cache.invalidateKey("photos", "b");
+    assertThat(listCached("", null, 10)).containsExactly("a", "c");
+    assertThat(cache.find(TREE, "b", UNREACHABLE)).isNull();
     // The result of a request that started before the invalidation.
-    recall.learn(asked, TREE, entry("b"), List.of());
-    assertThat(recall.find(TREE, "b", SILENT)).isNull();
-    recall.learn(recall.now(), TREE, entry("b"), List.of());
-    assertThat(recall.find(TREE, "b", SILENT))
-        .isEqualTo(new FoundEntry(entry("b"), false, SILENT, AT));
+    cache.update(startSequence, TREE, entry("b"), List.of());
+    assertThat(cache.find(TREE, "b", UNREACHABLE)).isNull();
+    cache.update(cache.currentSequence(), TREE, entry("b"), List.of());
+    assertThat(cache.find(TREE, "b", UNREACHABLE))
+        .isEqualTo(new FoundEntry(entry("b"), false, UNREACHABLE, AT));
   }
 
   @Test
-  void whatEverybodyMissesIsForgotten() {
-    learn("a", "dir/1", "dir/2", "z");
-    recall.learn(
-        recall.now(),
+  void completeListingEvictsAbsentKeys() {
+    cacheListing("a", "dir/1", "dir/2", "z");
+    cache.update(
+        cache.currentSequence(),
         TREE,
-        asks("", "/", null, 1000),
+        listRequest("", "/", null, 1000),
         new EntryPage(List.of(entry("a")), List.of(), null, true, List.of()));
-    assertThat(recalled("", null, 10)).containsExactly("a");
-    learn("a", "b", "c");
+    assertThat(listCached("", null, 10)).containsExactly("a");
+    cacheListing("a", "b", "c");
     // Neither a truncated nor an incomplete page proves that other keys are absent.
-    recall.learn(
-        recall.now(),
+    cache.update(
+        cache.currentSequence(),
         TREE,
-        asks("", null, null, 1),
+        listRequest("", null, null, 1),
         new EntryPage(List.of(entry("a")), List.of(), "a", true, List.of()));
-    recall.learn(
-        recall.now(),
+    cache.update(
+        cache.currentSequence(),
         TREE,
-        asks("", null, null, 10),
-        new EntryPage(List.of(entry("a")), List.of(), null, false, SILENT));
-    assertThat(recalled("", null, 10)).containsExactly("a", "b", "c");
-    long asked = recall.now();
-    recall.forget("photos");
-    recall.learn(asked, TREE, entry("of its former sources"), List.of());
-    assertThat(recall.page(TREE, asks("", null, null, 10), SILENT)).isNull();
+        listRequest("", null, null, 10),
+        new EntryPage(List.of(entry("a")), List.of(), null, false, UNREACHABLE));
+    assertThat(listCached("", null, 10)).containsExactly("a", "b", "c");
+    long startSequence = cache.currentSequence();
+    cache.evict("photos");
+    cache.update(startSequence, TREE, entry("of its former sources"), List.of());
+    assertThat(cache.list(TREE, listRequest("", null, null, 10), UNREACHABLE)).isNull();
   }
 
-  private void learn(ListEntries request, @Nullable String next, String... keys) {
+  private void cacheListing(ListEntries request, @Nullable String next, String... keys) {
     var entries = Arrays.stream(keys).map(TreeMetadataCacheTest::entry).toList();
-    recall.learn(
-        recall.now(), TREE, request, new EntryPage(entries, List.of(), next, true, List.of()));
+    cache.update(
+        cache.currentSequence(),
+        TREE,
+        request,
+        new EntryPage(entries, List.of(), next, true, List.of()));
   }
 
   @Test
-  void aPageTellsNothingOfWhatComesBehindIt() {
-    learn("b", "dir/1", "dir/2", "dir/3");
-    learn(asks("", null, null, 1), "a", "a");
-    assertThat(recalled("", null, 10)).containsExactly("a", "b", "dir/1", "dir/2", "dir/3");
+  void pageDoesNotEvictKeysOutsideItsRange() {
+    cacheListing("b", "dir/1", "dir/2", "dir/3");
+    cacheListing(listRequest("", null, null, 1), "a", "a");
+    assertThat(listCached("", null, 10)).containsExactly("a", "b", "dir/1", "dir/2", "dir/3");
     var above = new EntryPage(List.of(), List.of("dir/", "old/"), null, true, List.of());
-    recall.learn(recall.now(), TREE, asks("", "/", "b", 10), above);
-    learn(asks("", null, "b", 1), "dir/1", "dir/1");
-    assertThat(recalled("", null, 10)).containsExactly("a", "b", "dir/1", "dir/2", "dir/3");
-    assertThat(recalled("", "/", 10)).containsExactly("a", "b", "dir/", "old/");
-    learn(asks("", null, "dir/1", 10), null, "dir/3");
-    assertThat(recalled("", "/", 10)).containsExactly("a", "b", "dir/");
-    assertThat(recalled("dir/", "/", 10)).containsExactly("dir/1", "dir/3");
+    cache.update(cache.currentSequence(), TREE, listRequest("", "/", "b", 10), above);
+    cacheListing(listRequest("", null, "b", 1), "dir/1", "dir/1");
+    assertThat(listCached("", null, 10)).containsExactly("a", "b", "dir/1", "dir/2", "dir/3");
+    assertThat(listCached("", "/", 10)).containsExactly("a", "b", "dir/", "old/");
+    cacheListing(listRequest("", null, "dir/1", 10), null, "dir/3");
+    assertThat(listCached("", "/", 10)).containsExactly("a", "b", "dir/");
+    assertThat(listCached("dir/", "/", 10)).containsExactly("dir/1", "dir/3");
   }
 
   /// U+1F3FF ends in the highest low surrogate.
   @Test
-  void anyCharacterMayBeADelimiter() {
-    var odd = Character.toString(0x1F3FF);
-    learn("a" + odd + "1", "a" + odd + "2", "b");
-    assertThat(recalled("", odd, 1)).containsExactly("a" + odd, "b");
-    learn("a\uFFFF1", "a\uFFFF2", "b");
-    assertThat(recalled("", "\uFFFF", 1)).containsExactly("a\uFFFF", "b");
+  void supportsAnyDelimiter() {
+    var delimiter = Character.toString(0x1F3FF);
+    cacheListing("a" + delimiter + "1", "a" + delimiter + "2", "b");
+    assertThat(listCached("", delimiter, 1)).containsExactly("a" + delimiter, "b");
+    cacheListing("a\uFFFF1", "a\uFFFF2", "b");
+    assertThat(listCached("", "\uFFFF", 1)).containsExactly("a\uFFFF", "b");
   }
 
   private static Copy copy(String origin, String relation) {
-    return new Copy(origin, "k", new FileStamp(3, AT, null), relation, null, null);
+    return new Copy(origin, "k", new Fingerprint(3, AT, null), relation, null, null);
   }
 
   @Test
   @DisplayName("B7: replicas on unreachable origins stay cached")
-  void copiesOfTheSilentAreKept() {
-    var stamp = new FileStamp(3, AT, null);
+  void retainsReplicasOnUnreachableOrigins() {
+    var stamp = new Fingerprint(3, AT, null);
     var both = List.of(copy("nas", Copy.CHOSEN), copy("box", Copy.SAME), copy("usb", Copy.DIFFERS));
-    recall.learn(recall.now(), TREE, new Entry("k", stamp, "e", "nas", null, both), List.of());
+    cache.update(
+        cache.currentSequence(), TREE, new Entry("k", stamp, "e", "nas", null, both), List.of());
     var left = new Entry("k", stamp, "e", "box", null, List.of(copy("box", Copy.CHOSEN)));
-    recall.learn(recall.now(), TREE, left, SILENT);
-    var found = recall.find(TREE, "k", SILENT);
+    cache.update(cache.currentSequence(), TREE, left, UNREACHABLE);
+    var found = cache.find(TREE, "k", UNREACHABLE);
     assertThat(found).isNotNull();
     assertThat(found.entry().copies())
         .containsExactly(copy("box", Copy.CHOSEN), copy("nas", Copy.SAME));
-    recall.learn(recall.now(), TREE, left, List.of());
-    assertThat(recall.find(TREE, "k", SILENT)).isEqualTo(new FoundEntry(left, false, SILENT, AT));
+    cache.update(cache.currentSequence(), TREE, left, List.of());
+    assertThat(cache.find(TREE, "k", UNREACHABLE))
+        .isEqualTo(new FoundEntry(left, false, UNREACHABLE, AT));
   }
 
   private static long usedHeap() {
@@ -213,50 +219,51 @@ class TreeMetadataCacheTest {
   }
 
   /// Entries share no objects, as after deserialization.
-  private void learnPage(int from) {
+  private void cacheLargePage(int from) {
     var entries = new ArrayList<Entry>();
     for (int i = from; i < from + 1000; i++) {
       var key = "photos/%d/%07d.jpg".formatted(i / 500, i);
       var copies = new ArrayList<Copy>();
       for (var origin : List.of("nas", "box")) {
-        var stamp = new FileStamp(i, AT.plusSeconds(i), "tag" + i);
+        var stamp = new Fingerprint(i, AT.plusSeconds(i), "tag" + i);
         var path = "pictures/" + key;
         copies.add(new Copy(origin, path, stamp, Copy.SAME, "%064d".formatted(i), AT.plusNanos(i)));
       }
-      var lead = copies.getFirst().stamp();
-      entries.add(new Entry(key, lead, "%040d".formatted(i), "nas", null, copies));
+      var primary = copies.getFirst().stamp();
+      entries.add(new Entry(key, primary, "%040d".formatted(i), "nas", null, copies));
     }
     var page = new EntryPage(entries, List.of(), "photos/" + (from + 999), true, List.of());
-    recall.learn(recall.now(), TREE, asks("", null, "photos/" + from, 1000), page);
+    cache.update(
+        cache.currentSequence(), TREE, listRequest("", null, "photos/" + from, 1000), page);
   }
 
   @Test
   @DisplayName("B7, B11: heap use stays within metadata_cache_mb")
-  void itTakesNoMoreMemoryThanItMay() {
+  void heapUseStaysWithinLimit() {
     long limit = 20_000_000;
-    recall = new TreeMetadataCache(InstantSource.fixed(AT), limit);
+    cache = new TreeMetadataCache(InstantSource.fixed(AT), limit);
     for (int i = 0; i < 60; i++) {
-      learnPage(1000 * i);
+      cacheLargePage(1000 * i);
     }
-    assertThat(recalled("photos/", "/", 1000)).isNotEmpty();
+    assertThat(listCached("photos/", "/", 1000)).isNotEmpty();
     // Measure back to back to limit noise from other threads.
-    long with = usedHeap();
-    recall = new TreeMetadataCache(InstantSource.fixed(AT), limit);
-    assertThat(with - usedHeap()).isBetween(limit / 3, limit * 11 / 10);
+    long heapWithCache = usedHeap();
+    cache = new TreeMetadataCache(InstantSource.fixed(AT), limit);
+    assertThat(heapWithCache - usedHeap()).isBetween(limit / 3, limit * 11 / 10);
   }
 
   @Test
   @DisplayName("B7, B11: entries beyond metadata_cache_mb are evicted")
-  void itKeepsToItsRoom() {
-    recall = new TreeMetadataCache(InstantSource.fixed(AT), 50_000);
+  void evictsWhenFull() {
+    cache = new TreeMetadataCache(InstantSource.fixed(AT), 50_000);
     var keys = new ArrayList<String>();
     for (int i = 0; i < 1000; i++) {
       keys.add("%04d".formatted(i));
     }
-    learn(keys.toArray(String[]::new));
-    assertThat(recalled("", null, 1000)).isNotEmpty().hasSizeLessThan(100);
-    recall = new TreeMetadataCache(InstantSource.fixed(AT), 0);
-    learn("a");
-    assertThat(recalled("", null, 10)).isEmpty();
+    cacheListing(keys.toArray(String[]::new));
+    assertThat(listCached("", null, 1000)).isNotEmpty().hasSizeLessThan(100);
+    cache = new TreeMetadataCache(InstantSource.fixed(AT), 0);
+    cacheListing("a");
+    assertThat(listCached("", null, 10)).isEmpty();
   }
 }

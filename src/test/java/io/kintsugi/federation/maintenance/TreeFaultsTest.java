@@ -9,21 +9,21 @@ import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FindEntry;
 import io.kintsugi.contract.TreeContract.ListEntries;
-import io.kintsugi.contract.TreeContract.Silent;
 import io.kintsugi.contract.TreeContract.Source;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.TreeMaintenanceContract;
-import io.kintsugi.contract.TreeMaintenanceContract.CopyMended;
-import io.kintsugi.contract.TreeMaintenanceContract.Damage;
-import io.kintsugi.contract.TreeMaintenanceContract.Mirroring;
-import io.kintsugi.contract.TreeMaintenanceContract.SourceVerified;
+import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
+import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.VerifyTree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
-import io.kintsugi.contract.origin.OriginFileReadContract.UnreadPath;
+import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.federation.CareBed;
-import io.kintsugi.federation.PlayedFiles;
+import io.kintsugi.federation.FakeFileOrigins;
+import io.kintsugi.federation.TreeMaintenanceFixture;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -37,64 +37,64 @@ import org.junit.jupiter.api.Timeout;
 
 /// Tests that faults during tree maintenance do not block unrelated work (B2, B10).
 @Timeout(60)
-class TreeFaultsTest extends CareBed {
-  private final KintsugiException away =
+class TreeFaultsTest extends TreeMaintenanceFixture {
+  private final KintsugiException outage =
       KintsugiException.of(FailureCode.UNAVAILABLE, "the catalog is away");
   private static final String DENIED = "permission denied: lost+found";
 
-  private void mountTwo(TreeMaintenanceContract.Care request) {
-    mount(request, new Source("a", "", 10), new Source("b", "", 20));
+  private void createTreeWithTwoSources(TreeMaintenanceContract.MaintenancePolicy request) {
+    createTree(request, new Source("a", "", 10), new Source("b", "", 20));
   }
 
-  private SourceVerified verified(int source) {
+  private SourceProgress verified(int source) {
     return Objects.requireNonNull(verify().verification()).sources().get(source);
   }
 
-  private Mirroring mirrored() {
-    until(() -> {
-      var pass = care().mirroring();
+  private MirrorProgress awaitMirrorPass() {
+    awaitCondition(() -> {
+      var pass = status().mirroring();
       return pass != null && pass.ended() != null;
     });
-    return Objects.requireNonNull(care().mirroring());
+    return Objects.requireNonNull(status().mirroring());
   }
 
-  private long brought(String path) {
-    return care.refreshes.stream().filter(order -> order.path().equals(path)).count();
+  private long syncCount(String path) {
+    return maintenance.syncRequests.stream().filter(request -> request.path().equals(path)).count();
   }
 
   @Test
   @DisplayName("B2: known corruption is remembered during a catalog outage")
-  void rotIsKnownWhileTheCatalogIsAway() {
-    origin("a").put("k", "right");
-    origin("b").put("k", "right");
-    mountTwo(OFF);
+  void remembersCorruptionDuringCatalogOutage() {
+    addOrigin("a").put("k", "right");
+    addOrigin("b").put("k", "right");
+    createTreeWithTwoSources(OFF);
     verify();
-    files.place("a").put("k", "wrong");
-    assertThat(states(verify())).containsExactly("a found");
-    files.noFinding = away;
-    files.noSaving = away;
-    assertThat(relation("k", "a")).isEqualTo(Copy.ROTTEN);
+    files.origin("a").put("k", "wrong");
+    assertThat(corruptionStates(verify())).containsExactly("a found");
+    files.catalogReadFailure = outage;
+    files.catalogWriteFailure = outage;
+    assertThat(relation("k", "a")).isEqualTo(Copy.CORRUPT);
     assertThat(relation("k", "b")).isEqualTo(Copy.CHOSEN);
   }
 
   @Test
   @DisplayName("B2: corruption found during a catalog outage is saved later")
-  void rotIsKeptOnceTheCatalogIsBack() {
-    origin("a").put("k", "right");
-    origin("b").put("k", "right");
-    mountTwo(OFF);
+  void savesCorruptionAfterCatalogRecovers() {
+    addOrigin("a").put("k", "right");
+    addOrigin("b").put("k", "right");
+    createTreeWithTwoSources(OFF);
     verify();
-    files.place("a").put("k", "wrong");
-    files.noSaving = away;
-    ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
-    until(() -> care.rots.size() == 1);
-    assertThat(relation("k", "a")).isEqualTo(Copy.ROTTEN);
-    assertThat(record("a", "k").rotSha256()).isNull();
-    files.noSaving = null;
-    until(() -> record("a", "k").rotSha256() != null);
+    files.origin("a").put("k", "wrong");
+    files.catalogWriteFailure = outage;
+    request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
+    awaitCondition(() -> maintenance.corruptionEvents.size() == 1);
+    assertThat(relation("k", "a")).isEqualTo(Copy.CORRUPT);
+    assertThat(record("a", "k").corruptSha256()).isNull();
+    files.catalogWriteFailure = null;
+    awaitCondition(() -> record("a", "k").corruptSha256() != null);
     verify();
-    assertThat(care.rots).hasSize(1);
-    assertThat(states(care())).containsExactly("a found");
+    assertThat(maintenance.corruptionEvents).hasSize(1);
+    assertThat(corruptionStates(status())).containsExactly("a found");
   }
 
   private FileRecord record(String origin, String path) {
@@ -103,95 +103,95 @@ class TreeFaultsTest extends CareBed {
 
   @Test
   @DisplayName("B2: verification reports and skips unreadable paths")
-  void whatCannotBeReadHoldsUpNothing() {
-    var a = origin("a");
+  void verificationSkipsUnreadablePaths() {
+    var a = addOrigin("a");
     for (var path : List.of("a", "ill", "lost+found/x", "z")) {
       a.put(path, path);
     }
-    a.unread.put("lost+found/", DENIED);
-    a.unread.put("ill", "I/O error: ill");
-    mount(OFF, new Source("a", "", 10));
-    var told = verified(0);
-    assertThat(told.ended()).isTrue();
-    assertThat(told.unread()).isEqualTo(2);
-    assertThat(told.named())
+    a.unreadable.put("lost+found/", DENIED);
+    a.unreadable.put("ill", "I/O error: ill");
+    createTree(OFF, new Source("a", "", 10));
+    var result = verified(0);
+    assertThat(result.ended()).isTrue();
+    assertThat(result.unreadable()).isEqualTo(2);
+    assertThat(result.unreadableSamples())
         .containsExactlyInAnyOrder(
-            new UnreadPath("ill", "I/O error: ill"), new UnreadPath("lost+found/", DENIED));
+            new UnreadablePath("ill", "I/O error: ill"), new UnreadablePath("lost+found/", DENIED));
     assertThat(files.hashed).containsExactlyInAnyOrder("a a", "a z");
-    a.unread.clear();
-    assertThat(verified(0).unread()).isZero();
+    a.unreadable.clear();
+    assertThat(verified(0).unreadable()).isZero();
     assertThat(files.hashed).contains("a ill", "a lost+found/x");
   }
 
   @Test
   @DisplayName("B2: an unreadable directory makes a listing incomplete")
-  void aListingOverAFolderThatCannotBeReadIsNotComplete() {
-    origin("a").put("a", "a");
-    files.place("a").put("lost+found/x", "x");
-    files.place("a").put("z", "z");
-    origin("b").put("y", "y");
-    mountTwo(OFF);
+  void unreadableDirectoryMakesListingIncomplete() {
+    addOrigin("a").put("a", "a");
+    files.origin("a").put("lost+found/x", "x");
+    files.origin("a").put("z", "z");
+    addOrigin("b").put("y", "y");
+    createTreeWithTwoSources(OFF);
     assertThat(list("").complete()).isTrue();
-    files.place("a").unread.put("lost+found/", DENIED);
+    files.origin("a").unreadable.put("lost+found/", DENIED);
     var page = list("");
     assertThat(page.entries()).extracting(Entry::key).containsExactly("a", "y", "z");
     assertThat(page.complete()).isFalse();
-    assertThat(page.silent())
+    assertThat(page.unreachable())
         .singleElement()
-        .satisfies(silent -> {
-          assertThat(silent.originId()).isEqualTo("a");
-          assertThat(silent.reason()).contains("lost+found/", DENIED);
+        .satisfies(unreachable -> {
+          assertThat(unreachable.originId()).isEqualTo("a");
+          assertThat(unreachable.reason()).contains("lost+found/", DENIED);
         });
     assertThat(list("z").complete()).isTrue();
   }
 
   private EntryPage list(String prefix) {
-    return ask(TreeContract.LIST_ENTRIES, new ListEntries("b-1", prefix, null, null, 100));
+    return request(TreeContract.LIST_ENTRIES, new ListEntries("b-1", prefix, null, null, 100));
   }
 
   @Test
   @DisplayName("B10: mirroring does not treat unreadable files as missing")
-  void whatCannotBeReadIsNotMissing() {
-    origin("a").put("k", "text");
-    origin("b").put("lost+found/x", "x");
-    files.place("a").unread.put("lost+found/", DENIED);
-    mountTwo(EQUAL);
-    var pass = mirrored();
+  void unreadableFileIsNotTreatedAsMissing() {
+    addOrigin("a").put("k", "text");
+    addOrigin("b").put("lost+found/x", "x");
+    files.origin("a").unreadable.put("lost+found/", DENIED);
+    createTreeWithTwoSources(EQUAL);
+    var pass = awaitMirrorPass();
     assertThat(text("b", "k")).isEqualTo("text");
-    assertThat(brought("lost+found/x")).isZero();
-    assertThat(pass.left()).isEqualTo(1);
+    assertThat(syncCount("lost+found/x")).isZero();
+    assertThat(pass.failed()).isEqualTo(1);
     assertThat(pass.reason()).contains("lost+found/x", DENIED);
   }
 
   @Test
   @DisplayName("B2: a missing source directory is unavailable, not empty")
-  void aSourceWithoutItsFolderIsUnknown() {
-    origin("a").put("photos/k", "text");
-    var b = origin("b");
-    mount(EQUAL, new Source("a", "photos", 10), new Source("b", "photos", 20));
-    until(() -> mirrored().brought() == 1);
-    b.gone.add("photos");
+  void missingSourceDirectoryIsUnavailable() {
+    addOrigin("a").put("photos/k", "text");
+    var b = addOrigin("b");
+    createTree(EQUAL, new Source("a", "photos", 10), new Source("b", "photos", 20));
+    awaitCondition(() -> awaitMirrorPass().synced() == 1);
+    b.missingDirectories.add("photos");
     b.files.clear();
     var page = list("");
     assertThat(page.entries()).extracting(Entry::key).containsExactly("k");
-    assertThat(page.silent()).containsExactly(new Silent("b", "no folder photos"));
+    assertThat(page.unreachable()).containsExactly(new UnreachableOrigin("b", "no folder photos"));
     assertThat(page.complete()).isFalse();
     assertFails(FailureCode.UNAVAILABLE, () -> find("other"));
-    ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
-    until(() -> String.valueOf(mirrored().reason()).contains("no folder photos"));
+    request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
+    awaitCondition(() -> String.valueOf(awaitMirrorPass().reason()).contains("no folder photos"));
     assertThat(b.files).isEmpty();
     // Updating a tree does not check its existing sources again.
-    put("priority", OFF, new Source("a", "photos", 10), new Source("b", "photos", 20));
-    files.place("a").gone.add("photos");
+    putTree("priority", OFF, new Source("a", "photos", 10), new Source("b", "photos", 20));
+    files.origin("a").missingDirectories.add("photos");
     assertFails(FailureCode.UNAVAILABLE, () -> list(""));
   }
 
   @Test
   @DisplayName("B2: a new source directory must exist")
-  void noTreeIsMadeOverAFolderThatIsNotThere() {
-    origin("a").gone.add("fotos");
+  void rejectsTreeWithMissingDirectory() {
+    addOrigin("a").missingDirectories.add("fotos");
     deploy();
-    assertThatThrownBy(() -> put("priority", OFF, new Source("a", "fotos", 10)))
+    assertThatThrownBy(() -> putTree("priority", OFF, new Source("a", "fotos", 10)))
         .satisfies(thrown -> {
           var failure = KintsugiException.from(thrown);
           assertThat(failure.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
@@ -201,91 +201,91 @@ class TreeFaultsTest extends CareBed {
   }
 
   private void find(String key) {
-    ask(TreeContract.FIND_ENTRY, new FindEntry("b-1", key));
+    request(TreeContract.FIND_ENTRY, new FindEntry("b-1", key));
   }
 
-  private static void assertFails(FailureCode code, ThrowingCallable asking) {
-    assertThatThrownBy(asking)
+  private static void assertFails(FailureCode code, ThrowingCallable action) {
+    assertThatThrownBy(action)
         .satisfies(thrown -> assertThat(KintsugiException.from(thrown).code()).isEqualTo(code));
   }
 
   @Test
   @DisplayName("B10: a key that fails to mirror is retried with backoff")
-  void aKeyThatCannotBeBroughtRests() {
-    origin("a").put("a:b", "text");
-    files.place("a").put("good", "text");
-    origin("b");
-    care.refused.put(
+  void failedKeyBacksOff() {
+    addOrigin("a").put("a:b", "text");
+    files.origin("a").put("good", "text");
+    addOrigin("b");
+    maintenance.failuresByPath.put(
         "a:b", KintsugiException.of(FailureCode.INVALID_REQUEST, "no such name there"));
     Promise<Void> gate = Promise.promise();
-    care.bringing = gate.future();
-    mountTwo(EQUAL);
-    until(() -> care().mirroring() != null);
+    maintenance.syncGate = gate.future();
+    createTreeWithTwoSources(EQUAL);
+    awaitCondition(() -> status().mirroring() != null);
     // Schedule another pass after the running one.
-    ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
-    neighbours.on(() -> {
+    request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
+    fakes.runOnContext(() -> {
       gate.complete();
       return Future.succeededFuture();
     });
-    until(() -> !files.place("b").files.isEmpty() && mirrored().brought() == 0);
+    awaitCondition(() -> !files.origin("b").files.isEmpty() && awaitMirrorPass().synced() == 0);
     assertThat(text("b", "good")).isEqualTo("text");
-    assertThat(brought("a:b")).isEqualTo(1);
-    var second = mirrored();
-    assertThat(second.left()).isEqualTo(1);
+    assertThat(syncCount("a:b")).isEqualTo(1);
+    var second = awaitMirrorPass();
+    assertThat(second.failed()).isEqualTo(1);
     assertThat(second.reason()).contains("a:b", "no such name there");
-    ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
-    until(() -> brought("a:b") == 2);
+    request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
+    awaitCondition(() -> syncCount("a:b") == 2);
   }
 
   @Test
   @DisplayName("B2: a hung origin does not block heals on other origins")
-  void eachOriginIsMendedByItself() {
-    origin("a").put("k", "right");
-    origin("b").put("k", "right");
-    origin("c").put("k", "right");
-    mount(HEAL, new Source("a", "", 10), new Source("b", "", 20), new Source("c", "", 30));
+  void originsHealIndependently() {
+    addOrigin("a").put("k", "right");
+    addOrigin("b").put("k", "right");
+    addOrigin("c").put("k", "right");
+    createTree(HEAL, new Source("a", "", 10), new Source("b", "", 20), new Source("c", "", 30));
     verify();
     Promise<Void> gate = Promise.promise();
-    files.place("a").hashing = gate.future();
-    rot("a", "k");
-    rot("b", "k");
+    files.origin("a").hashGate = gate.future();
+    corrupt("a", "k");
+    corrupt("b", "k");
     // Do not wait for the verification, which is blocked on origin a.
-    ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
-    until(() -> text("b", "k").equals("right") && care.mended.size() == 1);
+    request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
+    awaitCondition(() -> text("b", "k").equals("right") && maintenance.repairEvents.size() == 1);
     assertThat(text("a", "k")).isEqualTo("wrong");
-    neighbours.on(() -> {
+    fakes.runOnContext(() -> {
       gate.complete();
       return Future.succeededFuture();
     });
-    until(() -> text("a", "k").equals("right"));
+    awaitCondition(() -> text("a", "k").equals("right"));
   }
 
   /// Corrupts a file and records that in the catalog, as another node would.
-  private void rot(String origin, String path) {
-    files.place(origin).put(path, "wrong");
+  private void corrupt(String origin, String path) {
+    files.origin(origin).put(path, "wrong");
     var known = record(origin, path);
     files.records.put(
         new FileName(origin, path),
         new FileRecord(
             origin,
             path,
-            known.stamp(),
+            known.fingerprint(),
             known.sha256(),
             known.verified(),
-            PlayedFiles.sha256("wrong".getBytes(java.nio.charset.StandardCharsets.UTF_8))));
+            FakeFileOrigins.sha256("wrong".getBytes(java.nio.charset.StandardCharsets.UTF_8))));
   }
 
   @Test
-  void veryMuchThatNobodyCanMendHoldsUpNothing() {
+  void unhealableBacklogDoesNotBlockHealing() {
     for (var id : List.of("a", "b", "z")) {
-      origin(id).put("k", "right");
+      addOrigin(id).put("k", "right");
     }
-    mount(HEAL, new Source("a", "", 10), new Source("b", "", 20), new Source("z", "", 30));
+    createTree(HEAL, new Source("a", "", 10), new Source("b", "", 20), new Source("z", "", 30));
     verify();
-    rot("a", "k");
-    rot("z", "k");
+    corrupt("a", "k");
+    corrupt("z", "k");
     Promise<Void> gate = Promise.promise();
-    files.place("a").hashing = gate.future();
+    files.origin("a").hashGate = gate.future();
     var known = record("z", "k");
     for (int i = 0; i < 10_000; i++) {
       var path = "x" + i;
@@ -294,80 +294,85 @@ class TreeFaultsTest extends CareBed {
           new FileRecord(
               "a-of-no-tree",
               path,
-              known.stamp(),
+              known.fingerprint(),
               known.sha256(),
               known.verified(),
               "0".repeat(64)));
     }
-    ask(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
-    until(() -> states(care()).contains("a mending"));
-    neighbours.on(() -> {
+    request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
+    awaitCondition(() -> corruptionStates(status()).contains("a mending"));
+    fakes.runOnContext(() -> {
       gate.complete();
       return Future.succeededFuture();
     });
-    until(() -> text("z", "k").equals("right") && care.mended.size() == 2);
-    assertThat(care.mended).extracting(CopyMended::originId).containsExactlyInAnyOrder("a", "z");
+    awaitCondition(() -> text("z", "k").equals("right") && maintenance.repairEvents.size() == 2);
+    assertThat(maintenance.repairEvents)
+        .extracting(ReplicaRepaired::originId)
+        .containsExactlyInAnyOrder("a", "z");
   }
 
   @Test
-  void rotOfAFileThatIsGoneIsTakenForNewOnlyOnceItIsBack() {
-    var at =
-        new io.kintsugi.contract.origin.OriginFileReadContract.FileStamp(5, PlayedFiles.AT, null);
-    var rot = new FileRecord("a", "k", at, "1".repeat(64), PlayedFiles.AT, "2".repeat(64));
-    files.records.put(new FileName("a", "k"), rot);
-    var heard = new ArrayList<Damage>();
-    var rots =
-        neighbours.on(() -> {
-          var mine = new CorruptReplicaRegistry(neighbours.env.join());
-          mine.whenFound(heard::add);
-          return mine.load().map(mine);
+  void missingCorruptFileIsReportedAgainWhenItReturns() {
+    var stamp =
+        new io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint(
+            5, FakeFileOrigins.AT, null);
+    var corruptRecord =
+        new FileRecord("a", "k", stamp, "1".repeat(64), FakeFileOrigins.AT, "2".repeat(64));
+    files.records.put(new FileName("a", "k"), corruptRecord);
+    var reported = new ArrayList<CorruptReplica>();
+    var registry =
+        fakes.runOnContext(() -> {
+          var created = new CorruptReplicaRegistry(fakes.env.join());
+          created.onCorruptionFound(reported::add);
+          return created.load().map(created);
         });
-    assertThat(heard).hasSize(1);
-    neighbours.on(() -> {
-      rots.forget(rots.all().getFirst());
-      return rots.load();
+    assertThat(reported).hasSize(1);
+    fakes.runOnContext(() -> {
+      registry.markGone(registry.listPresent().getFirst());
+      return registry.load();
     });
-    assertThat(heard).hasSize(1);
-    assertThat(rots.all()).isEmpty();
-    assertThat(rots.known()).hasSize(1);
-    neighbours.on(() -> {
-      rots.proved(rot);
+    assertThat(reported).hasSize(1);
+    assertThat(registry.listPresent()).isEmpty();
+    assertThat(registry.listIncludingGone()).hasSize(1);
+    fakes.runOnContext(() -> {
+      registry.onVerified(corruptRecord);
       return Future.succeededFuture();
     });
-    assertThat(heard).hasSize(2);
-    assertThat(rots.all()).hasSize(1);
+    assertThat(reported).hasSize(2);
+    assertThat(registry.listPresent()).hasSize(1);
   }
 
   @Test
-  void restsGrowLongerUpToABoundAndEnd() {
+  void backoffDoublesUpToLimitAndResets() {
     var nanos = new long[] {5};
-    var rests = new PerKeyBackoff(() -> nanos[0], Duration.ofMinutes(3));
-    assertThat(rests.isOver("k")).isTrue();
+    var backoff = new PerKeyBackoff(() -> nanos[0], Duration.ofMinutes(3));
+    assertThat(backoff.isExpired("k")).isTrue();
     for (var minutes : new int[] {1, 2, 3, 3}) {
-      rests.begin("k", "why");
-      assertThat(rests.left("k")).isEqualTo(Duration.ofMinutes(minutes));
-      assertThat(rests.isOver("k")).isFalse();
+      backoff.recordAttempt("k", "why");
+      assertThat(backoff.remaining("k")).isEqualTo(Duration.ofMinutes(minutes));
+      assertThat(backoff.isExpired("k")).isFalse();
       nanos[0] += Duration.ofMinutes(minutes).toNanos();
-      assertThat(rests.isOver("k")).isTrue();
-      assertThat(rests.reason("k")).isEqualTo("why");
+      assertThat(backoff.isExpired("k")).isTrue();
+      assertThat(backoff.reason("k")).isEqualTo("why");
     }
-    rests.end("k");
-    rests.begin("k", "again");
-    assertThat(rests.left("k")).isEqualTo(Duration.ofMinutes(1));
+    backoff.reset("k");
+    backoff.recordAttempt("k", "again");
+    assertThat(backoff.remaining("k")).isEqualTo(Duration.ofMinutes(1));
     for (int i = 0; i < 20_000; i++) {
-      rests.begin("k" + i, "very many");
+      backoff.recordAttempt("k" + i, "very many");
     }
-    assertThat(rests.reason("k")).isNull();
+    assertThat(backoff.reason("k")).isNull();
   }
 
   @Test
-  void aPassThatLeftSomethingIsNotMadeEachMinuteForEver() {
-    var end = PlayedFiles.AT;
-    assertThat(VerificationSchedule.nextPass(end, false, null)).isEqualTo(end.plusSeconds(600));
-    assertThat(VerificationSchedule.nextPass(end, true, null)).isEqualTo(end.plusSeconds(60));
-    assertThat(VerificationSchedule.nextPass(end, false, Duration.ofMinutes(2)))
+  void nextMirrorPassFollowsBackoff() {
+    var end = FakeFileOrigins.AT;
+    assertThat(VerificationSchedule.nextMirrorPass(end, false, null))
+        .isEqualTo(end.plusSeconds(600));
+    assertThat(VerificationSchedule.nextMirrorPass(end, true, null)).isEqualTo(end.plusSeconds(60));
+    assertThat(VerificationSchedule.nextMirrorPass(end, false, Duration.ofMinutes(2)))
         .isEqualTo(end.plusSeconds(120));
-    assertThat(VerificationSchedule.nextPass(end, false, Duration.ofHours(20)))
+    assertThat(VerificationSchedule.nextMirrorPass(end, false, Duration.ofHours(20)))
         .isEqualTo(end.plusSeconds(600));
   }
 }

@@ -16,28 +16,28 @@ class TreeOverlapValidatorTest {
     return new Tree(name, sources, "priority", Instant.EPOCH, 1, true, 2);
   }
 
-  private static List<String> told(String path, String otherOrigin, String otherPath) {
-    return TreeOverlapValidator.told(
+  private static List<String> overlaps(String path, String otherOrigin, String otherPath) {
+    return TreeOverlapValidator.describeOverlaps(
         List.of(tree("a", "nas", path), tree("b", otherOrigin, otherPath)));
   }
 
   @Test
   @DisplayName("a directory overlaps itself and its descendants only")
-  void foldersOverlapWhatIsInThem() {
-    assertThat(told("photos", "nas", "photos")).hasSize(1);
-    assertThat(told("photos", "nas", "photos/2026")).hasSize(1);
-    assertThat(told("photos/2026/a", "nas", "photos")).hasSize(1);
-    assertThat(told("", "nas", "photos")).hasSize(1);
-    assertThat(told("photos", "nas", "")).hasSize(1);
-    assertThat(told("photos", "nas", "photos2")).isEmpty();
-    assertThat(told("photos/1", "nas", "photos/2")).isEmpty();
-    assertThat(told("photos", "box", "photos")).isEmpty();
+  void detectsNestedDirectories() {
+    assertThat(overlaps("photos", "nas", "photos")).hasSize(1);
+    assertThat(overlaps("photos", "nas", "photos/2026")).hasSize(1);
+    assertThat(overlaps("photos/2026/a", "nas", "photos")).hasSize(1);
+    assertThat(overlaps("", "nas", "photos")).hasSize(1);
+    assertThat(overlaps("photos", "nas", "")).hasSize(1);
+    assertThat(overlaps("photos", "nas", "photos2")).isEmpty();
+    assertThat(overlaps("photos/1", "nas", "photos/2")).isEmpty();
+    assertThat(overlaps("photos", "box", "photos")).isEmpty();
   }
 
   @Test
   @DisplayName("the warning names the overlap and a remedy")
-  void whatTheyShareIsTold() {
-    assertThat(told("", "nas", "photos").getFirst())
+  void warningNamesOverlapAndRemedy() {
+    assertThat(overlaps("", "nas", "photos").getFirst())
         .contains("Trees a and b", "nas:photos", "turn off writes and mirror on one tree");
   }
 }

@@ -18,9 +18,9 @@ class WriteTargetsTest {
   private static final Source A = new Source("a", "", 10);
   private static final Source B = new Source("b", "", 20);
   private static final Source C = new Source("c", "", 20);
-  private static final Source C_TOO = new Source("c", "more", 5);
+  private static final Source C_SECOND = new Source("c", "more", 5);
   private static final Tree TREE =
-      new Tree("t", List.of(C, B, A, C_TOO), "priority", Instant.EPOCH, 1, true, 2);
+      new Tree("t", List.of(C, B, A, C_SECOND), "priority", Instant.EPOCH, 1, true, 2);
 
   private final Map<String, OriginState> states = new HashMap<>();
 
@@ -49,44 +49,44 @@ class WriteTargetsTest {
             List.of(flags)));
   }
 
-  private WriteTargets choose(Set<Source> having, Map<String, String> silent) {
-    return WriteTargets.of(TREE, states::get, having, silent, 100);
+  private WriteTargets choose(Set<Source> sourcesWithKey, Map<String, String> unreachable) {
+    return WriteTargets.select(TREE, states::get, sourcesWithKey, unreachable, 100);
   }
 
   @Test
   @DisplayName("priority dominates, then health; each origin is taken once")
-  void priorityThenHealthAndEachOriginOnce() {
+  void ordersByPriorityThenHealth() {
     state("a", "degraded", 500);
     state("b", "healthy", 500);
     state("c", "degraded", 500);
-    assertThat(choose(Set.of(), Map.of()).spare()).containsExactly(C_TOO, A, B);
+    assertThat(choose(Set.of(), Map.of()).spare()).containsExactly(C_SECOND, A, B);
   }
 
   @Test
   @DisplayName("every source that has the key is overwritten")
-  void whatHasTheKeyIsWrittenTo() {
+  void sourcesWithKeyAreRequired() {
     state("a", "healthy", 500);
     state("b", "healthy", 500);
     state("c", "healthy", 500);
     var targets = choose(Set.of(C, B), Map.of());
-    assertThat(targets.must()).containsExactlyInAnyOrder(C, B);
+    assertThat(targets.required()).containsExactlyInAnyOrder(C, B);
     assertThat(targets.spare()).containsExactly(A);
   }
 
   @Test
-  void whoCannotTakeItIsNamedWithTheReason() {
+  void reportsRejectionReasons() {
     state("a", "healthy", 99);
     state("b", "healthy", 500, OriginState.READ_ONLY);
     state("c", "unhealthy", 500);
     var targets = choose(Set.of(B), Map.of());
-    assertThat(targets.must()).isEmpty();
+    assertThat(targets.required()).isEmpty();
     assertThat(targets.spare()).isEmpty();
-    assertThat(targets.refused())
+    assertThat(targets.rejected())
         .containsEntry("a", "origin has only 99 bytes free")
         .containsEntry("b", "origin is read-only")
         .containsEntry("c", "origin is unhealthy");
     state("c", "healthy", 500);
-    assertThat(choose(Set.of(), Map.of("c", "no answer")).refused())
+    assertThat(choose(Set.of(), Map.of("c", "no answer")).rejected())
         .containsEntry("c", "no answer");
   }
 }

@@ -3,10 +3,10 @@ package io.kintsugi.heal.backfill;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.PolicyContract.HealPolicy;
-import io.kintsugi.contract.catalog.CatalogOutageContract.Absence;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
+import io.kintsugi.heal.backfill.OutagePolicy.Availability;
 import io.kintsugi.heal.backfill.OutagePolicy.Decision;
 import io.kintsugi.heal.backfill.OutagePolicy.State;
-import io.kintsugi.heal.backfill.OutagePolicy.Stretch;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -21,12 +21,12 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests when an origin counts as down, out or recovered (T9, T10).
 class OutagePolicyTest {
-  private static final Instant BEGIN = Instant.parse("2026-01-01T00:00:00Z");
-  private static final Duration LOOK = Duration.ofSeconds(2);
+  private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
+  private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
 
-  private final Map<String, Absence> noted = new HashMap<>();
-  private Map<String, Stretch> seen = Map.of();
-  private Instant now = BEGIN;
+  private final Map<String, Outage> storedOutages = new HashMap<>();
+  private Map<String, Availability> observed = Map.of();
+  private Instant now = START;
   private HealPolicy policy = policy(null);
 
   private static HealPolicy policy(@Nullable Long rebuildAfterMillis) {
@@ -34,87 +34,93 @@ class OutagePolicyTest {
   }
 
   /// Runs one check and stores its decision as the catalog would.
-  private Decision look(boolean here) {
-    seen = OutagePolicy.stretches(seen, Map.of("disk", here), now);
-    var decision = OutagePolicy.decide(policy, seen, noted, now);
-    decision.away().forEach(absence -> noted.put(absence.originId(), absence));
-    decision.back().forEach(noted::remove);
+  private Decision check(boolean up) {
+    observed = OutagePolicy.updateAvailability(observed, Map.of("disk", up), now);
+    var decision = OutagePolicy.decide(policy, observed, storedOutages, now);
+    decision.ongoing().forEach(outage -> storedOutages.put(outage.originId(), outage));
+    decision.recovered().forEach(storedOutages::remove);
     return decision;
   }
 
   /// Returns null if the origin has no outage.
-  private @Nullable State after(Duration time, boolean here) {
-    var end = now.plus(time);
-    var state = look(here).states().get("disk");
-    while (now.isBefore(end)) {
-      now = now.plus(LOOK);
-      state = look(here).states().get("disk");
+  private @Nullable State stateAfter(Duration time, boolean up) {
+    var deadline = now.plus(time);
+    var state = check(up).states().get("disk");
+    while (now.isBefore(deadline)) {
+      now = now.plus(CHECK_INTERVAL);
+      state = check(up).states().get("disk");
     }
     return state;
   }
 
   @Test
-  void halfAnHourMakesItAbsentUnlessSomebodySaysOtherwise() {
-    assertThat(after(Duration.ofMinutes(5), true)).isNull();
-    assertThat(after(Duration.ofMinutes(29), false)).isEqualTo(State.AWAY);
-    assertThat(after(Duration.ofMinutes(2), false)).isEqualTo(State.ABSENT);
-    assertThat(noted.get("disk")).extracting(Absence::absent).isEqualTo(true);
+  void originIsOutAfterThirtyMinutesByDefault() {
+    assertThat(stateAfter(Duration.ofMinutes(5), true)).isNull();
+    assertThat(stateAfter(Duration.ofMinutes(29), false)).isEqualTo(State.AWAY);
+    assertThat(stateAfter(Duration.ofMinutes(2), false)).isEqualTo(State.ABSENT);
+    assertThat(storedOutages.get("disk")).extracting(Outage::out).isEqualTo(true);
   }
 
   @Test
-  void neverMeansNever() {
+  void originIsNeverOutWhenRebuildIsDisabled() {
     policy = policy(HealPolicy.NEVER);
-    assertThat(after(Duration.ofDays(1), false)).isEqualTo(State.AWAY);
+    assertThat(stateAfter(Duration.ofDays(1), false)).isEqualTo(State.AWAY);
   }
 
   @Test
-  void whatIsDeclaredLostIsNotWaitedFor() {
+  void lostMarkTakesEffectImmediately() {
     policy = policy(HealPolicy.NEVER);
-    assertThat(after(LOOK, false)).isEqualTo(State.AWAY);
-    noted.put("disk", new Absence("disk", BEGIN, true, false));
-    assertThat(after(LOOK, false)).isEqualTo(State.LOST);
-    assertThat(after(LOOK, true)).isEqualTo(State.RETURNING);
-    assertThat(after(Duration.ofMinutes(5), true)).isNull();
-    assertThat(noted).isEmpty();
+    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(State.AWAY);
+    storedOutages.put("disk", new Outage("disk", START, true, false));
+    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(State.LOST);
+    assertThat(stateAfter(CHECK_INTERVAL, true)).isEqualTo(State.RETURNING);
+    assertThat(stateAfter(Duration.ofMinutes(5), true)).isNull();
+    assertThat(storedOutages).isEmpty();
   }
 
   @Test
-  void itIsBackOnlyOnceItHasStayed() {
-    after(Duration.ofMinutes(40), false);
-    assertThat(after(Duration.ofMinutes(4), true)).isEqualTo(State.RETURNING);
-    assertThat(after(LOOK, false)).as("the outage had not ended").isEqualTo(State.AWAY);
-    assertThat(after(Duration.ofMinutes(1), false)).isEqualTo(State.ABSENT);
-    after(Duration.ofMinutes(4), true);
-    assertThat(after(Duration.ofMinutes(2), true)).isNull();
-    assertThat(after(Duration.ofMinutes(20), false)).as("a new outage started").isEqualTo(State.AWAY);
+  void outageEndsOnlyAfterStableUptime() {
+    stateAfter(Duration.ofMinutes(40), false);
+    assertThat(stateAfter(Duration.ofMinutes(4), true)).isEqualTo(State.RETURNING);
+    assertThat(stateAfter(CHECK_INTERVAL, false))
+        .as("the outage had not ended")
+        .isEqualTo(State.AWAY);
+    assertThat(stateAfter(Duration.ofMinutes(1), false)).isEqualTo(State.ABSENT);
+    stateAfter(Duration.ofMinutes(4), true);
+    assertThat(stateAfter(Duration.ofMinutes(2), true)).isNull();
+    assertThat(stateAfter(Duration.ofMinutes(20), false))
+        .as("a new outage started")
+        .isEqualTo(State.AWAY);
   }
 
   @Test
-  void aLifeThatHasJustBegunFirstLooksForItself() {
-    noted.put("disk", new Absence("disk", BEGIN.minus(Duration.ofDays(1)), false, true));
-    assertThat(after(LOOK, false)).isEqualTo(State.AWAY);
-    assertThat(after(Duration.ofMinutes(1), false)).isEqualTo(State.ABSENT);
+  void restartedProcessObservesDowntimeFirst() {
+    storedOutages.put("disk", new Outage("disk", START.minus(Duration.ofDays(1)), false, true));
+    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(State.AWAY);
+    assertThat(stateAfter(Duration.ofMinutes(1), false)).isEqualTo(State.ABSENT);
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3})
   @DisplayName("T10: an origin that flaps every 5 to 30 s is never out")
-  void whatFlapsIsNeverAbsent(long seed) {
+  void flappingOriginIsNeverOut(long seed) {
     var random = new Random(seed);
-    boolean here = false;
+    boolean up = false;
     for (int i = 0; i < 1_000; i++) {
-      var state = after(Duration.ofSeconds(5 + random.nextInt(26)), here);
-      assertThat(Objects.requireNonNull(state).isAbsent()).as("flap %s", i).isFalse();
-      here = !here;
+      var state = stateAfter(Duration.ofSeconds(5 + random.nextInt(26)), up);
+      assertThat(Objects.requireNonNull(state).isOut()).as("flap %s", i).isFalse();
+      up = !up;
     }
-    assertThat(after(Duration.ofMinutes(2), false)).as("continuously down").isEqualTo(State.ABSENT);
+    assertThat(stateAfter(Duration.ofMinutes(2), false))
+        .as("continuously down")
+        .isEqualTo(State.ABSENT);
   }
 
   @Test
-  void whatNoConfigurationNamesIsAwayToo() {
-    noted.put("gone", new Absence("gone", BEGIN, true, false));
-    var decision = OutagePolicy.decide(policy, Map.of(), noted, now);
+  void unconfiguredOriginCountsAsDown() {
+    storedOutages.put("gone", new Outage("gone", START, true, false));
+    var decision = OutagePolicy.decide(policy, Map.of(), storedOutages, now);
     assertThat(decision.states()).containsEntry("gone", State.LOST);
-    assertThat(decision.isNews(noted)).isTrue();
+    assertThat(decision.differsFrom(storedOutages)).isTrue();
   }
 }

@@ -5,15 +5,15 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.HealEnded;
-import io.kintsugi.contract.catalog.CatalogHealContract.Mended;
-import io.kintsugi.contract.catalog.CatalogHealContract.SettleHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
-import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.heal.HealFixture;
 import io.kintsugi.heal.HealVerticle;
-import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
@@ -36,23 +36,23 @@ class PackRepairBatchTest {
   @TempDir Path directory;
 
   private final Vertx vertx = Vertx.vertx();
-  private final Neighbours near = new Neighbours(5);
+  private final FakeServicesVerticle services = new FakeServicesVerticle(5);
   private final LinkedBlockingQueue<HealEnded> ended = new LinkedBlockingQueue<>();
-  private final List<StoredSegment> all = new ArrayList<>();
+  private final List<StoredSegment> segments = new ArrayList<>();
 
   @BeforeEach
-  void storeAndLose() throws Exception {
-    vertx.deployVerticle(near).await(20, SECONDS);
-    near.env().bus().subscribe(HealContract.HEAL_ENDED, ended::add);
-    near.catalog.givesMore = true;
+  void storeDamagedSegments() throws Exception {
+    vertx.deployVerticle(services).await(20, SECONDS);
+    services.env().bus().subscribe(HealContract.HEAL_ENDED, ended::add);
+    services.catalog.claimsBatches = true;
     long offset = 0;
     for (int i = 0; i < COUNT; i++) {
-      var made = HealFixture.segment(new ErasureLayout(1, 2), 1 + i * 10_000, i + 1);
-      var stored = near.keep(made.packed("packs/" + "a".repeat(16) + "-1", offset));
+      var created = HealFixture.segment(new ErasureLayout(1, 2), 1 + i * 10_000, i + 1);
+      var stored = services.store(created.packed("packs/" + "a".repeat(16) + "-1", offset));
       offset += 1 << 18;
-      all.add(stored);
-      near.origins.disk("disk-a").files.remove(stored.name(0));
-      near.origins.disk("disk-a").records.remove(stored.name(0));
+      segments.add(stored);
+      services.origins.disk("disk-a").files.remove(stored.name(0));
+      services.origins.disk("disk-a").records.remove(stored.name(0));
     }
   }
 
@@ -62,8 +62,8 @@ class PackRepairBatchTest {
   }
 
   private void heal() throws Exception {
-    for (var stored : all) {
-      near.catalog.damaged(
+    for (var stored : segments) {
+      services.catalog.queueHeal(
           stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
     }
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
@@ -73,105 +73,111 @@ class PackRepairBatchTest {
         .await(20, SECONDS);
   }
 
-  private List<Mended> mended() throws InterruptedException {
-    return Objects.requireNonNull(near.catalog.mends.poll(20, SECONDS), "no batch").mended();
+  private List<HealedSegment> awaitBatch() throws InterruptedException {
+    return Objects.requireNonNull(services.catalog.batchCommits.poll(20, SECONDS), "no batch")
+        .segments();
   }
 
-  private SettleHeal settled() throws InterruptedException {
-    return Objects.requireNonNull(near.catalog.settled.poll(20, SECONDS), "no heal result");
+  private CompleteHeal awaitResult() throws InterruptedException {
+    return Objects.requireNonNull(services.catalog.healResults.poll(20, SECONDS), "no heal result");
   }
 
-  private void awaitEnds(int count) throws InterruptedException {
+  private void awaitHealEvents(int count) throws InterruptedException {
     for (int i = 0; i < count; i++) {
       assertThat(ended.poll(20, SECONDS)).as("end %s", i).isNotNull();
     }
   }
 
-  private ShardLocation first(StoredSegment stored) {
-    return near.catalog.segment(stored).locations().getFirst();
+  private ShardLocation firstLocation(StoredSegment stored) {
+    return services.catalog.segment(stored).locations().getFirst();
   }
 
   /// Asserts that the new copy is packed and identical to the original.
-  private void assertMended(StoredSegment stored) {
-    var segment = near.catalog.segment(stored);
-    var at = first(stored);
-    assertThat(at.packed()).isNotNull();
-    assertThat(at.attemptId()).isNotEqualTo(stored.segment().locations().getFirst().attemptId());
-    assertThat(near.origins.disk(at.originId()).bytes(StoredSegment.name(segment, at)))
+  private void assertHealed(StoredSegment stored) {
+    var segment = services.catalog.segment(stored);
+    var location = firstLocation(stored);
+    assertThat(location.packed()).isNotNull();
+    assertThat(location.attemptId())
+        .isNotEqualTo(stored.segment().locations().getFirst().attemptId());
+    assertThat(
+            services.origins.disk(location.originId()).bytes(StoredSegment.name(segment, location)))
         .isEqualTo(stored.files().getFirst());
   }
 
   @Test
-  void allThatLayInOnePackIsMendedInOneTransactionAfterItWasReadBack() throws Exception {
+  void healsPackInOneTransactionAfterReadBack() throws Exception {
     heal();
-    assertThat(mended()).hasSize(COUNT);
-    awaitEnds(COUNT);
-    all.forEach(this::assertMended);
-    assertThat(near.catalog.settled).isEmpty();
-    assertThat(near.origins.packLooks)
-        .anyMatch(look ->
-            look.request().depth() == Depth.FORENSIC && look.request().records().size() == COUNT);
+    assertThat(awaitBatch()).hasSize(COUNT);
+    awaitHealEvents(COUNT);
+    segments.forEach(this::assertHealed);
+    assertThat(services.catalog.healResults).isEmpty();
+    assertThat(services.origins.packChecks)
+        .anyMatch(check ->
+            check.request().depth() == VerifyDepth.FORENSIC
+                && check.request().records().size() == COUNT);
   }
 
   @Test
-  void aSourceThatIsNotWhatTheManifestSaysIsLeftToAHealOfItsOwn() throws Exception {
-    var odd = all.get(7);
-    near.origins.disk("disk-b").files.put(odd.name(1), HealFixture.forge(odd, 1));
+  void forgedSourceFallsBackToSingleRepair() throws Exception {
+    var forged = segments.get(7);
+    services.origins.disk("disk-b").files.put(forged.name(1), HealFixture.forge(forged, 1));
     heal();
-    assertThat(mended()).hasSize(COUNT - 1);
-    settled();
-    var at = first(odd);
-    if (!at.equals(odd.segment().locations().getFirst())) {
-      assertMended(odd);
+    assertThat(awaitBatch()).hasSize(COUNT - 1);
+    awaitResult();
+    var location = firstLocation(forged);
+    if (!location.equals(forged.segment().locations().getFirst())) {
+      assertHealed(forged);
     }
-    all.stream().filter(stored -> !stored.equals(odd)).forEach(this::assertMended);
+    segments.stream().filter(stored -> !stored.equals(forged)).forEach(this::assertHealed);
   }
 
   @Test
-  void whatWasReportedAndIsSoundIsNotTouchedByTheBatch() throws Exception {
-    var sound = all.get(3);
-    near.origins.keep(sound);
+  void skipsReportedCopyThatIsIntact() throws Exception {
+    var intact = segments.get(3);
+    services.origins.store(intact);
     heal();
-    assertThat(mended()).hasSize(COUNT - 1);
-    assertThat(settled().outcome()).isEqualTo("healthy");
-    assertThat(first(sound)).isEqualTo(sound.segment().locations().getFirst());
+    assertThat(awaitBatch()).hasSize(COUNT - 1);
+    assertThat(awaitResult().outcome()).isEqualTo("healthy");
+    assertThat(firstLocation(intact)).isEqualTo(intact.segment().locations().getFirst());
   }
 
   @Test
-  void whatDoesNotReadBackAsItWasWrittenIsPointedToByNobody() throws Exception {
-    near.origins.disk("disk-a").scribbles = true;
+  void neverCommitsCopyThatFailsReadBack() throws Exception {
+    services.origins.disk("disk-a").corruptsWrites = true;
     heal();
     for (int i = 0; i < COUNT; i++) {
-      settled();
+      awaitResult();
     }
-    assertThat(near.catalog.mends).isEmpty();
-    for (var stored : all) {
-      var at = first(stored);
-      assertThat(at.originId()).as("original or spare origin").isIn("disk-a", "disk-d", "disk-e");
-      if (at.originId().equals("disk-a")) {
-        assertThat(at).isEqualTo(stored.segment().locations().getFirst());
+    assertThat(services.catalog.batchCommits).isEmpty();
+    for (var stored : segments) {
+      var location = firstLocation(stored);
+      assertThat(location.originId())
+          .as("original or spare origin")
+          .isIn("disk-a", "disk-d", "disk-e");
+      if (location.originId().equals("disk-a")) {
+        assertThat(location).isEqualTo(stored.segment().locations().getFirst());
       } else {
-        assertMended(stored);
+        assertHealed(stored);
       }
     }
   }
 
   @Test
-  void whatIsSeenUnderAMarkerThatIsNotProvenEndsTheBatch() throws Exception {
-    near.origins.disk("disk-a").strange = true;
+  void unverifiedMarkerFallsBackToSingleRepairs() throws Exception {
+    services.origins.disk("disk-a").markerUnverified = true;
     heal();
     for (int i = 0; i < COUNT; i++) {
-      settled();
+      awaitResult();
     }
-    assertThat(near.catalog.mends).as("no batch commit").isEmpty();
+    assertThat(services.catalog.batchCommits).as("no batch commit").isEmpty();
   }
 
   @Test
-  void claimsThatWereLostMoveNothing() throws Exception {
-    near.catalog.claimsLost = true;
+  void lostClaimsChangeNoLocations() throws Exception {
+    services.catalog.claimsLost = true;
     heal();
-    mended();
-    all.forEach(
-        stored -> assertThat(first(stored)).isEqualTo(stored.segment().locations().getFirst()));
+    awaitBatch();
+    segments.forEach(stored ->
+        assertThat(firstLocation(stored)).isEqualTo(stored.segment().locations().getFirst()));
   }
 }

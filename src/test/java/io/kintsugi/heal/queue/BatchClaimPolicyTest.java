@@ -9,26 +9,26 @@ import org.junit.jupiter.api.Test;
 
 class BatchClaimPolicyTest {
   private final SimulatedTime time = new SimulatedTime(null);
-  private final BatchClaimPolicy search = new BatchClaimPolicy(time);
+  private final BatchClaimPolicy policy = new BatchClaimPolicy(time);
 
   @Test
   @DisplayName("every claim searches for small segments while some are found")
-  void whileThereAreSome() {
-    assertThat(search.max()).isEqualTo(512);
-    search.found(1);
-    assertThat(search.max()).isEqualTo(512);
+  void searchesWhileSegmentsAreFound() {
+    assertThat(policy.maxBatchSize()).isEqualTo(512);
+    policy.recordSearch(1);
+    assertThat(policy.maxBatchSize()).isEqualTo(512);
   }
 
   @Test
   @DisplayName("an empty search pauses searching for two seconds unless damage is reported")
-  void inVain() {
-    search.found(0);
-    time.pass(Duration.ofMillis(1_999));
-    assertThat(search.max()).isNull();
-    time.pass(Duration.ofMillis(1));
-    assertThat(search.max()).isEqualTo(512);
-    search.found(0);
-    search.damageReported();
-    assertThat(search.max()).isEqualTo(512);
+  void pausesAfterEmptySearch() {
+    policy.recordSearch(0);
+    time.advance(Duration.ofMillis(1_999));
+    assertThat(policy.maxBatchSize()).isNull();
+    time.advance(Duration.ofMillis(1));
+    assertThat(policy.maxBatchSize()).isEqualTo(512);
+    policy.recordSearch(0);
+    policy.onDamageReported();
+    assertThat(policy.maxBatchSize()).isEqualTo(512);
   }
 }

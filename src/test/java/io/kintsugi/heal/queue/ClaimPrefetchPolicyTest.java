@@ -7,28 +7,28 @@ import org.junit.jupiter.api.Test;
 
 class ClaimPrefetchPolicyTest {
 
-  private final ClaimPrefetchPolicy lookahead = new ClaimPrefetchPolicy();
+  private final ClaimPrefetchPolicy policy = new ClaimPrefetchPolicy();
 
-  private void begin(int heals) {
+  private void startHeals(int heals) {
     for (int i = 0; i < heals; i++) {
-      lookahead.begun(0);
+      policy.recordStart(0);
     }
   }
 
   @Test
-  void tasksAreClaimedAheadOnlyWhileWorkersComeBackQuickly() {
-    begin(8);
-    assertThat(lookahead.tasks(8, 0)).isZero();
-    begin(4);
-    assertThat(lookahead.tasks(8, 0)).isEqualTo(12);
-    begin(1000);
-    assertThat(lookahead.tasks(8, 0)).isEqualTo(ClaimPrefetchPolicy.MAX);
-    assertThat(lookahead.tasks(8, Duration.ofSeconds(1).toNanos())).isZero();
+  void prefetchesOnlyWhileHealsAreFast() {
+    startHeals(8);
+    assertThat(policy.prefetchCount(8, 0)).isZero();
+    startHeals(4);
+    assertThat(policy.prefetchCount(8, 0)).isEqualTo(12);
+    startHeals(1000);
+    assertThat(policy.prefetchCount(8, 0)).isEqualTo(ClaimPrefetchPolicy.MAX_PREFETCH);
+    assertThat(policy.prefetchCount(8, Duration.ofSeconds(1).toNanos())).isZero();
   }
 
   @Test
-  void fewWorkersKeepTheOrderOfTheQueueExactly() {
-    begin(1000);
-    assertThat(lookahead.tasks(2, 0)).isZero();
+  void doesNotPrefetchWithFewWorkers() {
+    startHeals(1000);
+    assertThat(policy.prefetchCount(2, 0)).isZero();
   }
 }

@@ -9,7 +9,7 @@ import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.heal.HealFixture;
 import io.kintsugi.heal.HealVerticle;
-import io.kintsugi.testing.Neighbours;
+import io.kintsugi.testing.FakeServicesVerticle;
 import io.kintsugi.testing.StoredSegment;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
@@ -32,18 +32,18 @@ class HealCommitBatcherTest {
   @TempDir Path directory;
 
   private final Vertx vertx = Vertx.vertx();
-  private final Neighbours near = new Neighbours(4);
+  private final FakeServicesVerticle services = new FakeServicesVerticle(4);
   private final LinkedBlockingQueue<HealEnded> ended = new LinkedBlockingQueue<>();
-  private final List<StoredSegment> all = new ArrayList<>();
+  private final List<StoredSegment> segments = new ArrayList<>();
 
   @BeforeEach
-  void storeAndLose() throws Exception {
-    vertx.deployVerticle(near).await(20, SECONDS);
-    near.env().bus().subscribe(HealContract.HEAL_ENDED, ended::add);
+  void storeDamagedSegments() throws Exception {
+    vertx.deployVerticle(services).await(20, SECONDS);
+    services.env().bus().subscribe(HealContract.HEAL_ENDED, ended::add);
     for (int i = 1; i <= COUNT; i++) {
-      var stored = near.keep(HealFixture.segment(new ErasureLayout(2, 2), 200_000, i));
-      all.add(stored);
-      near.origins.disk("disk-a").files.remove(stored.name(0));
+      var stored = services.store(HealFixture.segment(new ErasureLayout(2, 2), 200_000, i));
+      segments.add(stored);
+      services.origins.disk("disk-a").files.remove(stored.name(0));
     }
   }
 
@@ -54,8 +54,9 @@ class HealCommitBatcherTest {
 
   /// Heals all segments and returns the outcomes.
   private List<String> heal(String mode) throws Exception {
-    all.forEach(stored ->
-        near.catalog.damaged(stored, mode, HealFixture.damages(stored, ShardStatus.MISSING, 0)));
+    segments.forEach(stored ->
+        services.catalog.queueHeal(
+            stored, mode, HealFixture.damages(stored, ShardStatus.MISSING, 0)));
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX);
     var options = new DeploymentOptions().setConfig(JsonObject.of("keyFile", keyFile.toString()));
     vertx.deployVerticle(new HealVerticle(), options).await(20, SECONDS);
@@ -66,51 +67,54 @@ class HealCommitBatcherTest {
     return outcomes;
   }
 
-  private void assertMended(StoredSegment stored) {
-    var segment = near.catalog.segment(stored);
+  private void assertHealed(StoredSegment stored) {
+    var segment = services.catalog.segment(stored);
     var name = StoredSegment.name(segment, segment.locations().getFirst());
-    assertThat(near.origins.disk("disk-a").bytes(name)).isEqualTo(stored.files().getFirst());
+    assertThat(services.origins.disk("disk-a").bytes(name)).isEqualTo(stored.files().getFirst());
   }
 
   @Test
-  void eachIsEndedOnceAndSaysWhatWasProven() throws Exception {
+  void completesEachTaskOnceWithValidations() throws Exception {
     assertThat(heal("Background")).containsOnly("healed");
-    all.forEach(this::assertMended);
-    var together = near.catalog.mends.stream().flatMap(many -> many.mended().stream()).toList();
-    assertThat(together).isNotEmpty().hasSize(COUNT - near.catalog.settled.size());
-    var result = together.getFirst().result();
+    segments.forEach(this::assertHealed);
+    var batched =
+        services.catalog.batchCommits.stream().flatMap(batch -> batch.segments().stream()).toList();
+    assertThat(batched).isNotEmpty().hasSize(COUNT - services.catalog.healResults.size());
+    var result = batched.getFirst().result();
     assertThat(result.shardsRepaired()).isOne();
     assertThat(result.validations()).hasSize(3);
   }
 
   @Test
-  void whatCannotBeEndedTogetherEndsAlone() throws Exception {
-    near.catalog.mendsFail = true;
+  void failedBatchFallsBackToSingleCommits() throws Exception {
+    services.catalog.batchCommitsFail = true;
     assertThat(heal("Background")).containsOnly("healed");
-    all.forEach(this::assertMended);
-    var first = near.catalog.mends.remove();
-    assertThat(near.catalog.mends).as("retried because the result was unknown").contains(first);
-    assertThat(near.catalog.settled).hasSize(COUNT);
+    segments.forEach(this::assertHealed);
+    var first = services.catalog.batchCommits.remove();
+    assertThat(services.catalog.batchCommits)
+        .as("retried because the result was unknown")
+        .contains(first);
+    assertThat(services.catalog.healResults).hasSize(COUNT);
   }
 
   @Test
-  void whatReadsBackWrongIsNotEnded() throws Exception {
-    near.origins.disk("disk-a").scribbles = true;
+  void failedReadBackIsNotCommitted() throws Exception {
+    services.origins.disk("disk-a").corruptsWrites = true;
     assertThat(heal("Background")).containsOnly("retry");
-    assertThat(near.catalog.mends).isEmpty();
+    assertThat(services.catalog.batchCommits).isEmpty();
   }
 
   @Test
-  void aSegmentWithAnotherLossThatFindsNoPlaceIsNotCalledHealed() throws Exception {
-    all.forEach(stored -> near.origins.disk("disk-b").files.remove(stored.name(1)));
-    near.origins.disk("disk-b").full = true;
+  void partiallyRepairedSegmentIsRetried() throws Exception {
+    segments.forEach(stored -> services.origins.disk("disk-b").files.remove(stored.name(1)));
+    services.origins.disk("disk-b").full = true;
     assertThat(heal("Background")).containsOnly("retry");
-    all.forEach(this::assertMended);
+    segments.forEach(this::assertHealed);
   }
 
   @Test
-  void anEmergencyWaitsForNobody() throws Exception {
+  void emergencyHealIsNotBatched() throws Exception {
     assertThat(heal("Emergency")).containsOnly("healed");
-    assertThat(near.catalog.mends).isEmpty();
+    assertThat(services.catalog.batchCommits).isEmpty();
   }
 }

@@ -35,27 +35,27 @@ class RepairStrategyClassifierTest {
   }
 
   @Test
-  void aRepairIsNamedByWhatItWasBuiltFrom() {
+  void namesRepairAfterItsSources() {
     var layout = new ErasureLayout(4, 2);
-    assertThat(RepairStrategyClassifier.name(layout, List.of())).isNull();
-    assertThat(RepairStrategyClassifier.name(layout, List.of(lost(5))))
+    assertThat(RepairStrategyClassifier.classify(layout, List.of())).isNull();
+    assertThat(RepairStrategyClassifier.classify(layout, List.of(lost(5))))
         .isEqualTo("DataShardRepair");
-    assertThat(RepairStrategyClassifier.name(layout, List.of(lost(0), lost(3))))
+    assertThat(RepairStrategyClassifier.classify(layout, List.of(lost(0), lost(3))))
         .isEqualTo("ParityShardRepair");
-    assertThat(RepairStrategyClassifier.name(layout, List.of(lost(3), lost(4))))
+    assertThat(RepairStrategyClassifier.classify(layout, List.of(lost(3), lost(4))))
         .isEqualTo("HybridRepair");
-    assertThat(RepairStrategyClassifier.name(layout, List.of(manifest(0), manifest(5))))
+    assertThat(RepairStrategyClassifier.classify(layout, List.of(manifest(0), manifest(5))))
         .isEqualTo("ManifestRepair");
-    assertThat(RepairStrategyClassifier.name(layout, List.of(manifest(0), lost(5))))
+    assertThat(RepairStrategyClassifier.classify(layout, List.of(manifest(0), lost(5))))
         .isEqualTo("DataShardRepair");
   }
 
   @Test
-  void copiesAreReplicas() {
+  void replicatedLayoutUsesReplicaRepair() {
     var layout = new ErasureLayout(1, 2);
-    assertThat(RepairStrategyClassifier.name(layout, List.of(lost(0), lost(2))))
+    assertThat(RepairStrategyClassifier.classify(layout, List.of(lost(0), lost(2))))
         .isEqualTo("ReplicaRepair");
-    assertThat(RepairStrategyClassifier.name(layout, List.of(manifest(1))))
+    assertThat(RepairStrategyClassifier.classify(layout, List.of(manifest(1))))
         .isEqualTo("ManifestRepair");
   }
 
@@ -70,37 +70,37 @@ class RepairStrategyClassifierTest {
     "10,PT64M",
     "500,PT64M"
   })
-  void retriesComeSoonAndThenEverMoreSeldom(int attempt, Duration delay) {
-    assertThat(HealBackoff.after(attempt)).isEqualTo(delay);
+  void retryDelayGrowsUpToLimit(int attempt, Duration delay) {
+    assertThat(HealBackoff.delayAfter(attempt)).isEqualTo(delay);
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 1, 2})
-  void rebuiltStripesAreThoseOfTheWriter(int first) {
+  void rebuiltStripesMatchOriginals(int firstStripe) {
     var stored = HealFixture.segment(new ErasureLayout(4, 2), 3_000_000, 7);
     var header = FooterLocator.header(stored.segment(), 0);
     assertThat(header.blocks()).isEqualTo(3);
-    var sources = HealFixture.blocks(stored, first, 1, 2, 4, 5);
+    var sources = HealFixture.blocks(stored, firstStripe, 1, 2, 4, 5);
     var built =
         StripeReconstructor.rebuild(
-            header, first, buffers(sources), HealFixture.digests(header, 0, 3));
-    assertThat(built.bad()).isEmpty();
+            header, firstStripe, buffers(sources), HealFixture.digests(header, 0, 3));
+    assertThat(built.corruptSources()).isEmpty();
     for (int lost : new int[] {0, 3}) {
-      var blocks = HealFixture.blocks(stored, first, lost).getOrDefault(lost, List.of());
+      var blocks = HealFixture.blocks(stored, firstStripe, lost).getOrDefault(lost, List.of());
       assertThat(built.blocks().getOrDefault(lost, List.of())).containsExactlyElementsOf(blocks);
     }
   }
 
   @ParameterizedTest
   @ValueSource(ints = {0, 2})
-  void stripesWithOneWrongBitBuildNothing(int wrong) {
+  void corruptSourceBlockYieldsNoOutput(int corruptStripe) {
     var stored = HealFixture.segment(new ErasureLayout(4, 2), 3_000_000, 7);
     var header = FooterLocator.header(stored.segment(), 0);
     var sources = HealFixture.blocks(stored, 0, 0, 1, 2, 3);
-    sources.getOrDefault(2, List.of()).get(wrong)[100] ^= 1;
+    sources.getOrDefault(2, List.of()).get(corruptStripe)[100] ^= 1;
     var built =
         StripeReconstructor.rebuild(header, 0, buffers(sources), HealFixture.digests(header, 5));
-    assertThat(built.bad()).containsExactly(2);
+    assertThat(built.corruptSources()).containsExactly(2);
     assertThat(built.blocks()).isEmpty();
   }
 

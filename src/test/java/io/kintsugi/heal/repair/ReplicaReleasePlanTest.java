@@ -2,7 +2,7 @@ package io.kintsugi.heal.repair;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.contract.catalog.CatalogOutageContract.Trim;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import java.util.List;
@@ -14,64 +14,67 @@ import org.junit.jupiter.params.provider.EnumSource.Mode;
 
 /// Tests which replicas are dropped when their origin is drained (C3, C6).
 class ReplicaReleasePlanTest {
-  private static ShardObservation copy(int index, ShardStatus evidence, boolean deep) {
+  private static ShardObservation copy(int index, ShardStatus status, boolean deep) {
     return ShardObservation.of(
-        new ShardLocation(index, "a" + index, "o" + index, "i", true), evidence, deep, "");
+        new ShardLocation(index, "a" + index, "o" + index, "i", true), status, deep, "");
   }
 
-  private static ReplicaReleasePlan release(@Nullable Integer enough, ShardObservation... staying) {
-    return ReplicaReleasePlan.of(
-        List.of(copy(9, ShardStatus.HEALTHY, false)), List.of(staying), enough, _ -> true);
+  private static ReplicaReleasePlan release(
+      @Nullable Integer minCopies, ShardObservation... remaining) {
+    return ReplicaReleasePlan.decide(
+        List.of(copy(9, ShardStatus.HEALTHY, false)), List.of(remaining), minCopies, _ -> true);
   }
 
   @Test
-  void copiesEnoughThatWereReadWholeSuffice() {
+  void dropsWhenEnoughReplicasAreVerified() {
     var first = copy(0, ShardStatus.HEALTHY, true);
     var second = copy(1, ShardStatus.HEALTHY, true);
     assertThat(release(2, first, second, copy(2, ShardStatus.HEALTHY, false)))
-        .isEqualTo(new ReplicaReleasePlan.GiveUp(List.of(new Trim(9, "a9", "a0", 2))));
+        .isEqualTo(new ReplicaReleasePlan.Drop(List.of(new ShardTrim(9, "a9", "a0", 2))));
   }
 
   @Test
-  void asManyAreReadWholeAsMustStay() {
+  void verifiesRequiredNumberOfReplicas() {
     var copies =
         new ShardObservation[] {
           copy(0, ShardStatus.HEALTHY, false), copy(1, ShardStatus.HEALTHY, true)
         };
-    assertThat(release(1, copies)).isInstanceOf(ReplicaReleasePlan.GiveUp.class);
-    assertThat(release(2, copies)).isEqualTo(new ReplicaReleasePlan.LookFirst(List.of(0)));
+    assertThat(release(1, copies)).isInstanceOf(ReplicaReleasePlan.Drop.class);
+    assertThat(release(2, copies)).isEqualTo(new ReplicaReleasePlan.VerifyFirst(List.of(0)));
   }
 
   @Test
-  void oneTooFewOrNobodyKnowsHowManyIsNotNow() {
-    var one = copy(0, ShardStatus.HEALTHY, true);
-    assertThat(release(2, one)).isInstanceOf(ReplicaReleasePlan.NotNow.class);
-    assertThat(release(null, one)).isInstanceOf(ReplicaReleasePlan.NotNow.class);
-    assertThat(release(0)).as("at least one replica must remain").isInstanceOf(ReplicaReleasePlan.NotNow.class);
-    assertThat(release(2, one, copy(1, ShardStatus.ABSENT, false)))
+  void defersWhenMinimumIsUnmetOrUnknown() {
+    var replica = copy(0, ShardStatus.HEALTHY, true);
+    assertThat(release(2, replica)).isInstanceOf(ReplicaReleasePlan.Deferred.class);
+    assertThat(release(null, replica)).isInstanceOf(ReplicaReleasePlan.Deferred.class);
+    assertThat(release(0))
+        .as("at least one replica must remain")
+        .isInstanceOf(ReplicaReleasePlan.Deferred.class);
+    assertThat(release(2, replica, copy(1, ShardStatus.ABSENT, false)))
         .as("an absent replica does not count")
-        .isInstanceOf(ReplicaReleasePlan.NotNow.class);
+        .isInstanceOf(ReplicaReleasePlan.Deferred.class);
   }
 
   @ParameterizedTest
   @EnumSource(
       mode = Mode.EXCLUDE,
       names = {"HEALTHY", "ABSENT"})
-  void nothingGoesWhileAnotherIsNotSound(ShardStatus evidence) {
-    assertThat(release(1, copy(0, ShardStatus.HEALTHY, true), copy(1, evidence, true)))
-        .isInstanceOf(ReplicaReleasePlan.NotNow.class);
+  void defersWhileRemainingReplicaIsUnhealthy(ShardStatus status) {
+    assertThat(release(1, copy(0, ShardStatus.HEALTHY, true), copy(1, status, true)))
+        .isInstanceOf(ReplicaReleasePlan.Deferred.class);
   }
 
   @Test
-  void twoOnOneOriginAreOneAndWhatHasJustReturnedIsNone() {
-    var twin =
+  void ignoresColocatedAndUnstableReplicas() {
+    var colocated =
         ShardObservation.of(
             new ShardLocation(1, "a1", "o0", "i", true), ShardStatus.HEALTHY, true, "");
-    assertThat(release(2, copy(0, ShardStatus.HEALTHY, true), twin))
-        .isInstanceOf(ReplicaReleasePlan.NotNow.class);
-    var leaving = List.of(copy(9, ShardStatus.HEALTHY, false));
-    var staying = List.of(copy(0, ShardStatus.HEALTHY, true), copy(1, ShardStatus.HEALTHY, true));
-    assertThat(ReplicaReleasePlan.of(leaving, staying, 2, "o0"::equals))
-        .isInstanceOf(ReplicaReleasePlan.NotNow.class);
+    assertThat(release(2, copy(0, ShardStatus.HEALTHY, true), colocated))
+        .isInstanceOf(ReplicaReleasePlan.Deferred.class);
+    var departing = List.of(copy(9, ShardStatus.HEALTHY, false));
+    var remaining = List.of(copy(0, ShardStatus.HEALTHY, true), copy(1, ShardStatus.HEALTHY, true));
+    assertThat(ReplicaReleasePlan.decide(departing, remaining, 2, "o0"::equals))
+        .isInstanceOf(ReplicaReleasePlan.Deferred.class);
   }
 }

@@ -13,89 +13,90 @@ import org.junit.jupiter.api.Test;
 /// Tests the per-origin heal rate limit in simulated time (A9).
 class PerOriginTokenBucketTest {
   private static final long RATE = 1_000_000;
-  private static final int PIECE = 100_000;
+  private static final int REQUEST_BYTES = 100_000;
 
   private final SimulatedTime time = new SimulatedTime(null);
-  private final PerOriginTokenBucket throttle = new PerOriginTokenBucket(time);
+  private final PerOriginTokenBucket limiter = new PerOriginTokenBucket(time);
 
-  private List<Future<Void>> take(String origin, int count) {
-    var turns = new ArrayList<Future<Void>>();
+  private List<Future<Void>> acquire(String origin, int count) {
+    var permits = new ArrayList<Future<Void>>();
     for (int i = 0; i < count; i++) {
-      turns.add(throttle.take(origin, PIECE));
+      permits.add(limiter.acquire(origin, REQUEST_BYTES));
     }
-    return turns;
+    return permits;
   }
 
-  private static long served(List<Future<Void>> turns) {
-    return turns.stream().filter(Future::succeeded).count();
+  private static long countGranted(List<Future<Void>> permits) {
+    return permits.stream().filter(Future::succeeded).count();
   }
 
   @Test
   @DisplayName("A9: throughput never exceeds the rate plus one burst")
-  void theRateIsObeyed() {
-    throttle.setRate(RATE);
-    var turns = take("a", 200);
-    long before = served(turns);
+  void enforcesRate() {
+    limiter.setRate(RATE);
+    var permits = acquire("a", 200);
+    long before = countGranted(permits);
     assertThat(before).isBetween(1L, 2L);
     for (int second = 1; second <= 10; second++) {
-      time.pass(Duration.ofSeconds(1));
-      assertThat(served(turns) - before).isBetween(10L * second - 1, 10L * second + 1);
+      time.advance(Duration.ofSeconds(1));
+      assertThat(countGranted(permits) - before).isBetween(10L * second - 1, 10L * second + 1);
     }
   }
 
   @Test
-  void eachOriginHasItsOwn() {
-    throttle.setRate(RATE);
-    take("a", 50);
-    assertThat(served(take("b", 1))).isEqualTo(1);
+  void limitsOriginsIndependently() {
+    limiter.setRate(RATE);
+    acquire("a", 50);
+    assertThat(countGranted(acquire("b", 1))).isEqualTo(1);
   }
 
   @Test
-  void withoutABoundNobodyWaits() {
-    assertThat(served(take("a", 1_000))).isEqualTo(1_000);
+  void grantsImmediatelyWhenUnlimited() {
+    assertThat(countGranted(acquire("a", 1_000))).isEqualTo(1_000);
   }
 
   @Test
-  void whoWaitsIsReckonedAnewWhenTheRateChanges() {
-    throttle.setRate(RATE);
-    var turns = take("a", 100);
-    throttle.setRate(10 * RATE);
-    time.pass(Duration.ofSeconds(1));
-    assertThat(served(turns)).isGreaterThan(95);
-    throttle.setRate(RATE);
-    var more = take("a", 100);
-    throttle.setRate(AdaptiveHealRate.UNBOUNDED);
-    assertThat(served(more)).isEqualTo(100);
+  void reschedulesWaitersOnRateChange() {
+    limiter.setRate(RATE);
+    var permits = acquire("a", 100);
+    limiter.setRate(10 * RATE);
+    time.advance(Duration.ofSeconds(1));
+    assertThat(countGranted(permits)).isGreaterThan(95);
+    limiter.setRate(RATE);
+    var more = acquire("a", 100);
+    limiter.setRate(AdaptiveHealRate.UNBOUNDED);
+    assertThat(countGranted(more)).isEqualTo(100);
   }
 
   @Test
-  void theFirstComeIsServedFirst() {
-    throttle.setRate(RATE);
-    var turns = take("a", 20);
-    time.pass(Duration.ofMillis(700));
-    long served = served(turns);
-    assertThat(turns.subList(0, (int) served)).allMatch(Future::succeeded);
+  void grantsInArrivalOrder() {
+    limiter.setRate(RATE);
+    var permits = acquire("a", 20);
+    time.advance(Duration.ofMillis(700));
+    long granted = countGranted(permits);
+    assertThat(permits.subList(0, (int) granted)).allMatch(Future::succeeded);
   }
 
   @Test
-  void aPieceLargerThanTheBucketPassesAndIsPaidForWithinLimits() {
-    throttle.setRate(RATE);
-    assertThat(throttle.take("a", 100 * RATE).succeeded()).isTrue();
-    var next = throttle.take("a", PIECE);
-    time.pass(Duration.ofMillis(4_900));
+  void oversizedRequestIncursBoundedDebt() {
+    limiter.setRate(RATE);
+    assertThat(limiter.acquire("a", 100 * RATE).succeeded()).isTrue();
+    var next = limiter.acquire("a", REQUEST_BYTES);
+    time.advance(Duration.ofMillis(4_900));
     assertThat(next.succeeded()).isFalse();
-    time.pass(Duration.ofMillis(200));
+    time.advance(Duration.ofMillis(200));
     assertThat(next.succeeded()).isTrue();
   }
 
   @Test
-  void aSmallAccessIsNotFree() {
-    throttle.setRate(RATE);
-    var turns = new ArrayList<Future<Void>>();
+  void smallRequestPaysMinimumCost() {
+    limiter.setRate(RATE);
+    var permits = new ArrayList<Future<Void>>();
     for (int i = 0; i < 100; i++) {
-      turns.add(throttle.take("a", 1));
+      permits.add(limiter.acquire("a", 1));
     }
-    time.pass(Duration.ofSeconds(1));
-    assertThat(served(turns)).isLessThan(RATE * 5 / 4 / PerOriginTokenBucket.ACCESS_BYTES + 2);
+    time.advance(Duration.ofSeconds(1));
+    assertThat(countGranted(permits))
+        .isLessThan(RATE * 5 / 4 / PerOriginTokenBucket.MIN_COST_BYTES + 2);
   }
 }

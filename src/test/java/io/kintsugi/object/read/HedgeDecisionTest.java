@@ -9,14 +9,14 @@ class HedgeDecisionTest {
   private static final long MILLI = 1_000_000;
 
   @Test
-  void aLateShardIsReadElsewhereWhileTheBudgetLasts() {
+  void hedgesWhileBudgetRemains() {
     assertThat(HedgeDecision.decide(6, 1, 6, 1, 8, 1)).isEqualTo(HedgeDecision.READ_ANOTHER);
     assertThat(HedgeDecision.decide(6, 1, 6, 1, 8, 0.99)).isEqualTo(HedgeDecision.NO_BUDGET);
     assertThat(HedgeDecision.decide(1, 1, 1, 0, 3, 1)).isEqualTo(HedgeDecision.READ_ANOTHER);
   }
 
   @Test
-  void whenMostDawdleOrAreIllNothingMoreIsRead() {
+  void doesNotHedgeWhenMostReadsOrOriginsAreImpaired() {
     assertThat(HedgeDecision.decide(6, 4, 6, 0, 8, 8)).isEqualTo(HedgeDecision.ALL_DAWDLE);
     assertThat(HedgeDecision.decide(6, 3, 6, 0, 8, 8)).isEqualTo(HedgeDecision.READ_ANOTHER);
     assertThat(HedgeDecision.decide(6, 1, 1, 0, 8, 8)).isEqualTo(HedgeDecision.READ_ANOTHER);
@@ -25,25 +25,25 @@ class HedgeDecisionTest {
   }
 
   @Test
-  void fiveOfAHundredReadsAreLateAndMakeNoDawdler() {
-    var times = new ReadLatencyTracker();
+  void occasionalLateReadsDoNotMarkOriginSlow() {
+    var tracker = new ReadLatencyTracker();
     for (int i = 0; i < 100; i++) {
-      assertThat(times.isMeasured()).isEqualTo(i >= 10);
-      times.took(i * MILLI, i % 20 == 0, 0);
+      assertThat(tracker.hasEnoughSamples()).isEqualTo(i >= 10);
+      tracker.recordSample(i * MILLI, i % 20 == 0, 0);
     }
-    assertThat(times.p95Nanos()).isEqualTo(94 * MILLI);
-    assertThat(times.dawdles(0)).isFalse();
+    assertThat(tracker.p95Nanos()).isEqualTo(94 * MILLI);
+    assertThat(tracker.isSlow(0)).isFalse();
   }
 
   @Test
-  void whoIsLateHalfTheTimeDawdlesAndIsTriedAgainAfterAWhile() {
-    var times = new ReadLatencyTracker();
+  void frequentLateReadsMarkOriginSlowTemporarily() {
+    var tracker = new ReadLatencyTracker();
     for (int i = 0; i < 4; i++) {
-      assertThat(times.dawdles(0)).isFalse();
-      times.took(1_500 * MILLI, true, 0);
+      assertThat(tracker.isSlow(0)).isFalse();
+      tracker.recordSample(1_500 * MILLI, true, 0);
     }
-    assertThat(times.dawdles(30_000 * MILLI)).isTrue();
-    assertThat(times.dawdles(30_001 * MILLI)).isFalse();
-    assertThat(times.dawdles(30_001 * MILLI)).isFalse();
+    assertThat(tracker.isSlow(30_000 * MILLI)).isTrue();
+    assertThat(tracker.isSlow(30_001 * MILLI)).isFalse();
+    assertThat(tracker.isSlow(30_001 * MILLI)).isFalse();
   }
 }

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.LoadReported;
-import io.kintsugi.object.House;
-import io.kintsugi.object.InHouse;
+import io.kintsugi.object.ObjectFixture;
+import io.kintsugi.object.ObjectTestBase;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -14,7 +14,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
 
 /// Tests the load reports that throttle background work (A9).
-class ForegroundLoadReporterTest extends InHouse {
+class ForegroundLoadReporterTest extends ObjectTestBase {
   private final LinkedBlockingQueue<LoadReported> reports = new LinkedBlockingQueue<>();
 
   /// Ignores idle reports between the operations.
@@ -33,14 +33,16 @@ class ForegroundLoadReporterTest extends InHouse {
   }
 
   @Test
-  void whatWasAskedIsToldOncePerSecondAndSilenceOnce() throws Exception {
-    house.env().bus().subscribe(ObjectContract.LOAD_REPORTED, reports::add);
-    var body = House.random(1, 200_000);
-    house.put("a", body);
-    house.put("b", body);
-    house.get("a", null, null, null);
+  void reportsWhileActiveAndOnceWhenIdle() throws Exception {
+    fixture.env().bus().subscribe(ObjectContract.LOAD_REPORTED, reports::add);
+    var body = ObjectFixture.randomBytes(1, 200_000);
+    fixture.put("a", body);
+    fixture.put("b", body);
+    fixture.get("a", null, null, null);
     var seen = untilIdleAfter(3);
-    assertThat(seen.getFirst().inFlight()).as("the first request is reported immediately").isEqualTo(1);
+    assertThat(seen.getFirst().inFlight())
+        .as("the first request is reported immediately")
+        .isEqualTo(1);
     assertThat(seen.getFirst().operations()).isZero();
     assertThat(operations(seen)).isEqualTo(3);
     assertThat(seen).allMatch(load -> load.p50Millis() <= load.p99Millis());
@@ -50,10 +52,12 @@ class ForegroundLoadReporterTest extends InHouse {
   }
 
   @Test
-  void theTimeOfALongBodyIsItsSendersAndDoesNotCount() throws Exception {
-    house.env().bus().subscribe(ObjectContract.LOAD_REPORTED, reports::add);
-    house.put("long", House.random(2, (int) ForegroundLoadReporter.SHORT_BYTES + 1));
-    house.put("short", House.random(2, 1_000));
+  void doesNotTimeLargeUploads() throws Exception {
+    fixture.env().bus().subscribe(ObjectContract.LOAD_REPORTED, reports::add);
+    fixture.put(
+        "long",
+        ObjectFixture.randomBytes(2, (int) ForegroundLoadReporter.MAX_TIMED_BODY_BYTES + 1));
+    fixture.put("short", ObjectFixture.randomBytes(2, 1_000));
     assertThat(operations(untilIdleAfter(1))).isEqualTo(1);
   }
 }

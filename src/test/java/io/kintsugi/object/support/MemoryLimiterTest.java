@@ -15,7 +15,7 @@ class MemoryLimiterTest {
 
   private final Vertx vertx = Vertx.vertx();
   private final RuntimeEnvironment env = VertxEnvironment.of(vertx, new JsonObject());
-  private final MemoryLimiter admission = new MemoryLimiter(env, 64 * MIB);
+  private final MemoryLimiter limiter = new MemoryLimiter(env, 64 * MIB);
 
   @AfterEach
   void close() {
@@ -24,26 +24,26 @@ class MemoryLimiterTest {
 
   @Test
   @DisplayName("F2: slow readers of large objects do not starve small requests")
-  void slowReadersOfLongObjectsKeepNobodyFromSmallOnes() {
-    int entered = 0;
+  void largeRequestsDoNotStarveSmallOnes() {
+    int granted = 0;
     for (int i = 0; i < 20; i++) {
-      entered += admission.enter(15 * MIB / 2).succeeded() ? 1 : 0;
+      granted += limiter.acquire(15 * MIB / 2).succeeded() ? 1 : 0;
     }
-    assertThat(entered).isEqualTo(8);
+    assertThat(granted).isEqualTo(8);
     for (int i = 0; i < 100; i++) {
-      assertThat(admission.enter(4096).succeeded()).as("small request " + i).isTrue();
+      assertThat(limiter.acquire(4096).succeeded()).as("small request " + i).isTrue();
     }
   }
 
   @Test
-  void whoWaitsForMuchEntersInTurnOnceThereIsRoom() {
-    var first = admission.enter(100 * MIB);
-    var second = admission.enter(30 * MIB);
-    var third = admission.enter(MIB * 2);
+  void grantsWaitingRequestsInOrder() {
+    var first = limiter.acquire(100 * MIB);
+    var second = limiter.acquire(30 * MIB);
+    var third = limiter.acquire(MIB * 2);
     assertThat(first.succeeded()).isTrue();
     assertThat(second.isComplete() || third.isComplete()).isFalse();
     first.result().release();
     assertThat(second.succeeded() && third.succeeded()).isTrue();
-    assertThat(admission.takenBytes()).isEqualTo(32 * MIB);
+    assertThat(limiter.usedBytes()).isEqualTo(32 * MIB);
   }
 }

@@ -9,7 +9,7 @@ import io.kintsugi.format.PartialManifest.Attributes;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.object.House;
+import io.kintsugi.object.ObjectFixture;
 import io.kintsugi.object.read.StripeDecoder;
 import io.vertx.core.buffer.Buffer;
 import java.time.Instant;
@@ -29,25 +29,25 @@ class StripeBufferProperties {
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-  void anyKShardsGiveBackAnyRangeOfAnyStripe(long seed) {
+  void anyKShardsDecodeAnyRange(long seed) {
     var random = new Random(seed);
     var geometry = new ErasureGeometry(1 + random.nextInt(6), random.nextInt(4));
     int full = geometry.k() * StripeLayout.PAYLOAD_BYTES;
-    var body = House.random(seed, 1 + random.nextInt(2 * full + 1000));
-    var striping = new StripeLayout(geometry, body.length());
-    var stripes = cut(striping, body, random);
-    assertThat(stripes).hasSize(striping.stripes());
+    var body = ObjectFixture.randomBytes(seed, 1 + random.nextInt(2 * full + 1000));
+    var stripeLayout = new StripeLayout(geometry, body.length());
+    var stripes = encodeStripes(stripeLayout, body, random);
+    assertThat(stripes).hasSize(stripeLayout.stripes());
     for (var stripe : stripes) {
-      int bytes = striping.stripeBytes(stripe.number());
+      int bytes = stripeLayout.stripeBytes(stripe.number());
       int from = random.nextInt(bytes);
       int to = from + 1 + random.nextInt(bytes - from);
-      var decoder = new StripeDecoder(WRITE, striping, stripe.number(), from, to);
+      var decoder = new StripeDecoder(WRITE, stripeLayout, stripe.number(), from, to);
       var outcome = decoder.decode(anyK(stripe, geometry, random));
-      assertThat(outcome).isInstanceOf(StripeDecoder.Outcome.Good.class);
-      var got = Buffer.buffer();
-      ((StripeDecoder.Outcome.Good) outcome).pieces().forEach(got::appendBuffer);
-      int begin = (int) striping.stripeOffset(stripe.number());
-      assertThat(got.equals(body.getBuffer(begin + from, begin + to))).isTrue();
+      assertThat(outcome).isInstanceOf(StripeDecoder.Outcome.Decoded.class);
+      var decoded = Buffer.buffer();
+      ((StripeDecoder.Outcome.Decoded) outcome).buffers().forEach(decoded::appendBuffer);
+      int begin = (int) stripeLayout.stripeOffset(stripe.number());
+      assertThat(decoded.equals(body.getBuffer(begin + from, begin + to))).isTrue();
     }
   }
 
@@ -55,61 +55,67 @@ class StripeBufferProperties {
   /// including cells that are only padding.
   @ParameterizedTest
   @CsvSource({"2, 1", "3, 2", "4, 2", "6, 2", "6, 3", "8, 4", "10, 4", "12, 4"})
-  void everyLossIsMendedBesideEveryBorder(int k, int m) {
+  void decodesEveryLossPatternAtCellBoundaries(int k, int m) {
     var random = new Random(k);
     var geometry = new ErasureGeometry(k, m);
     for (int size : new int[] {1, k - 1, k, k + 1, 2 * k + 1, 64 * k + 1}) {
-      var body = House.random(size, size);
-      var striping = new StripeLayout(geometry, size);
-      var stripe = cut(striping, body, random).getFirst();
-      int border = random.nextInt(k) * striping.cellBytes(0) % size;
+      var body = ObjectFixture.randomBytes(size, size);
+      var stripeLayout = new StripeLayout(geometry, size);
+      var stripe = encodeStripes(stripeLayout, body, random).getFirst();
+      int boundary = random.nextInt(k) * stripeLayout.cellBytes(0) % size;
       for (int shards = 0; shards < 1 << geometry.n(); shards++) {
         if (Integer.bitCount(shards) == k) {
-          requireSame(body, striping, reads(stripe, shards), 0, size);
-          requireSame(body, striping, reads(stripe, shards), border, border + 1);
+          assertDecodes(body, stripeLayout, reads(stripe, shards), 0, size);
+          assertDecodes(body, stripeLayout, reads(stripe, shards), boundary, boundary + 1);
         }
       }
     }
   }
 
-  private static List<StripeDecoder.Read> reads(StripeBuffer stripe, int shards) {
+  private static List<StripeDecoder.SourceBlock> reads(StripeBuffer stripe, int shards) {
     return IntStream.range(0, stripe.blocks().length)
         .filter(index -> (shards >> index & 1) != 0)
-        .mapToObj(index -> new StripeDecoder.Read(index, stripe.blocks()[index]))
+        .mapToObj(index -> new StripeDecoder.SourceBlock(index, stripe.blocks()[index]))
         .toList();
   }
 
-  private static void requireSame(
-      Buffer body, StripeLayout striping, List<StripeDecoder.Read> reads, int from, int to) {
-    var outcome = new StripeDecoder(WRITE, striping, 0, from, to).decode(reads);
-    var got = Buffer.buffer();
-    ((StripeDecoder.Outcome.Good) outcome).pieces().forEach(got::appendBuffer);
-    if (!got.equals(body.getBuffer(from, to))) {
-      var indexes = reads.stream().map(StripeDecoder.Read::index).toList();
-      fail("%s, bytes %d to %d from shards %s", striping, from, to, indexes);
+  private static void assertDecodes(
+      Buffer body,
+      StripeLayout stripeLayout,
+      List<StripeDecoder.SourceBlock> reads,
+      int from,
+      int to) {
+    var outcome = new StripeDecoder(WRITE, stripeLayout, 0, from, to).decode(reads);
+    var decoded = Buffer.buffer();
+    ((StripeDecoder.Outcome.Decoded) outcome).buffers().forEach(decoded::appendBuffer);
+    if (!decoded.equals(body.getBuffer(from, to))) {
+      var indexes = reads.stream().map(StripeDecoder.SourceBlock::index).toList();
+      fail("%s, bytes %d to %d from shards %s", stripeLayout, from, to, indexes);
     }
   }
 
   @ParameterizedTest
   @ValueSource(longs = {11, 12, 13, 14, 15})
-  void oneFlippedBitIsFoundAndNothingIsServed(long seed) {
+  void detectsSingleBitFlip(long seed) {
     var random = new Random(seed);
     var geometry = new ErasureGeometry(1 + random.nextInt(4), 1 + random.nextInt(3));
-    var body = House.random(seed, 1 + random.nextInt(3000));
-    var striping = new StripeLayout(geometry, body.length());
-    var stripe = cut(striping, body, random).getFirst();
+    var body = ObjectFixture.randomBytes(seed, 1 + random.nextInt(3000));
+    var stripeLayout = new StripeLayout(geometry, body.length());
+    var stripe = encodeStripes(stripeLayout, body, random).getFirst();
     var reads = anyK(stripe, geometry, random);
     var victim = reads.get(random.nextInt(reads.size()));
     victim.block()[random.nextInt(victim.block().length)] ^= (byte) (1 << random.nextInt(8));
-    var outcome = new StripeDecoder(WRITE, striping, 0, 0, striping.stripeBytes(0)).decode(reads);
-    assertThat(outcome).isInstanceOf(StripeDecoder.Outcome.Bad.class);
-    var findings = ((StripeDecoder.Outcome.Bad) outcome).findings();
+    var outcome =
+        new StripeDecoder(WRITE, stripeLayout, 0, 0, stripeLayout.stripeBytes(0)).decode(reads);
+    assertThat(outcome).isInstanceOf(StripeDecoder.Outcome.Corrupt.class);
+    var findings = ((StripeDecoder.Outcome.Corrupt) outcome).findings();
     assertThat(findings).hasSize(1);
     assertThat(findings.getFirst().index()).isEqualTo(victim.index());
-    assertThat(findings.getFirst().verdict()).isNotEqualTo(ShardBlock.Verdict.GOOD);
+    assertThat(findings.getFirst().verdict()).isNotEqualTo(ShardBlock.BlockStatus.GOOD);
   }
 
-  private static List<StripeBuffer> cut(StripeLayout striping, Buffer body, Random random) {
+  private static List<StripeBuffer> encodeStripes(
+      StripeLayout stripeLayout, Buffer body, Random random) {
     var draft =
         new PartialManifest(
             WRITE,
@@ -117,36 +123,36 @@ class StripeBufferProperties {
             "key",
             WRITE.toString(),
             null,
-            PartialManifest.Segment.only(body.length()),
+            PartialManifest.Segment.single(body.length()),
             Instant.EPOCH,
             Attributes.NONE,
-            striping.geometry());
+            stripeLayout.geometry());
     var encoder = new StripeEncoder(draft);
-    var filler = new StripeFiller(striping);
+    var filler = new StripeFiller(stripeLayout);
     var stripes = new ArrayList<StripeBuffer>();
-    for (int at = 0; at < body.length(); ) {
-      int end = Math.min(body.length(), at + 1 + random.nextInt(300_000));
-      var piece = body.getBuffer(at, end);
+    for (int position = 0; position < body.length(); ) {
+      int end = Math.min(body.length(), position + 1 + random.nextInt(300_000));
+      var piece = body.getBuffer(position, end);
       for (int taken = 0; taken < piece.length(); ) {
-        taken += filler.take(piece, taken);
+        taken += filler.append(piece, taken);
         var stripe = filler.poll();
         if (stripe != null) {
           stripes.add(encoder.encode(Objects.requireNonNull(stripe)));
         }
       }
-      at = end;
+      position = end;
     }
     assertThat(filler.isFull()).isTrue();
     return stripes;
   }
 
-  private static List<StripeDecoder.Read> anyK(
+  private static List<StripeDecoder.SourceBlock> anyK(
       StripeBuffer stripe, ErasureGeometry geometry, Random random) {
     var indexes = new ArrayList<>(IntStream.range(0, geometry.n()).boxed().toList());
     Collections.shuffle(indexes, random);
     return indexes.subList(0, geometry.k()).stream()
         .sorted()
-        .map(index -> new StripeDecoder.Read(index, stripe.blocks()[index]))
+        .map(index -> new StripeDecoder.SourceBlock(index, stripe.blocks()[index]))
         .toList();
   }
 }

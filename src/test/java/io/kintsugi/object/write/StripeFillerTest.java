@@ -14,19 +14,19 @@ import org.junit.jupiter.api.Test;
 class StripeFillerTest {
 
   @Test
-  void nothingOfAnotherObjectStaysInThePadding() {
+  void zeroesPaddingOfReusedBlocks() {
     var used =
-        Stream.generate(() -> BlockBufferPool.take(StripeLayout.BLOCK_BYTES)).limit(8).toList();
+        Stream.generate(() -> BlockBufferPool.acquire(StripeLayout.BLOCK_BYTES)).limit(8).toList();
     used.forEach(block -> Arrays.fill(block, (byte) 7));
-    used.forEach(BlockBufferPool::giveBack);
+    used.forEach(BlockBufferPool::release);
     var zeros = new byte[6 * StripeLayout.PAYLOAD_BYTES - 5];
     var filler = new StripeFiller(new StripeLayout(new ErasureGeometry(6, 2), zeros.length));
 
-    filler.take(Buffer.buffer(zeros), 0);
+    filler.append(Buffer.buffer(zeros), 0);
 
     var last = Objects.requireNonNull(filler.poll()).blocks()[5];
     assertThat(used).anySatisfy(block -> assertThat(block).isSameAs(last));
-    assertThat(Arrays.copyOfRange(last, StripeLayout.HEAD_BYTES, last.length))
+    assertThat(Arrays.copyOfRange(last, StripeLayout.BLOCK_HEADER_BYTES, last.length))
         .isEqualTo(new byte[StripeLayout.PAYLOAD_BYTES]);
   }
 }

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 class WriteLayoutDecisionTest {
   @Test
-  void withEnoughOriginsTheLayoutIsAsWanted() {
+  void usesTargetLayoutWithEnoughOrigins() {
     assertThat(WriteLayoutDecision.decide(new ErasureLayout(6, 2), "refuse", 8))
         .isEqualTo(write(6, 2));
     assertThat(WriteLayoutDecision.decide(new ErasureLayout(1, 0), "refuse", 1))
@@ -22,7 +22,7 @@ class WriteLayoutDecisionTest {
   }
 
   @Test
-  void parityIsKeptAndDataGivesWay() {
+  void reducesDataShardsBeforeParity() {
     assertThat(WriteLayoutDecision.decide(new ErasureLayout(6, 2), "degrade", 7))
         .isEqualTo(write(5, 2));
     assertThat(WriteLayoutDecision.decide(new ErasureLayout(6, 2), "degrade", 3))
@@ -32,7 +32,7 @@ class WriteLayoutDecisionTest {
   }
 
   @Test
-  void tooFewForParityAndOneOfDataIsRefused() {
+  void refusesWhenParityDoesNotFit() {
     assertThat(WriteLayoutDecision.decide(new ErasureLayout(6, 2), "degrade", 2))
         .isInstanceOf(WriteLayoutDecision.Refuse.class);
     assertThat(WriteLayoutDecision.decide(new ErasureLayout(1, 0), "degrade", 0))
@@ -40,48 +40,50 @@ class WriteLayoutDecisionTest {
   }
 
   @Test
-  void aBucketMayRefuseAnyShortage() {
+  void refusePolicyRejectsAnyShortage() {
     assertThat(WriteLayoutDecision.decide(new ErasureLayout(6, 2), "refuse", 7))
         .isInstanceOf(WriteLayoutDecision.Refuse.class);
   }
 
   @Test
-  void itIsTheRoomThatIsShortOnlyIfMoreOfItWouldDo() {
-    var wanted = new ErasureLayout(6, 2);
-    assertThat(code(wanted, "degrade", 2, 6)).isEqualTo(FailureCode.STORAGE_ERROR);
-    assertThat(code(wanted, "degrade", 0, 3)).isEqualTo(FailureCode.STORAGE_ERROR);
-    assertThat(code(wanted, "degrade", 0, 2)).isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(code(wanted, "refuse", 6, 1)).isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(code(wanted, "refuse", 6, 2)).isEqualTo(FailureCode.STORAGE_ERROR);
-    assertThat(code(wanted, "degrade", 2, null)).isEqualTo(FailureCode.UNAVAILABLE);
+  void reportsStorageErrorOnlyWhenCapacityIsTheCause() {
+    var target = new ErasureLayout(6, 2);
+    assertThat(code(target, "degrade", 2, 6)).isEqualTo(FailureCode.STORAGE_ERROR);
+    assertThat(code(target, "degrade", 0, 3)).isEqualTo(FailureCode.STORAGE_ERROR);
+    assertThat(code(target, "degrade", 0, 2)).isEqualTo(FailureCode.UNAVAILABLE);
+    assertThat(code(target, "refuse", 6, 1)).isEqualTo(FailureCode.UNAVAILABLE);
+    assertThat(code(target, "refuse", 6, 2)).isEqualTo(FailureCode.STORAGE_ERROR);
+    assertThat(code(target, "degrade", 2, null)).isEqualTo(FailureCode.UNAVAILABLE);
   }
 
   @Test
   @DisplayName("C1: Replicated uses all writable origins and refuses writes below the quorum")
-  void copiesGoEverywhereAndNeverToFewerThanMustBeFlushed() {
-    var wanted = new ErasureLayout(6, 2);
-    assertThat(everywhere(wanted, 5, 3))
+  void replicatesToAllWritableOriginsAboveQuorum() {
+    var target = new ErasureLayout(6, 2);
+    assertThat(decideReplicated(target, 5, 3))
         .isEqualTo(new WriteLayoutDecision.Write(new ErasureLayout(1, 4), 3));
-    assertThat(everywhere(wanted, 1, 1))
+    assertThat(decideReplicated(target, 1, 1))
         .isEqualTo(new WriteLayoutDecision.Write(new ErasureLayout(1, 0), 1));
-    assertThat(everywhere(wanted, 40, 3))
+    assertThat(decideReplicated(target, 40, 3))
         .isEqualTo(new WriteLayoutDecision.Write(new ErasureLayout(1, 8), 3));
-    assertThat(everywhere(wanted, 2, 3)).isInstanceOf(WriteLayoutDecision.Refuse.class);
-    assertThat(everywhere(wanted, 0, 1)).isInstanceOf(WriteLayoutDecision.Refuse.class);
-    assertThat(everywhere(wanted, 40, 10))
+    assertThat(decideReplicated(target, 2, 3)).isInstanceOf(WriteLayoutDecision.Refuse.class);
+    assertThat(decideReplicated(target, 0, 1)).isInstanceOf(WriteLayoutDecision.Refuse.class);
+    assertThat(decideReplicated(target, 40, 10))
         .hasToString(
-            "Refuse[reason=10 durable replicas are required (replication_factor, min_healthy_backends), but the maximum is 9]");
+            "Refuse[reason=10 durable replicas are required (replication_factor,"
+                + " min_healthy_backends), but the maximum is 9]");
     var full = new Placement(origins(2), 8, 1, 3);
-    assertThat(WriteLayoutDecision.code(wanted, "degrade", full))
+    assertThat(WriteLayoutDecision.failureCode(target, "degrade", full))
         .isEqualTo(FailureCode.STORAGE_ERROR);
-    var ill = new Placement(origins(2), 8, 0, 3);
-    assertThat(WriteLayoutDecision.code(wanted, "degrade", ill)).isEqualTo(FailureCode.UNAVAILABLE);
+    var unhealthy = new Placement(origins(2), 8, 0, 3);
+    assertThat(WriteLayoutDecision.failureCode(target, "degrade", unhealthy))
+        .isEqualTo(FailureCode.UNAVAILABLE);
   }
 
-  private static WriteLayoutDecision everywhere(
-      ErasureLayout wanted, int writable, int acknowledged) {
+  private static WriteLayoutDecision decideReplicated(
+      ErasureLayout target, int writable, int acks) {
     return WriteLayoutDecision.decide(
-        wanted, "refuse", new Placement(origins(writable), 50, 0, acknowledged));
+        target, "refuse", new Placement(origins(writable), 50, 0, acks));
   }
 
   private static List<OriginRef> origins(int count) {
@@ -89,9 +91,9 @@ class WriteLayoutDecisionTest {
   }
 
   private static FailureCode code(
-      ErasureLayout wanted, String onShortage, int writable, @Nullable Integer full) {
-    return WriteLayoutDecision.code(
-        wanted, onShortage, new Placement(origins(writable), 8, full, null));
+      ErasureLayout target, String onShortage, int writable, @Nullable Integer full) {
+    return WriteLayoutDecision.failureCode(
+        target, onShortage, new Placement(origins(writable), 8, full, null));
   }
 
   private static WriteLayoutDecision write(int k, int m) {

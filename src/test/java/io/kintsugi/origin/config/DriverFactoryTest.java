@@ -19,59 +19,61 @@ class DriverFactoryTest {
 
   private static Map<String, String> credentials(
       Map<String, String> more, OriginCredentials given) {
-    var told = new HashMap<String, String>();
+    var received = new HashMap<String, String>();
     var settings = new HashMap<>(Map.of("bucket", "b"));
     settings.putAll(more);
-    var kinds =
+    var driverFactory =
         new DriverFactory(ENVIRONMENT::get)
-            .with(
+            .register(
                 OriginKind.S3,
-                (_, secrets) -> {
-                  told.putAll(secrets.values());
+                (_, credentials) -> {
+                  received.putAll(credentials.values());
                   throw new IllegalArgumentException("seen");
                 });
-    assertThatThrownBy(() -> kinds.open(OriginDefinition.of("backup", "s3", settings), given))
+    assertThatThrownBy(
+            () -> driverFactory.open(OriginDefinition.of("backup", "s3", settings), given))
         .isInstanceOf(KintsugiException.class)
         .hasMessageContaining("seen");
-    return told;
+    return received;
   }
 
   @Test
-  @DisplayName(
-      "B11: an S3 origin without credentials uses the AWS environment variables")
-  void bucketsHaveTheUsualVariables() {
+  @DisplayName("B11: an S3 origin without credentials uses the AWS environment variables")
+  void s3FallsBackToAwsVariables() {
     assertThat(credentials(Map.of(), OriginCredentials.NONE))
         .isEqualTo(Map.of("access_key", "a", "secret_key", "s"));
   }
 
   @Test
-  void whatIsSaidIsNeverMixedWithThem() {
+  void explicitCredentialsAreNotMixedWithAwsVariables() {
     assertThat(credentials(Map.of("access_key_env", "MY_KEY"), OriginCredentials.NONE))
         .isEqualTo(Map.of("access_key", "mine"));
     var given = Map.of("access_key", "x", "secret_key", "y");
     assertThat(credentials(Map.of(), new OriginCredentials(given))).isEqualTo(given);
   }
 
-  private static boolean collide(String kind, Map<String, String> one, Map<String, String> other) {
-    var a = OriginDefinition.of("a", kind, one);
-    var b = OriginDefinition.of("b", kind, other);
-    assertThat(DriverFactory.collide(a, b)).isEqualTo(DriverFactory.collide(b, a));
-    return DriverFactory.collide(a, b);
+  private static boolean overlaps(
+      String kind, Map<String, String> first, Map<String, String> second) {
+    var a = OriginDefinition.of("a", kind, first);
+    var b = OriginDefinition.of("b", kind, second);
+    assertThat(DriverFactory.overlaps(a, b)).isEqualTo(DriverFactory.overlaps(b, a));
+    return DriverFactory.overlaps(a, b);
   }
 
   @Test
-  @DisplayName(
-      "B2: nested local, SFTP and S3 locations overlap")
-  void whatLiesWithinAnotherIsInOnePlace() {
-    assertThat(collide("local", Map.of("path", "/a"), Map.of("path", "/a/b"))).isTrue();
-    assertThat(collide("local", Map.of("path", "/a"), Map.of("path", "/ab"))).isFalse();
-    var box = Map.of("host", "h", "user", "u");
-    assertThat(collide("sftp", with(box, "path", "/srv"), with(box, "path", "/srv/x"))).isTrue();
-    assertThat(collide("sftp", with(box, "path", "/srv"), with(box, "path", "/home"))).isFalse();
+  @DisplayName("B2: nested local, SFTP and S3 locations overlap")
+  void nestedLocationsOverlap() {
+    assertThat(overlaps("local", Map.of("path", "/a"), Map.of("path", "/a/b"))).isTrue();
+    assertThat(overlaps("local", Map.of("path", "/a"), Map.of("path", "/ab"))).isFalse();
+    var server = Map.of("host", "h", "user", "u");
+    assertThat(overlaps("sftp", with(server, "path", "/srv"), with(server, "path", "/srv/x")))
+        .isTrue();
+    assertThat(overlaps("sftp", with(server, "path", "/srv"), with(server, "path", "/home")))
+        .isFalse();
     var bucket = Map.of("bucket", "b", "endpoint", "http://s");
-    assertThat(collide("s3", bucket, with(bucket, "prefix", "x"))).isTrue();
-    assertThat(collide("s3", with(bucket, "prefix", "x"), with(bucket, "prefix", "y"))).isFalse();
-    assertThat(collide("s3", bucket, with(bucket, "endpoint", "http://t"))).isFalse();
+    assertThat(overlaps("s3", bucket, with(bucket, "prefix", "x"))).isTrue();
+    assertThat(overlaps("s3", with(bucket, "prefix", "x"), with(bucket, "prefix", "y"))).isFalse();
+    assertThat(overlaps("s3", bucket, with(bucket, "endpoint", "http://t"))).isFalse();
   }
 
   private static Map<String, String> with(Map<String, String> all, String name, String value) {

@@ -15,28 +15,27 @@ import org.junit.jupiter.api.extension.ExtendWith;
 class S3DriverFactoryTest {
   private static OriginDefinition bucket(long capacityBytes) {
     var settings = Map.of("bucket", "b", "endpoint", "http://127.0.0.1:9");
-    return OriginDefinition.of("s3-1", "s3", settings)
-        .draft()
+    return OriginDefinition.of("s3-1", "s3", settings).toBuilder()
         .reserveBytes(0L)
         .capacityBytes(capacityBytes)
-        .done();
+        .build();
   }
 
   @Test
-  void itsCapacityIsTheRoomThatABucketHas(Vertx vertx) throws Exception {
-    var secrets = new OriginCredentials(Map.of("access_key", "a", "secret_key", "s"));
-    try (var driver = S3DriverFactory.maker(vertx).open(bucket(1000), secrets)) {
+  void capacityIsReportedAsSpace(Vertx vertx) throws Exception {
+    var credentials = new OriginCredentials(Map.of("access_key", "a", "secret_key", "s"));
+    try (var driver = S3DriverFactory.provider(vertx).open(bucket(1000), credentials)) {
       assertThat(driver.space().totalBytes()).isEqualTo(1000);
       assertThat(driver.space().freeBytes()).isEqualTo(1000);
     }
-    try (var driver = S3DriverFactory.maker(vertx).open(bucket(0), secrets)) {
+    try (var driver = S3DriverFactory.provider(vertx).open(bucket(0), credentials)) {
       assertThat(driver.space().totalBytes()).isEqualTo(1L << 50);
     }
   }
 
   @Test
-  void anotherCapacityOfABucketIsServedAnewAndThatOfADiskIsNot() {
-    assertThat(OriginDefinitionMerger.movesPlace(bucket(1000), bucket(2000))).isTrue();
-    assertThat(OriginDefinitionMerger.movesPlace(bucket(1000), bucket(1000))).isFalse();
+  void capacityChangeRequiresReopen() {
+    assertThat(OriginDefinitionMerger.requiresReopen(bucket(1000), bucket(2000))).isTrue();
+    assertThat(OriginDefinitionMerger.requiresReopen(bucket(1000), bucket(1000))).isFalse();
   }
 }

@@ -12,16 +12,16 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
-import io.kintsugi.contract.origin.OriginFileReadContract.FileStamp;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
-import io.kintsugi.contract.origin.OriginFileWriteContract.BegunFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.DiscardFile;
+import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
-import io.kintsugi.contract.origin.OriginFileWriteContract.Standing;
+import io.kintsugi.contract.origin.OriginFileWriteContract.StagingHandle;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.core.FailureCode;
@@ -30,7 +30,7 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.local.LocalDriver;
 import io.kintsugi.origin.ForwardingDriver;
-import io.kintsugi.origin.House;
+import io.kintsugi.origin.OriginFixture;
 import io.vertx.core.Vertx;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.junit5.VertxExtension;
@@ -56,10 +56,10 @@ import org.junit.jupiter.api.io.TempDir;
 class FileWriteHandlerTest {
   private static final String ID = "nas";
 
-  private static final class Flushes extends ForwardingDriver {
+  private static final class SyncRecordingDriver extends ForwardingDriver {
     private final List<String> flushed;
 
-    Flushes(Path root, List<String> flushed) {
+    SyncRecordingDriver(Path root, List<String> flushed) {
       super(new LocalDriver(root));
       this.flushed = flushed;
     }
@@ -83,83 +83,90 @@ class FileWriteHandlerTest {
   private final List<String> flushed = new CopyOnWriteArrayList<>();
 
   @TempDir Path directory;
-  private House house;
+  private OriginFixture fixture;
   private Path files;
 
   @BeforeEach
-  void build(Vertx vertx) throws Exception {
-    house = new House(vertx, directory);
-    files = Files.createDirectories(house.root("files"));
-    house.origin("disk-1").start(root -> new Flushes(root, flushed));
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory);
+    files = Files.createDirectories(fixture.root("files"));
+    fixture.origin("disk-1").start(root -> new SyncRecordingDriver(root, flushed));
     var definition =
         OriginDefinition.of(ID, "local", Map.of("path", files.toString()))
-            .as(OriginDefinition.FILES);
-    house.ask(
+            .withRole(OriginDefinition.FILES);
+    fixture.request(
         OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(definition, OriginCredentials.NONE));
   }
 
-  private BegunFile begin(String path, long size) throws Exception {
-    return house.ask(OriginFileWriteContract.BEGIN_FILE.at(ID), new BeginFile(path, size));
+  private StagingHandle begin(String path, long size) throws Exception {
+    return fixture.request(OriginFileWriteContract.BEGIN_FILE.at(ID), new BeginFile(path, size));
   }
 
-  private String filled(String path, byte[] bytes) throws Exception {
-    return filled(begin(path, bytes.length), bytes);
+  private String stage(String path, byte[] bytes) throws Exception {
+    return stage(begin(path, bytes.length), bytes);
   }
 
-  private String filled(BegunFile begun, byte[] bytes) throws Exception {
-    house.on(() -> {
-      var sink = house.env().streams().connect(begun.into());
-      for (int at = 0; at < bytes.length; at += 300_000) {
+  private String stage(StagingHandle handle, byte[] bytes) throws Exception {
+    fixture.onContext(() -> {
+      var sink = fixture.env().streams().connect(handle.ticket());
+      for (int offset = 0; offset < bytes.length; offset += 300_000) {
         sink.write(
-            Buffer.buffer(Arrays.copyOfRange(bytes, at, Math.min(at + 300_000, bytes.length))));
+            Buffer.buffer(
+                Arrays.copyOfRange(bytes, offset, Math.min(offset + 300_000, bytes.length))));
       }
       sink.end();
       return io.vertx.core.Future.succeededFuture(true);
     });
-    return begun.draft();
+    return handle.stagingId();
   }
 
-  private String sealed(String path, byte[] bytes) throws Exception {
-    var draft = filled(path, bytes);
-    assertThat(house.ask(OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(draft)).sizeBytes())
+  private String stageAndSeal(String path, byte[] bytes) throws Exception {
+    var stagingId = stage(path, bytes);
+    assertThat(
+            fixture
+                .request(OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(stagingId))
+                .sizeBytes())
         .isEqualTo(bytes.length);
-    return draft;
+    return stagingId;
   }
 
-  private FileStamp publish(String draft, @Nullable Standing over) throws Exception {
-    return house
-        .ask(OriginFileWriteContract.PUBLISH_FILE.at(ID), new PublishFile(draft, over))
-        .stamp();
+  private Fingerprint publish(String stagingId, @Nullable ExpectedFile expected) throws Exception {
+    return fixture
+        .request(OriginFileWriteContract.PUBLISH_FILE.at(ID), new PublishFile(stagingId, expected))
+        .fingerprint();
   }
 
-  private FileStamp find(String path) throws Exception {
-    return house.ask(OriginFileReadContract.FIND_FILE.at(ID), new FindFile(path)).stamp();
+  private Fingerprint find(String path) throws Exception {
+    return fixture
+        .request(OriginFileReadContract.FIND_FILE.at(ID), new FindFile(path))
+        .fingerprint();
   }
 
   @Test
   @DisplayName("B2: the required directory is never created or removed")
-  void theFolderOfATreeIsNotMadeInPassing() throws Exception {
-    var begin = OriginFileWriteContract.BEGIN_FILE.at(ID);
+  void requiredDirectoryIsNeverCreatedOrRemoved() throws Exception {
+    var beginFile = OriginFileWriteContract.BEGIN_FILE.at(ID);
     var request = new BeginFile("disk/a/k", 1, null, "disk");
-    assertFails(FailureCode.UNAVAILABLE, () -> house.ask(begin, request), "no directory disk");
+    assertFails(
+        FailureCode.UNAVAILABLE, () -> fixture.request(beginFile, request), "no directory disk");
     assertThat(files.resolve("disk")).doesNotExist();
     Files.createDirectory(files.resolve("disk"));
-    var draft = house.ask(begin, request).draft();
-    house.ask(OriginFileWriteContract.DISCARD_FILE.at(ID), new DiscardFile(draft));
+    var stagingId = fixture.request(beginFile, request).stagingId();
+    fixture.request(OriginFileWriteContract.DISCARD_FILE.at(ID), new DiscardFile(stagingId));
     await().until(() -> !Files.exists(files.resolve("disk/a")));
     assertThat(files.resolve("disk")).isEmptyDirectory();
   }
 
-  private static void assertFails(FailureCode code, ThrowingCallable asking, String word) {
-    assertThatThrownBy(asking)
+  private static void assertFails(FailureCode code, ThrowingCallable call, String fragment) {
+    assertThatThrownBy(call)
         .satisfies(thrown -> {
           var failure = KintsugiException.from(thrown);
           assertThat(failure.code()).as(failure.text()).isEqualTo(code);
-          assertThat(failure.text() + failure.details()).contains(word);
+          assertThat(failure.text() + failure.details()).contains(fragment);
         });
   }
 
-  private List<String> names() throws Exception {
+  private List<String> listFiles() throws Exception {
     try (var all = Files.walk(files)) {
       return all.filter(Files::isRegularFile)
           .map(path -> files.relativize(path).toString())
@@ -170,25 +177,25 @@ class FileWriteHandlerTest {
 
   @Test
   @DisplayName("A file is invisible until it is published")
-  void nothingIsSeenBeforeItIsPublished() throws Exception {
+  void stagedFileIsInvisibleUntilPublished() throws Exception {
     var bytes = new byte[2_000_000];
     new Random(1).nextBytes(bytes);
-    var draft = sealed("a/new/film.mkv", bytes);
+    var stagingId = stageAndSeal("a/new/film.mkv", bytes);
     assertFails(NOT_FOUND, () -> find("a/new/film.mkv"), "film.mkv");
-    assertThat(names()).singleElement().asString().endsWith(".part");
-    var stamp = publish(draft, null);
+    assertThat(listFiles()).singleElement().asString().endsWith(".part");
+    var fingerprint = publish(stagingId, null);
     assertThat(Files.readAllBytes(files.resolve("a/new/film.mkv"))).isEqualTo(bytes);
-    assertThat(find("a/new/film.mkv")).isEqualTo(stamp);
-    assertThat(names()).containsExactly("a/new/film.mkv");
-    assertFails(NOT_FOUND, () -> publish(draft, null), "draft");
+    assertThat(find("a/new/film.mkv")).isEqualTo(fingerprint);
+    assertThat(listFiles()).containsExactly("a/new/film.mkv");
+    assertFails(NOT_FOUND, () -> publish(stagingId, null), "draft");
   }
 
   @Test
   @DisplayName("F2: publishing syncs parent directories that other writers created")
-  void whoeverPublishesFlushesTheFoldersAbove() throws Exception {
+  void publishSyncsParentDirectories() throws Exception {
     Files.createDirectory(files.resolve("there"));
-    var first = sealed("there/new/a", new byte[1]);
-    var second = sealed("there/new/b", new byte[1]);
+    var first = stageAndSeal("there/new/a", new byte[1]);
+    var second = stageAndSeal("there/new/b", new byte[1]);
     flushed.clear();
     publish(second, null);
     assertThat(flushed).contains("", "there", "there/new");
@@ -198,7 +205,7 @@ class FileWriteHandlerTest {
     for (var name : List.of("a", "b", "")) {
       Files.delete(files.resolve("there/new/" + name));
     }
-    var third = sealed("there/new/c", new byte[1]);
+    var third = stageAndSeal("there/new/c", new byte[1]);
     flushed.clear();
     publish(third, null);
     assertThat(flushed).as("directory recreated").containsExactly("there", "there/new");
@@ -206,79 +213,81 @@ class FileWriteHandlerTest {
 
   @Test
   @DisplayName("A file gets the requested modification time")
-  void aFileBearsTheTimeThatItIsToldTo() throws Exception {
+  void fileGetsRequestedModificationTime() throws Exception {
     var time = Instant.parse("2020-02-03T04:05:06.789Z");
-    var begun =
-        house.ask(OriginFileWriteContract.BEGIN_FILE.at(ID), new BeginFile("k", 3, time, ""));
-    var draft = filled(begun, new byte[3]);
-    house.ask(OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(draft));
-    assertThat(publish(draft, null).modified()).isEqualTo(time);
+    var handle =
+        fixture.request(OriginFileWriteContract.BEGIN_FILE.at(ID), new BeginFile("k", 3, time, ""));
+    var stagingId = stage(handle, new byte[3]);
+    fixture.request(OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(stagingId));
+    assertThat(publish(stagingId, null).modified()).isEqualTo(time);
     assertThat(find("k").modified()).isEqualTo(time);
   }
 
   @Test
-  void filesWithoutBytesAreFiles() throws Exception {
-    assertThat(publish(sealed("empty", new byte[0]), null).sizeBytes()).isZero();
+  void emptyFileCanBePublished() throws Exception {
+    assertThat(publish(stageAndSeal("empty", new byte[0]), null).sizeBytes()).isZero();
     assertThat(files.resolve("empty")).isEmptyFile();
   }
 
   @Test
   @DisplayName("Discarded and incomplete writes leave no files")
-  void whatIsNotPublishedLeavesNothing() throws Exception {
-    house.ask(
-        OriginFileWriteContract.DISCARD_FILE.at(ID), new DiscardFile(sealed("a", new byte[10])));
-    var begun = begin("b", 10);
-    house.on(() -> {
-      var sink = house.env().streams().connect(begun.into());
+  void unpublishedWritesLeaveNoFiles() throws Exception {
+    fixture.request(
+        OriginFileWriteContract.DISCARD_FILE.at(ID),
+        new DiscardFile(stageAndSeal("a", new byte[10])));
+    var handle = begin("b", 10);
+    fixture.onContext(() -> {
+      var sink = fixture.env().streams().connect(handle.ticket());
       sink.write(Buffer.buffer(new byte[4]));
       sink.end();
       return io.vertx.core.Future.succeededFuture(true);
     });
     assertFails(
         INVALID_REQUEST,
-        () -> house.ask(OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(begun.draft())),
+        () ->
+            fixture.request(
+                OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(handle.stagingId())),
         "fewer bytes");
     // The listing throws if a file is deleted concurrently.
     await()
         .ignoreExceptionsInstanceOf(UncheckedIOException.class)
-        .untilAsserted(() -> assertThat(names()).isEmpty());
+        .untilAsserted(() -> assertThat(listFiles()).isEmpty());
   }
 
   @Test
-  @DisplayName(
-      "Publishing replaces a file only if the precondition holds")
-  void anOldFileIsReplacedInOneStep() throws Exception {
+  @DisplayName("Publishing replaces a file only if the precondition holds")
+  void publishChecksPrecondition() throws Exception {
     Files.writeString(files.resolve("k"), "old");
-    var seen = find("k");
+    var stale = find("k");
     Files.writeString(files.resolve("k"), "other");
-    var guarded = sealed("k", "new".getBytes(UTF_8));
-    assertFails(CONFLICT, () -> publish(guarded, new Standing(seen)), "file-changed");
+    var guarded = stageAndSeal("k", "new".getBytes(UTF_8));
+    assertFails(CONFLICT, () -> publish(guarded, new ExpectedFile(stale)), "file-changed");
     assertThat(files.resolve("k")).hasContent("other");
-    publish(sealed("k", "new".getBytes(UTF_8)), new Standing(find("k")));
+    publish(stageAndSeal("k", "new".getBytes(UTF_8)), new ExpectedFile(find("k")));
     assertThat(files.resolve("k")).hasContent("new");
-    var second = sealed("k", "newer".getBytes(UTF_8));
-    assertFails(CONFLICT, () -> publish(second, new Standing(null)), "file-changed");
-    publish(sealed("k", "newest".getBytes(UTF_8)), null);
+    var second = stageAndSeal("k", "newer".getBytes(UTF_8));
+    assertFails(CONFLICT, () -> publish(second, new ExpectedFile(null)), "file-changed");
+    publish(stageAndSeal("k", "newest".getBytes(UTF_8)), null);
     assertThat(files.resolve("k")).hasContent("newest");
   }
 
   @Test
   @DisplayName("A discarded write removes the directories it created")
-  void noFolderStays() throws Exception {
+  void discardRemovesCreatedDirectories() throws Exception {
     Files.createDirectories(files.resolve("there"));
-    var draft = begin("new/deep/file", 1).draft();
+    var stagingId = begin("new/deep/file", 1).stagingId();
     begin("there/new/file", 1);
     assertThat(files.resolve("new/deep")).isDirectory();
-    house.ask(OriginFileWriteContract.DISCARD_FILE.at(ID), new DiscardFile(draft));
+    fixture.request(OriginFileWriteContract.DISCARD_FILE.at(ID), new DiscardFile(stagingId));
     await().until(() -> Files.notExists(files.resolve("new")));
-    publish(sealed("new", "x".getBytes(UTF_8)), null);
+    publish(stageAndSeal("new", "x".getBytes(UTF_8)), null);
     assertThat(files.resolve("new")).hasContent("x");
     assertThat(files.resolve("there/new")).isDirectory();
   }
 
   @Test
   @DisplayName("Conflicting, malformed and reserved paths are rejected")
-  void pathsThatCannotBeAreRefused() throws Exception {
+  void conflictingAndInvalidPathsAreRejected() throws Exception {
     Files.writeString(files.resolve("file"), "x");
     Files.createDirectories(files.resolve("folder/inner"));
     Files.createSymbolicLink(files.resolve("out"), directory);
@@ -291,54 +300,56 @@ class FileWriteHandlerTest {
       assertFails(INVALID_REQUEST, () -> begin(path, 1), "Invalid file path");
     }
     // Some backends are case-insensitive.
-    for (var own : List.of(".kintsugi-recipes/x", ".Kintsugi-quarantine/kept")) {
-      assertFails(INVALID_REQUEST, () -> begin(own, 1), "reserved");
+    for (var reserved : List.of(".kintsugi-recipes/x", ".Kintsugi-quarantine/kept")) {
+      assertFails(INVALID_REQUEST, () -> begin(reserved, 1), "reserved");
     }
-    assertThat(names()).containsExactly("file");
-    publish(sealed("objects/x", new byte[1]), null);
-    assertThat(names()).containsExactly("file", "objects/x");
+    assertThat(listFiles()).containsExactly("file");
+    publish(stageAndSeal("objects/x", new byte[1]), null);
+    assertThat(listFiles()).containsExactly("file", "objects/x");
   }
 
   @Test
   @DisplayName("A file is removed only if its fingerprint matches")
-  void onlyTheVeryFileIsRemoved() throws Exception {
+  void removalRequiresMatchingFingerprint() throws Exception {
     Files.writeString(files.resolve("k"), "old");
-    var seen = find("k");
+    var stale = find("k");
     Files.writeString(files.resolve("k"), "other");
     assertFails(
         CONFLICT,
-        () -> house.ask(OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile("k", seen)),
+        () ->
+            fixture.request(OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile("k", stale)),
         "file-changed");
     for (int i = 0; i < 2; i++) {
-      var now = i == 0 ? find("k") : seen;
-      house.ask(OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile("k", now));
+      var now = i == 0 ? find("k") : stale;
+      fixture.request(OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile("k", now));
       assertThat(files.resolve("k")).doesNotExist();
     }
   }
 
   @Test
   @DisplayName("Removal quarantines a file even across file systems")
-  void whatIsToBeKeptIsKept() throws Exception {
+  void removalQuarantinesAcrossFileSystems() throws Exception {
     Files.createDirectory(files.resolve("mounted"));
     for (var path : List.of("k", "mounted/k")) {
       Files.writeString(files.resolve(path), path);
-      house.ask(OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile(path, find(path), true));
+      fixture.request(
+          OriginFileWriteContract.REMOVE_FILE.at(ID), new RemoveFile(path, find(path), true));
       assertThat(files.resolve(path)).doesNotExist();
     }
-    try (var kept = Files.list(files.resolve(".kintsugi-quarantine"))) {
-      assertThat(kept.map(path -> path.toFile().length())).containsExactlyInAnyOrder(1L, 9L);
+    try (var quarantined = Files.list(files.resolve(".kintsugi-quarantine"))) {
+      assertThat(quarantined.map(path -> path.toFile().length())).containsExactlyInAnyOrder(1L, 9L);
     }
   }
 
   @Test
   @DisplayName("Writes fail after the root is replaced")
-  void nothingIsWrittenToAnotherDisk() throws Exception {
-    var draft = sealed("k", new byte[3]);
-    var away = files.resolveSibling("away");
-    Files.move(files, away);
+  void writesFailAfterRootIsReplaced() throws Exception {
+    var stagingId = stageAndSeal("k", new byte[3]);
+    var movedRoot = files.resolveSibling("away");
+    Files.move(files, movedRoot);
     Files.createDirectory(files);
     assertFails(UNAVAILABLE, () -> begin("x", 1), "");
-    assertFails(UNAVAILABLE, () -> publish(draft, null), "");
-    assertThat(names()).isEmpty();
+    assertFails(UNAVAILABLE, () -> publish(stagingId, null), "");
+    assertThat(listFiles()).isEmpty();
   }
 }

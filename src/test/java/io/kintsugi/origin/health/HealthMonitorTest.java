@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
 import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
-import io.kintsugi.contract.origin.OriginHealthContract.Transition;
+import io.kintsugi.contract.origin.OriginHealthContract.HealthTransition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.SimulatedTime;
@@ -19,14 +19,14 @@ import org.junit.jupiter.api.Test;
 class HealthMonitorTest {
   private final SimulatedTime time = new SimulatedTime(null);
   private final List<Long> probedMillis = new ArrayList<>();
-  private @Nullable String fault;
+  private @Nullable String error;
   private final HealthMonitor monitor =
       new HealthMonitor(time, HealthThresholds.LOCAL, () -> Duration.ofSeconds(30), this::probe);
 
   private void probe() {
     probedMillis.add(time.nanos() / 1_000_000);
-    monitor.probed(fault, 5_000_000, false);
-    monitor.settle(null);
+    monitor.recordProbe(error, 5_000_000, false);
+    monitor.updateReportedStatus(null);
   }
 
   private static KintsugiException failure(String text) {
@@ -35,100 +35,103 @@ class HealthMonitorTest {
 
   @Test
   @DisplayName("B4: origins are probed every 30 s with 20% jitter")
-  void everyThirtySeconds() {
+  void probesEveryThirtySecondsWithJitter() {
     probe();
-    time.pass(Duration.ofMinutes(60));
+    time.advance(Duration.ofMinutes(60));
     assertThat(probedMillis).hasSizeBetween(100, 150);
     for (int i = 1; i < probedMillis.size(); i++) {
       assertThat(probedMillis.get(i) - probedMillis.get(i - 1)).isBetween(24_000L, 36_000L);
     }
     assertThat(probedMillis.stream().map(millis -> millis % 1_000).distinct().count())
         .isGreaterThan(20);
-    assertThat(monitor.told()).isEqualTo(HealthState.Word.HEALTHY);
-    assertThat(monitor.probes().failed()).isZero();
-    assertThat(monitor.probes().lastMillis()).isEqualTo(5);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
+    assertThat(monitor.probeStats().failed()).isZero();
+    assertThat(monitor.probeStats().lastMillis()).isEqualTo(5);
   }
 
   @Test
   @DisplayName("B8: a closed monitor stops probing")
-  void closed() {
+  void closeStopsProbing() {
     probe();
     monitor.close();
-    monitor.probed("it is being stopped", 1, false);
-    monitor.workFailed(IoOperationType.READ, failure("it is being stopped"));
-    time.pass(Duration.ofMinutes(10));
+    monitor.recordProbe("it is being stopped", 1, false);
+    monitor.recordFailure(IoOperationType.READ, failure("it is being stopped"));
+    time.advance(Duration.ofMinutes(10));
     assertThat(probedMillis).hasSize(1);
   }
 
   @Test
   @DisplayName("B4: a failed operation counts immediately and triggers a probe")
-  void workCountsFirst() {
+  void operationFailureTriggersProbe() {
     probe();
-    fault = "gone";
-    monitor.workFailed(IoOperationType.READ, failure("Input/output error"));
-    monitor.settle(null);
-    assertThat(monitor.told()).isEqualTo(HealthState.Word.UNHEALTHY);
-    time.pass(Duration.ofMillis(1));
+    error = "gone";
+    monitor.recordFailure(IoOperationType.READ, failure("Input/output error"));
+    monitor.updateReportedStatus(null);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.UNHEALTHY);
+    time.advance(Duration.ofMillis(1));
     assertThat(probedMillis).hasSize(2);
     assertThat(monitor.errors())
         .extracting(HealthError::operation, HealthError::message)
         .containsExactly(tuple("read", "Input/output error"), tuple("probe", "gone"));
-    fault = null;
-    time.pass(Duration.ofMillis(2_500));
-    assertThat(monitor.told()).isEqualTo(HealthState.Word.HEALTHY);
+    error = null;
+    time.advance(Duration.ofMillis(2_500));
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
   }
 
   /// Simulates a client that sends ten requests per second unless the origin is unhealthy.
   @Test
-  @DisplayName(
-      "test_health_check: an origin that flaps every 5 s causes few client errors")
-  void flapping() {
+  @DisplayName("test_health_check: an origin that flaps every 5 s causes few client errors")
+  void flappingOriginCausesFewClientErrors() {
     probe();
-    int asked = 0;
+    int requests = 0;
     int failed = 0;
     for (int tenth = 0; tenth < 3_000; tenth++) {
-      fault = tenth / 50 % 2 == 1 ? "down" : null;
-      if (monitor.told().isUsable()) {
-        asked++;
-        if (fault == null) {
-          monitor.workSucceeded();
+      error = tenth / 50 % 2 == 1 ? "down" : null;
+      if (monitor.reportedStatus().isUsable()) {
+        requests++;
+        if (error == null) {
+          monitor.recordSuccess();
         } else {
           failed++;
-          monitor.workFailed(IoOperationType.READ, failure("down"));
-          monitor.settle(null);
+          monitor.recordFailure(IoOperationType.READ, failure("down"));
+          monitor.updateReportedStatus(null);
         }
       }
-      time.pass(Duration.ofMillis(100));
+      time.advance(Duration.ofMillis(100));
     }
     assertThat(failed).isBetween(1, 5);
-    assertThat(asked).isGreaterThan(60);
+    assertThat(requests).isGreaterThan(60);
     // Includes the initial transition from unknown.
     assertThat(monitor.transitions()).hasSizeBetween(2, 10);
-    assertThat(monitor.told()).isEqualTo(HealthState.Word.UNHEALTHY);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.UNHEALTHY);
     assertThat(monitor.ejectedUntil()).isNotNull();
-    fault = null;
-    time.pass(Duration.ofMinutes(5));
-    assertThat(monitor.told()).isEqualTo(HealthState.Word.HEALTHY);
+    error = null;
+    time.advance(Duration.ofMinutes(5));
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
     assertThat(monitor.ejectedUntil()).isNull();
   }
 
   @Test
-  void anOperatorsWordHoldsUntilItsTime() {
+  void overrideAppliesUntilExpiry() {
     probe();
     var until = time.clock().instant().plusSeconds(60);
-    monitor.force(HealthState.Word.UNHEALTHY, until, () -> monitor.settle(null));
-    assertThat(monitor.told()).isEqualTo(HealthState.Word.UNHEALTHY);
+    monitor.setOverride(
+        HealthState.HealthStatus.UNHEALTHY, until, () -> monitor.updateReportedStatus(null));
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.UNHEALTHY);
     assertThat(monitor.forcedUntil()).isEqualTo(until);
     assertThat(monitor.reason(null)).contains("operator");
-    time.pass(Duration.ofSeconds(59));
-    assertThat(monitor.told()).isEqualTo(HealthState.Word.UNHEALTHY);
-    time.pass(Duration.ofSeconds(1));
-    assertThat(monitor.told()).isEqualTo(HealthState.Word.HEALTHY);
-    monitor.force(HealthState.Word.UNHEALTHY, until.plusSeconds(60), () -> monitor.settle(null));
-    monitor.force(null, null, () -> monitor.settle(null));
-    assertThat(monitor.told()).isEqualTo(HealthState.Word.HEALTHY);
+    time.advance(Duration.ofSeconds(59));
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.UNHEALTHY);
+    time.advance(Duration.ofSeconds(1));
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
+    monitor.setOverride(
+        HealthState.HealthStatus.UNHEALTHY,
+        until.plusSeconds(60),
+        () -> monitor.updateReportedStatus(null));
+    monitor.setOverride(null, null, () -> monitor.updateReportedStatus(null));
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
     assertThat(monitor.transitions())
-        .extracting(Transition::to)
+        .extracting(HealthTransition::to)
         .containsExactly("healthy", "unhealthy", "healthy", "unhealthy", "healthy");
   }
 }

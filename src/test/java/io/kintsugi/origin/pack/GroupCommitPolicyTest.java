@@ -7,33 +7,45 @@ import org.junit.jupiter.api.Test;
 
 /// Tests when a pack flush waits for more writers.
 class GroupCommitPolicyTest {
-  private static final GroupCommitPolicy AFTER_TWO =
-      GroupCommitPolicy.NONE.asked().flushed().asked().answered().flushed().answered();
+  private static final GroupCommitPolicy AFTER_TWO_WRITERS =
+      GroupCommitPolicy.INITIAL
+          .onRequest()
+          .onFlush()
+          .onRequest()
+          .onResponse()
+          .onFlush()
+          .onResponse();
 
   @Test
-  void whoHasAlwaysBeenAloneWaitsForNobody() {
-    assertThat(GroupCommitPolicy.NONE.asked().flushed().answered().asked().patience(100, 1000))
+  void singleWriterIsNotDelayed() {
+    assertThat(
+            GroupCommitPolicy.INITIAL
+                .onRequest()
+                .onFlush()
+                .onResponse()
+                .onRequest()
+                .flushDelay(100, 1000))
         .isZero();
   }
 
   @Test
-  void ofTwoWhoTookTurnsTheFirstWaitsForTheSecond() {
-    assertThat(AFTER_TWO.asked().patience(100, 1000)).isEqualTo(Duration.ofMillis(8));
-    assertThat(AFTER_TWO.asked().asked().patience(100, 1000)).isZero();
+  void firstOfTwoWritersWaitsForSecond() {
+    assertThat(AFTER_TWO_WRITERS.onRequest().flushDelay(100, 1000)).isEqualTo(Duration.ofMillis(8));
+    assertThat(AFTER_TWO_WRITERS.onRequest().onRequest().flushDelay(100, 1000)).isZero();
   }
 
   @Test
-  void fewRecordsDoNotWaitNorDoManyBytes() {
-    assertThat(AFTER_TWO.asked().patience(3, 1000)).isZero();
-    assertThat(AFTER_TWO.asked().patience(100, 1 << 20)).isZero();
+  void fewRecordsOrManyBytesAreNotDelayed() {
+    assertThat(AFTER_TWO_WRITERS.onRequest().flushDelay(3, 1000)).isZero();
+    assertThat(AFTER_TWO_WRITERS.onRequest().flushDelay(100, 1 << 20)).isZero();
   }
 
   @Test
-  void whoStaysAwayIsSoonForgotten() {
-    var company = AFTER_TWO;
+  void inactiveWriterIsNoLongerExpected() {
+    var policy = AFTER_TWO_WRITERS;
     for (int flush = 0; flush < 4; flush++) {
-      company = company.asked().flushed().answered();
+      policy = policy.onRequest().onFlush().onResponse();
     }
-    assertThat(company.asked().patience(100, 1000)).isZero();
+    assertThat(policy.onRequest().flushDelay(100, 1000)).isZero();
   }
 }

@@ -11,71 +11,71 @@ import org.junit.jupiter.api.Test;
 
 /// Tests sharing, eviction and closing of cached pack handles (F2).
 class PackHandleCacheTest {
-  private final List<StorageDriver.Opened> closed = new ArrayList<>();
+  private final List<StorageDriver.Handle> closed = new ArrayList<>();
   private final PackHandleCache handles = new PackHandleCache(closed::add);
 
   @Test
-  void anOpenPackIsLentToAllAndStaysOpenWhenTheyAreDone() {
-    var file = new Nothing();
-    var first = handles.keep("packs/a", file, handles.place());
-    var second = Objects.requireNonNull(handles.lend("packs/a"));
+  void handleIsSharedAndStaysOpen() {
+    var file = new EmptyFile();
+    var first = handles.addAndAcquire("packs/a", file, handles.generation());
+    var second = Objects.requireNonNull(handles.acquire("packs/a"));
     assertThat(second.file()).isSameAs(file);
-    handles.giveBack(first);
-    handles.giveBack(second);
+    handles.release(first);
+    handles.release(second);
     assertThat(closed).isEmpty();
-    assertThat(handles.lend("packs/b")).isNull();
+    assertThat(handles.acquire("packs/b")).isNull();
   }
 
   @Test
-  void theOneUsedLongestAgoMakesRoom() {
-    var files = new ArrayList<Nothing>();
+  void leastRecentlyUsedHandleIsEvicted() {
+    var files = new ArrayList<EmptyFile>();
     for (int i = 0; i < PackHandleCache.MAX_OPEN; i++) {
-      files.add(new Nothing());
-      handles.giveBack(handles.keep("packs/" + i, files.get(i), handles.place()));
+      files.add(new EmptyFile());
+      handles.release(handles.addAndAcquire("packs/" + i, files.get(i), handles.generation()));
     }
-    handles.giveBack(Objects.requireNonNull(handles.lend("packs/0")));
-    var more = handles.keep("packs/more", new Nothing(), handles.place());
+    handles.release(Objects.requireNonNull(handles.acquire("packs/0")));
+    var more = handles.addAndAcquire("packs/more", new EmptyFile(), handles.generation());
     assertThat(closed).containsExactly(files.get(1));
-    assertThat(handles.lend("packs/1")).isNull();
-    assertThat(handles.lend("packs/0")).isNotNull();
-    handles.giveBack(more);
+    assertThat(handles.acquire("packs/1")).isNull();
+    assertThat(handles.acquire("packs/0")).isNotNull();
+    handles.release(more);
   }
 
   @Test
-  void aPackThatIsForgottenOrReplacedIsClosedByItsLastReader() {
-    var first = new Nothing();
-    var handle = handles.keep("packs/a", first, handles.place());
-    handles.forget(handle);
-    assertThat(handles.lend("packs/a")).isNull();
+  void evictedHandleIsClosedByLastReader() {
+    var first = new EmptyFile();
+    var handle = handles.addAndAcquire("packs/a", first, handles.generation());
+    handles.invalidate(handle);
+    assertThat(handles.acquire("packs/a")).isNull();
     assertThat(closed).isEmpty();
-    handles.giveBack(handle);
+    handles.release(handle);
     assertThat(closed).containsExactly(first);
 
-    var second = new Nothing();
-    var third = new Nothing();
-    handles.giveBack(handles.keep("packs/a", second, handles.place()));
-    handles.giveBack(handles.keep("packs/a", third, handles.place()));
+    var second = new EmptyFile();
+    var third = new EmptyFile();
+    handles.release(handles.addAndAcquire("packs/a", second, handles.generation()));
+    handles.release(handles.addAndAcquire("packs/a", third, handles.generation()));
     assertThat(closed).containsExactly(first, second);
   }
 
   @Test
-  void nothingIsKeptOfAPlaceThatIsNoLongerThere() {
-    int before = handles.place();
-    var kept = new Nothing();
-    var reading = handles.keep("packs/a", kept, before);
-    handles.moved();
-    assertThat(handles.lend("packs/a")).isNull();
-    handles.giveBack(reading);
-    assertThat(closed).containsExactly(kept);
+  void handlesOfEarlierGenerationAreNotCached() {
+    int before = handles.generation();
+    var cached = new EmptyFile();
+    var reading = handles.addAndAcquire("packs/a", cached, before);
+    handles.invalidateAll();
+    assertThat(handles.acquire("packs/a")).isNull();
+    handles.release(reading);
+    assertThat(closed).containsExactly(cached);
 
-    var late = new Nothing();
-    var handle = handles.keep("packs/a", late, before);
-    assertThat(handles.lend("packs/a")).isNull();
-    handles.giveBack(handle);
-    assertThat(closed).containsExactly(kept, late);
+    var stale = new EmptyFile();
+    var handle = handles.addAndAcquire("packs/a", stale, before);
+    assertThat(handles.acquire("packs/a")).isNull();
+    handles.release(handle);
+    assertThat(closed).containsExactly(cached, stale);
   }
 
-  private static final class Nothing implements StorageDriver.Reading {
+  private static final class EmptyFile implements StorageDriver.ReadHandle {
     @Override
     public long sizeBytes() {
       return 0;

@@ -16,7 +16,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class PackedShardReaderProperties {
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8, 9, 10})
-  void theViewEqualsTheFileWhateverIsReadAndHoweverMuchIsThere(long seed) throws Exception {
+  void viewMatchesFileForAnyRangeAndTruncation(long seed) throws Exception {
     var random = new Random(seed);
     var geometry = new ErasureGeometry(1 + random.nextInt(4), random.nextInt(3));
     long segmentBytes = random.nextInt(5) == 0 ? 0 : random.nextInt(700_000);
@@ -28,10 +28,10 @@ class PackedShardReaderProperties {
     random.nextBytes(noise);
     System.arraycopy(record, 0, noise, offset, record.length);
 
-    for (int cut = 0; cut < 20; cut++) {
-      int present = cut == 0 ? record.length : random.nextInt(record.length + 1);
-      var pack = cut == 0 ? noise : Arrays.copyOf(noise, offset + present);
-      var view = PackedShardReader.of(new Memory(pack), offset, record.length);
+    for (int round = 0; round < 20; round++) {
+      int present = round == 0 ? record.length : random.nextInt(record.length + 1);
+      var pack = round == 0 ? noise : Arrays.copyOf(noise, offset + present);
+      var view = PackedShardReader.of(new InMemoryFile(pack), offset, record.length);
       var file = Arrays.copyOf(shards.file(index), present < 128 ? present : present + 4096 - 128);
       assertThat(view.sizeBytes()).isEqualTo(file.length);
       for (int range = 0; range < 50; range++) {
@@ -51,10 +51,10 @@ class PackedShardReaderProperties {
     }
   }
 
-  private static final class Memory implements StorageDriver.Reading {
+  private static final class InMemoryFile implements StorageDriver.ReadHandle {
     private final byte[] bytes;
 
-    Memory(byte[] bytes) {
+    InMemoryFile(byte[] bytes) {
       this.bytes = bytes;
     }
 

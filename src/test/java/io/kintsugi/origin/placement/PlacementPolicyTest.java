@@ -4,12 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.origin.placement.PlacementPolicy.Candidate;
 import io.kintsugi.origin.placement.PlacementPolicy.Reason;
 import io.kintsugi.origin.placement.PlacementPolicy.Strategy;
-import io.kintsugi.origin.placement.PlacementPolicy.Verdict;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,7 +27,7 @@ class PlacementPolicyTest {
   private static final long TOTAL = 1000L << 30;
 
   /// Builds an origin state that is writable by default.
-  private record Disk(
+  private record TestOrigin(
       String id,
       String domain,
       int priority,
@@ -36,9 +36,9 @@ class PlacementPolicyTest {
       boolean writable,
       long free,
       double p50) {
-    static Disk of(int number) {
+    static TestOrigin of(int number) {
       var id = "disk-" + number;
-      return new Disk(id, id, 100, "healthy", "ours", true, TOTAL, 10);
+      return new TestOrigin(id, id, 100, "healthy", "ours", true, TOTAL, 10);
     }
 
     OriginState state() {
@@ -64,99 +64,105 @@ class PlacementPolicyTest {
           List.of());
     }
 
-    Disk domain(String other) {
-      return new Disk(id, other, priority, health, marker, writable, free, p50);
+    TestOrigin domain(String other) {
+      return new TestOrigin(id, other, priority, health, marker, writable, free, p50);
     }
 
-    Disk priority(int other) {
-      return new Disk(id, domain, other, health, marker, writable, free, p50);
+    TestOrigin priority(int other) {
+      return new TestOrigin(id, domain, other, health, marker, writable, free, p50);
     }
 
-    Disk health(String other) {
-      return new Disk(id, domain, priority, other, marker, writable, free, p50);
+    TestOrigin health(String other) {
+      return new TestOrigin(id, domain, priority, other, marker, writable, free, p50);
     }
 
-    Disk marker(String other) {
-      return new Disk(id, domain, priority, health, other, writable, free, p50);
+    TestOrigin marker(String other) {
+      return new TestOrigin(id, domain, priority, health, other, writable, free, p50);
     }
 
-    Disk readOnly() {
-      return new Disk(id, domain, priority, health, marker, false, free, p50);
+    TestOrigin readOnly() {
+      return new TestOrigin(id, domain, priority, health, marker, false, free, p50);
     }
 
-    Disk free(long bytes) {
-      return new Disk(id, domain, priority, health, marker, writable, bytes, p50);
+    TestOrigin free(long bytes) {
+      return new TestOrigin(id, domain, priority, health, marker, writable, bytes, p50);
     }
 
-    Disk p50(double millis) {
-      return new Disk(id, domain, priority, health, marker, writable, free, millis);
+    TestOrigin p50(double millis) {
+      return new TestOrigin(id, domain, priority, health, marker, writable, free, millis);
     }
   }
 
   @ParameterizedTest
   @EnumSource(Strategy.class)
-  void onlyWhatCanBeWrittenIsTakenAndEveryRefusalSaysWhy(Strategy strategy) {
+  void ineligibleOriginsAreSkippedWithReason(Strategy strategy) {
     var disks =
         List.of(
-            Disk.of(1),
-            Disk.of(2).marker("blank"),
-            Disk.of(3).health("unhealthy"),
-            Disk.of(4).health("unknown"),
-            Disk.of(5).readOnly(),
-            Disk.of(6).free(PlacementPolicy.RESERVE_BYTES + 999),
-            Disk.of(7),
-            Disk.of(8).domain("disk-7"),
-            Disk.of(9).free(PlacementPolicy.RESERVE_BYTES + 1000));
+            TestOrigin.of(1),
+            TestOrigin.of(2).marker("blank"),
+            TestOrigin.of(3).health("unhealthy"),
+            TestOrigin.of(4).health("unknown"),
+            TestOrigin.of(5).readOnly(),
+            TestOrigin.of(6).free(PlacementPolicy.RESERVE_BYTES + 999),
+            TestOrigin.of(7),
+            TestOrigin.of(8).domain("disk-7"),
+            TestOrigin.of(9).free(PlacementPolicy.RESERVE_BYTES + 1000));
     var decision = decide(disks, 9, List.of("disk-7"), strategy, 5);
     assertThat(ids(decision.chosen())).containsExactlyInAnyOrder("disk-1", "disk-9");
-    assertThat(decision.verdicts())
+    assertThat(decision.candidates())
         .containsExactlyInAnyOrder(
-            new Verdict("disk-1", Reason.CHOSEN),
-            new Verdict("disk-2", Reason.NOT_OURS),
-            new Verdict("disk-3", Reason.UNHEALTHY),
-            new Verdict("disk-4", Reason.UNHEALTHY),
-            new Verdict("disk-5", Reason.NOT_WRITABLE),
-            new Verdict("disk-6", Reason.NO_ROOM),
-            new Verdict("disk-7", Reason.AVOIDED),
-            new Verdict("disk-8", Reason.DOMAIN_TAKEN),
-            new Verdict("disk-9", Reason.CHOSEN));
-    assertThat(decision.full()).isEqualTo(1);
+            new Candidate("disk-1", Reason.CHOSEN),
+            new Candidate("disk-2", Reason.NOT_OURS),
+            new Candidate("disk-3", Reason.UNHEALTHY),
+            new Candidate("disk-4", Reason.UNHEALTHY),
+            new Candidate("disk-5", Reason.NOT_WRITABLE),
+            new Candidate("disk-6", Reason.NO_ROOM),
+            new Candidate("disk-7", Reason.AVOIDED),
+            new Candidate("disk-8", Reason.DOMAIN_TAKEN),
+            new Candidate("disk-9", Reason.CHOSEN));
+    assertThat(decision.fullDomains()).isEqualTo(1);
   }
 
   @Test
-  void eachOriginKeepsItsOwnReserve() {
-    var disks = List.of(Disk.of(1).free(1999), Disk.of(2).free(2000), Disk.of(3).free(2000));
-    var wanted = new Place(3, List.of(), "", 1000, 0);
-    var reserves = Map.of("disk-1", keeping("disk-1"), "disk-2", keeping("disk-2"));
+  void reserveIsPerOrigin() {
+    var disks =
+        List.of(
+            TestOrigin.of(1).free(1999), TestOrigin.of(2).free(2000), TestOrigin.of(3).free(2000));
+    var request = new PlacementRequest(3, List.of(), "", 1000, 0);
+    var reserves =
+        Map.of("disk-1", withSmallReserve("disk-1"), "disk-2", withSmallReserve("disk-2"));
     var decision =
         PlacementPolicy.decide(
-            disks.stream().map(Disk::state).toList(),
+            disks.stream().map(TestOrigin::state).toList(),
             reserves,
             PoolConfig.DEFAULT,
-            wanted,
+            request,
             Strategy.ROUND_ROBIN);
     assertThat(ids(decision.chosen())).containsExactly("disk-2");
-    assertThat(decision.full()).isEqualTo(2);
+    assertThat(decision.fullDomains()).isEqualTo(2);
   }
 
   @Test
-  void aFullOriginIsNotCountedWhereItsDomainIsTaken() {
+  void fullOriginInUsedDomainIsNotCounted() {
     var disks =
-        List.of(Disk.of(1).free(0), Disk.of(2).domain("disk-1"), Disk.of(3).free(0).readOnly());
+        List.of(
+            TestOrigin.of(1).free(0),
+            TestOrigin.of(2).domain("disk-1"),
+            TestOrigin.of(3).free(0).readOnly());
     var decision = decide(disks, 3, List.of(), Strategy.ROUND_ROBIN, 0);
     assertThat(ids(decision.chosen())).containsExactly("disk-2");
-    assertThat(decision.full()).isEqualTo(1);
+    assertThat(decision.fullDomains()).isEqualTo(1);
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
-  void noTwoShareADomainAndNeverMoreThanAskedWhateverIsThere(long seed) {
+  void chosenOriginsHaveDistinctDomainsAndRespectCount(long seed) {
     var random = new Random(seed);
     var strategies = List.of(Strategy.values());
     for (int round = 0; round < 200; round++) {
-      var disks = new ArrayList<Disk>();
+      var disks = new ArrayList<TestOrigin>();
       for (int i = 0; i < random.nextInt(12); i++) {
-        disks.add(Disk.of(i).domain("d" + random.nextInt(5)).priority(random.nextInt(3)));
+        disks.add(TestOrigin.of(i).domain("d" + random.nextInt(5)).priority(random.nextInt(3)));
       }
       int count = random.nextInt(8);
       var strategy = strategies.get(random.nextInt(strategies.size()));
@@ -167,9 +173,9 @@ class PlacementPolicyTest {
             .filter(disk -> disk.id().equals(ref.originId()))
             .forEach(disk -> assertThat(domains.add(disk.domain())).isTrue());
       }
-      long all = disks.stream().map(Disk::domain).distinct().count();
-      boolean each = strategy == Strategy.REPLICATED;
-      assertThat(chosen).hasSize((int) (each ? all : Math.min(count, all)));
+      long all = disks.stream().map(TestOrigin::domain).distinct().count();
+      boolean replicated = strategy == Strategy.REPLICATED;
+      assertThat(chosen).hasSize((int) (replicated ? all : Math.min(count, all)));
     }
   }
 
@@ -177,25 +183,25 @@ class PlacementPolicyTest {
   @EnumSource(
       mode = EnumSource.Mode.EXCLUDE,
       names = {"REPLICATED", "CONSISTENT_HASH"})
-  void theHealthyComeBeforeTheDegradedAndThenPriorityRules(Strategy strategy) {
+  void healthRanksBeforePriority(Strategy strategy) {
     var disks =
         List.of(
-            Disk.of(1).health("degraded").priority(1),
-            Disk.of(2).priority(200),
-            Disk.of(3).priority(50).free(TOTAL / 2).p50(99),
-            Disk.of(4).priority(100));
-    for (long spread = 0; spread < 20; spread++) {
-      assertThat(ids(decide(disks, 2, List.of(), strategy, spread).chosen()))
+            TestOrigin.of(1).health("degraded").priority(1),
+            TestOrigin.of(2).priority(200),
+            TestOrigin.of(3).priority(50).free(TOTAL / 2).p50(99),
+            TestOrigin.of(4).priority(100));
+    for (long seed = 0; seed < 20; seed++) {
+      assertThat(ids(decide(disks, 2, List.of(), strategy, seed).chosen()))
           .containsExactlyInAnyOrder("disk-3", "disk-4");
     }
   }
 
   @Test
-  void roundRobinGivesEveryDiskEveryShardIndexEquallyOften() {
+  void roundRobinSpreadsShardIndexesEvenly() {
     var disks = disks(8);
     var counts = new HashMap<String, Integer>();
-    for (long spread = 0; spread < 80; spread++) {
-      var chosen = decide(disks, 8, List.of(), Strategy.ROUND_ROBIN, spread).chosen();
+    for (long seed = 0; seed < 80; seed++) {
+      var chosen = decide(disks, 8, List.of(), Strategy.ROUND_ROBIN, seed).chosen();
       counts.merge(chosen.getLast().originId(), 1, Integer::sum);
     }
     assertThat(counts).hasSize(8);
@@ -203,29 +209,30 @@ class PlacementPolicyTest {
   }
 
   @Test
-  void theEmptiestAreLoadedFirstAndEqualsTakeTurns() {
+  void leastLoadedPrefersEmptiestAndRotatesTies() {
     var disks = new ArrayList<>(disks(6));
     disks.set(0, disks.get(0).free(TOTAL / 4));
     disks.set(1, disks.get(1).free(TOTAL / 2));
-    var seen = new HashMap<String, Integer>();
-    for (long spread = 0; spread < 60; spread++) {
-      for (var ref : decide(disks, 3, List.of(), Strategy.LEAST_LOADED, spread).chosen()) {
-        seen.merge(ref.originId(), 1, Integer::sum);
+    var counts = new HashMap<String, Integer>();
+    for (long seed = 0; seed < 60; seed++) {
+      for (var ref : decide(disks, 3, List.of(), Strategy.LEAST_LOADED, seed).chosen()) {
+        counts.merge(ref.originId(), 1, Integer::sum);
       }
     }
-    assertThat(seen).containsOnlyKeys("disk-3", "disk-4", "disk-5", "disk-6");
-    assertThat(seen.values()).allMatch(count -> count > 20);
+    assertThat(counts).containsOnlyKeys("disk-3", "disk-4", "disk-5", "disk-6");
+    assertThat(counts.values()).allMatch(count -> count > 20);
   }
 
   @Test
-  void theQuickestComeFirst() {
-    var disks = List.of(Disk.of(1).p50(30), Disk.of(2).p50(5), Disk.of(3).p50(12));
+  void latencyAwarePrefersFastest() {
+    var disks =
+        List.of(TestOrigin.of(1).p50(30), TestOrigin.of(2).p50(5), TestOrigin.of(3).p50(12));
     assertThat(ids(decide(disks, 2, List.of(), Strategy.LATENCY_AWARE, 7).chosen()))
         .containsExactly("disk-2", "disk-3");
   }
 
   @Test
-  void aNewOriginTakesItsShareAndMovesNothingElse() {
+  void consistentHashMovesKeysOnlyToNewOrigin() {
     int moved = 0;
     int keys = 2000;
     for (long key = 0; key < keys; key++) {
@@ -240,7 +247,7 @@ class PlacementPolicyTest {
   }
 
   @Test
-  void theSevenNamesAreKnownAndNoOther() {
+  void parsesOnlyKnownStrategyNames() {
     for (var name :
         List.of(
             "RoundRobin",
@@ -258,32 +265,32 @@ class PlacementPolicyTest {
   }
 
   @Test
-  void aDiskWithoutInodesHasNoRoom() {
-    assertThat(PlacementPolicy.hasRoom(TOTAL, PlacementPolicy.RESERVE_INODES - 1, 0)).isFalse();
-    assertThat(PlacementPolicy.hasRoom(TOTAL, PlacementPolicy.RESERVE_INODES, 0)).isTrue();
-    assertThat(PlacementPolicy.hasRoom(TOTAL, -1, 0)).isTrue();
+  void diskWithoutInodesHasNoCapacity() {
+    assertThat(PlacementPolicy.hasCapacity(TOTAL, PlacementPolicy.RESERVE_INODES - 1, 0)).isFalse();
+    assertThat(PlacementPolicy.hasCapacity(TOTAL, PlacementPolicy.RESERVE_INODES, 0)).isTrue();
+    assertThat(PlacementPolicy.hasCapacity(TOTAL, -1, 0)).isTrue();
   }
 
-  private static List<Disk> disks(int count) {
-    var disks = new ArrayList<Disk>();
+  private static List<TestOrigin> disks(int count) {
+    var disks = new ArrayList<TestOrigin>();
     for (int i = 1; i <= count; i++) {
-      disks.add(Disk.of(i));
+      disks.add(TestOrigin.of(i));
     }
     return disks;
   }
 
   private static PlacementPolicy.Decision decide(
-      List<Disk> disks, int count, List<String> avoid, Strategy strategy, long spread) {
+      List<TestOrigin> disks, int count, List<String> avoid, Strategy strategy, long seed) {
     return PlacementPolicy.decide(
-        disks.stream().map(Disk::state).toList(),
+        disks.stream().map(TestOrigin::state).toList(),
         Map.of(),
         PoolConfig.DEFAULT,
-        new Place(count, avoid, "", 1000, spread),
+        new PlacementRequest(count, avoid, "", 1000, seed),
         strategy);
   }
 
-  private static OriginDefinition keeping(String id) {
-    return OriginDefinition.of(id, "local", Map.of()).draft().reserveBytes(1000L).done();
+  private static OriginDefinition withSmallReserve(String id) {
+    return OriginDefinition.of(id, "local", Map.of()).toBuilder().reserveBytes(1000L).build();
   }
 
   private static List<String> ids(List<OriginRef> refs) {

@@ -5,12 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.common.PlacementHash;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginContract.Place;
+import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.origin.placement.PlacementPolicy.Candidate;
 import io.kintsugi.origin.placement.PlacementPolicy.Reason;
 import io.kintsugi.origin.placement.PlacementPolicy.Strategy;
-import io.kintsugi.origin.placement.PlacementPolicy.Verdict;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -62,47 +62,53 @@ class PlacementRankingTest {
 
   private static OriginDefinition with(
       String id, double cost, @Nullable Long threshold, double weight) {
-    return plain(id).draft().costPerGb(cost).sizeThresholdBytes(threshold).weight(weight).done();
+    return plain(id).toBuilder()
+        .costPerGb(cost)
+        .sizeThresholdBytes(threshold)
+        .weight(weight)
+        .build();
   }
 
   private static OriginDefinition plain(String id) {
-    return OriginDefinition.of(id, "local", Map.of()).draft().reserveBytes(0L).done();
+    return OriginDefinition.of(id, "local", Map.of()).toBuilder().reserveBytes(0L).build();
   }
 
-  private PlacementPolicy.Decision decide(Strategy strategy, int count, long size, long spread) {
+  private PlacementPolicy.Decision decide(Strategy strategy, int count, long size, long seed) {
     return PlacementPolicy.decide(
-        origins, definitions, pool, new Place(count, List.of(), "", size, spread), strategy);
+        origins,
+        definitions,
+        pool,
+        new PlacementRequest(count, List.of(), "", size, seed),
+        strategy);
   }
 
-  private List<String> chosen(Strategy strategy, int count, long size, long spread) {
-    return decide(strategy, count, size, spread).chosen().stream()
-        .map(OriginRef::originId)
-        .toList();
+  private List<String> chosen(Strategy strategy, int count, long size, long seed) {
+    return decide(strategy, count, size, seed).chosen().stream().map(OriginRef::originId).toList();
   }
 
-  private void sized(String id, @Nullable Long threshold) {
+  private void addWithThreshold(String id, @Nullable Long threshold) {
     add(id, with(id, 0, threshold, 1), "healthy", TOTAL);
   }
 
   @Test
   @DisplayName("C1: SizeBased selects by threshold and overflows to the next tier")
-  void sizesGoByTheirTier() {
-    sized("small", null);
-    sized("medium", 1_000L);
-    sized("large", 1_000_000L);
-    for (long spread = 0; spread < 9; spread++) {
-      assertThat(chosen(Strategy.SIZE_BASED, 1, 999, spread)).containsExactly("small");
-      assertThat(chosen(Strategy.SIZE_BASED, 1, 1_000, spread)).containsExactly("medium");
-      assertThat(chosen(Strategy.SIZE_BASED, 1, 2_000_000, spread)).containsExactly("large");
-      assertThat(chosen(Strategy.SIZE_BASED, 3, 2_000_000, spread))
+  void sizeBasedSelectsByTier() {
+    addWithThreshold("small", null);
+    addWithThreshold("medium", 1_000L);
+    addWithThreshold("large", 1_000_000L);
+    for (long seed = 0; seed < 9; seed++) {
+      assertThat(chosen(Strategy.SIZE_BASED, 1, 999, seed)).containsExactly("small");
+      assertThat(chosen(Strategy.SIZE_BASED, 1, 1_000, seed)).containsExactly("medium");
+      assertThat(chosen(Strategy.SIZE_BASED, 1, 2_000_000, seed)).containsExactly("large");
+      assertThat(chosen(Strategy.SIZE_BASED, 3, 2_000_000, seed))
           .containsExactly("large", "medium", "small");
-      assertThat(chosen(Strategy.SIZE_BASED, 2, 5, spread)).containsExactly("small", "medium");
+      assertThat(chosen(Strategy.SIZE_BASED, 2, 5, seed)).containsExactly("small", "medium");
     }
   }
 
   @Test
   @DisplayName("C1: CostAware takes the cheapest first")
-  void theCheapestComesFirst() {
+  void costAwarePrefersCheapest() {
     add("dear", with("dear", 0.2, null, 1), "healthy", TOTAL);
     add("cheap", with("cheap", 0.01, null, 1), "healthy", TOTAL);
     add("fair", with("fair", 0.05, null, 1), "healthy", TOTAL);
@@ -111,7 +117,7 @@ class PlacementRankingTest {
 
   @Test
   @DisplayName("test_pool_replicated")
-  void replicatedTakesAllThatCanBeWritten() {
+  void replicatedUsesAllWritableOrigins() {
     add("a").add("b").add("c");
     add("ill", with("ill", 0, null, 1), "unhealthy", TOTAL);
     assertThat(chosen(Strategy.REPLICATED, 1, 10, 0)).containsExactlyInAnyOrder("a", "b", "c");
@@ -119,7 +125,7 @@ class PlacementRankingTest {
 
   @Test
   @DisplayName("C1: LeastLoaded counts reserved space as used")
-  void theEmptiestComesFirst() {
+  void leastLoadedPrefersEmptiest() {
     add("full", with("full", 0, null, 1), "healthy", TOTAL / 10);
     add("empty", with("empty", 0, null, 1), "healthy", TOTAL);
     assertThat(chosen(Strategy.LEAST_LOADED, 1, 10, 3)).containsExactly("empty");
@@ -127,7 +133,7 @@ class PlacementRankingTest {
 
   @Test
   @DisplayName("C1: LatencyAware occasionally samples slower origins")
-  void aTryIsMadeNowAndThen() {
+  void latencyAwareSamplesOtherOrigins() {
     for (int i = 0; i < 3; i++) {
       var id = "disk-" + i;
       definitions.put(id, with(id, 0, null, 1));
@@ -154,15 +160,15 @@ class PlacementRankingTest {
               List.of()));
     }
     int others = 0;
-    for (long spread = 0; spread < 10_000; spread++) {
-      others += chosen(Strategy.LATENCY_AWARE, 1, 10, spread).contains("disk-0") ? 0 : 1;
+    for (long seed = 0; seed < 10_000; seed++) {
+      others += chosen(Strategy.LATENCY_AWARE, 1, 10, seed).contains("disk-0") ? 0 : 1;
     }
     assertThat(others).isBetween(50, 200);
   }
 
   @Test
   @DisplayName("C1: removing 1 of 5 moves 20 % +- 1 % of a million keys, and only its own")
-  void removingOneOfFiveMovesAFifth() {
+  void removingOneOfFiveOriginsMovesOneFifthOfKeys() {
     for (int i = 1; i <= 5; i++) {
       add("disk-" + i);
     }
@@ -172,7 +178,7 @@ class PlacementRankingTest {
     int moved = 0;
     for (long key = 0; key < KEYS; key++) {
       var ranking =
-          new PlacementRanking(five.definitions(), wanted(key), Strategy.CONSISTENT_HASH, true);
+          new PlacementRanking(five.definitions(), request(key), Strategy.CONSISTENT_HASH, true);
       var before = ranking.order(all).getFirst().id();
       var after = ranking.order(four).getFirst().id();
       if (!before.equals(after)) {
@@ -184,16 +190,17 @@ class PlacementRankingTest {
   }
 
   private PlacementRanking ranking(long key) {
-    return new PlacementRanking(definitions, wanted(key), Strategy.CONSISTENT_HASH, true);
+    return new PlacementRanking(definitions, request(key), Strategy.CONSISTENT_HASH, true);
   }
 
-  private static Place wanted(long key) {
-    return new Place(1, List.of(), "", 10, PlacementHash.of("photos", "2026/" + key + ".jpg", 0));
+  private static PlacementRequest request(long key) {
+    return new PlacementRequest(
+        1, List.of(), "", 10, PlacementHash.of("photos", "2026/" + key + ".jpg", 0));
   }
 
   @Test
   @DisplayName("C1: ConsistentHash respects weights and skips unhealthy origins")
-  void weightsAndIllnessInRendezvous() {
+  void consistentHashRespectsWeightsAndHealth() {
     add("light", with("light", 0, null, 1), "healthy", TOTAL);
     add("heavy", with("heavy", 0, null, 3), "healthy", TOTAL);
     int heavy = 0;
@@ -206,34 +213,34 @@ class PlacementRankingTest {
     for (long key = 0; key < 50; key++) {
       var order = ranking(key).order(origins).stream().map(OriginState::id).toList();
       var first = order.stream().filter(id -> !id.equals("ill")).findFirst().orElseThrow();
-      assertThat(chosen(Strategy.CONSISTENT_HASH, 1, 10, wanted(key).spread()))
+      assertThat(chosen(Strategy.CONSISTENT_HASH, 1, 10, request(key).seed()))
           .containsExactly(first);
     }
   }
 
   @Test
   @DisplayName("C3: without failover, the slot of an unhealthy origin stays empty")
-  void withoutFailoverAPlaceStaysEmpty() {
+  void slotStaysEmptyWithoutFailover() {
     add("a").add("b");
     add("ill", with("ill", 0, null, 1), "unhealthy", TOTAL);
     assertThat(chosen(Strategy.ROUND_ROBIN, 2, 10, 0)).containsExactlyInAnyOrder("a", "b");
     pool = new PoolConfig("RoundRobin", 1, 30_000, false, 1);
-    int kept = 0;
-    for (long spread = 0; spread < 3; spread++) {
-      var decision = decide(Strategy.ROUND_ROBIN, 2, 10, spread);
-      if (decision.verdicts().contains(new Verdict("ill", Reason.PLACE_KEPT))) {
-        kept++;
+    int emptySlots = 0;
+    for (long seed = 0; seed < 3; seed++) {
+      var decision = decide(Strategy.ROUND_ROBIN, 2, 10, seed);
+      if (decision.candidates().contains(new Candidate("ill", Reason.PLACE_KEPT))) {
+        emptySlots++;
         assertThat(decision.chosen()).hasSize(1);
       } else {
         assertThat(decision.chosen()).hasSize(2);
       }
     }
-    assertThat(kept).isEqualTo(2);
+    assertThat(emptySlots).isEqualTo(2);
   }
 
   @Test
   @DisplayName("test_select_by_priority")
-  void priorityDominates() {
+  void priorityRanksBeforeStrategy() {
     add("second", definition("second", 2), "healthy", TOTAL);
     add("first", definition("first", 1), "healthy", TOTAL);
     for (var strategy :
@@ -247,6 +254,6 @@ class PlacementRankingTest {
   }
 
   private static OriginDefinition definition(String id, int priority) {
-    return plain(id).draft().priority(priority).done();
+    return plain(id).toBuilder().priority(priority).build();
   }
 }

@@ -6,7 +6,7 @@ import static org.awaitility.Awaitility.await;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.driver.SambaServer;
 import io.kintsugi.driver.SshServer;
-import io.kintsugi.origin.House;
+import io.kintsugi.origin.OriginFixture;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
 import io.vertx.junit5.VertxExtension;
@@ -24,11 +24,11 @@ class CredentialReloaderIT {
 
   @Test
   @DisplayName("B9: a changed password file takes effect without a restart")
-  void aPasswordThatWasChangedIsTakenUp(Vertx vertx) throws Exception {
+  void changedPasswordFileIsReloaded(Vertx vertx) throws Exception {
     var old = Files.writeString(directory.resolve("old"), "outdated password");
     var none = directory.resolve("none");
     try (var server = SambaServer.start(Files.createDirectory(directory.resolve("server")))) {
-      var house = new House(vertx, directory);
+      var fixture = new OriginFixture(vertx, directory);
       for (var file : new Path[] {old, none}) {
         var id = file.getFileName().toString();
         var settings =
@@ -38,16 +38,16 @@ class CredentialReloaderIT {
                 .put("share", "data")
                 .put("user", SshServer.USER)
                 .put("password_file", file.toString());
-        house.origin(id, "kind", "smb", "path", id, "settings", settings);
+        fixture.origin(id, "kind", "smb", "path", id, "settings", settings);
       }
-      house.start();
-      assertThat(house.state("old").flags()).contains(OriginState.MISCONFIGURED);
-      assertThat(house.state("none").reason()).contains("cannot be read");
+      fixture.start();
+      assertThat(fixture.state("old").flags()).contains(OriginState.MISCONFIGURED);
+      assertThat(fixture.state("none").reason()).contains("cannot be read");
       Files.writeString(old, SambaServer.PASSWORD);
       Files.writeString(none, SambaServer.PASSWORD);
       for (var id : new String[] {"old", "none"}) {
-        await().untilAsserted(() -> assertThat(house.state(id).marker()).isEqualTo("ours"));
-        assertThat(house.state(id).writable()).isTrue();
+        await().untilAsserted(() -> assertThat(fixture.state(id).marker()).isEqualTo("ours"));
+        assertThat(fixture.state(id).writable()).isTrue();
       }
     }
   }

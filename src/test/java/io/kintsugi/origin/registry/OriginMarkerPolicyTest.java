@@ -4,10 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.format.OriginMarker;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Content;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Known;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Mark;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.Seen;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.CatalogFacts;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.MarkerState;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.RootContent;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Step;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
@@ -15,121 +15,145 @@ import org.junit.jupiter.api.Test;
 
 /// Tests ownership classification and the order of initialization steps (T11).
 class OriginMarkerPolicyTest {
-  private static final String LIFE = "1".repeat(16);
-  private static final String OTHER_LIFE = "2".repeat(16);
-  private static final Seen EMPTY = new Seen.NoMarker(Content.EMPTY);
-  private static final Seen FAMILIAR = new Seen.NoMarker(Content.FAMILIAR);
-  private static final Seen STRANGE = new Seen.NoMarker(Content.STRANGE);
-  private static final Seen OURS =
-      new Seen.Marked(new OriginMarker.Decoded.Ours(marker("d1", LIFE)));
+  private static final String INCARNATION = "1".repeat(16);
+  private static final String OTHER_INCARNATION = "2".repeat(16);
+  private static final Observation EMPTY = new Observation.MarkerMissing(RootContent.EMPTY);
+  private static final Observation DATA_DIRECTORIES =
+      new Observation.MarkerMissing(RootContent.DATA_DIRECTORIES_ONLY);
+  private static final Observation UNRECOGNIZED =
+      new Observation.MarkerMissing(RootContent.UNRECOGNIZED);
+  private static final Observation OURS =
+      new Observation.MarkerFound(new OriginMarker.Decoded.Authentic(marker("d1", INCARNATION)));
 
   @Test
-  void aFolderIsMadeOnlyBeforeItsRow() {
-    assertThat(next(null, new Seen.NoRoot())).isInstanceOf(Step.CreateRoot.class);
-    assertThat(mark(next("new", new Seen.NoRoot()))).isEqualTo(Mark.UNREADABLE);
-    assertThat(mark(next("ready", new Seen.NoRoot()))).isEqualTo(Mark.UNREADABLE);
+  void rootIsCreatedOnlyWithoutRow() {
+    assertThat(next(null, new Observation.RootMissing())).isInstanceOf(Step.CreateRoot.class);
+    assertThat(markerState(next("new", new Observation.RootMissing())))
+        .isEqualTo(MarkerState.UNREADABLE);
+    assertThat(markerState(next("ready", new Observation.RootMissing())))
+        .isEqualTo(MarkerState.UNREADABLE);
   }
 
   @Test
-  void theRowComesFirstThenTheMarkerThenReady() {
+  void stepsAreRowThenMarkerThenReady() {
     assertThat(next(null, EMPTY)).isEqualTo(new Step.SaveNew(null));
     assertThat(next("new", EMPTY)).isInstanceOf(Step.WriteMarker.class);
     assertThat(next("new", OURS)).isInstanceOf(Step.SaveReady.class);
-    assertThat(mark(next("ready", OURS))).isEqualTo(Mark.OURS);
+    assertThat(markerState(next("ready", OURS))).isEqualTo(MarkerState.OURS);
   }
 
   @Test
-  void aMarkerCutShortIsMended() {
-    assertThat(next("new", new Seen.Torn())).isInstanceOf(Step.MendMarker.class);
+  void tornMarkerIsRewritten() {
+    assertThat(next("new", new Observation.MarkerTorn())).isInstanceOf(Step.RewriteMarker.class);
   }
 
   @Test
-  void aReadyOriginWithoutAMarkerIsBlankWhateverItHolds() {
-    assertThat(mark(next("ready", EMPTY))).isEqualTo(Mark.BLANK);
-    assertThat(mark(next("ready", FAMILIAR))).isEqualTo(Mark.BLANK);
-    assertThat(mark(next("ready", STRANGE))).isEqualTo(Mark.BLANK);
+  void readyOriginWithoutMarkerIsBlank() {
+    assertThat(markerState(next("ready", EMPTY))).isEqualTo(MarkerState.BLANK);
+    assertThat(markerState(next("ready", DATA_DIRECTORIES))).isEqualTo(MarkerState.BLANK);
+    assertThat(markerState(next("ready", UNRECOGNIZED))).isEqualTo(MarkerState.BLANK);
   }
 
   @Test
-  void whatHoldsDataAndNoMarkerIsForeign() {
+  void unmarkedDataIsForeign() {
     for (var row : new @Nullable String[] {null, "new"}) {
-      assertThat(mark(next(row, FAMILIAR))).isEqualTo(Mark.FOREIGN);
-      assertThat(mark(next(row, STRANGE))).isEqualTo(Mark.FOREIGN);
+      assertThat(markerState(next(row, DATA_DIRECTORIES))).isEqualTo(MarkerState.FOREIGN);
+      assertThat(markerState(next(row, UNRECOGNIZED))).isEqualTo(MarkerState.FOREIGN);
     }
   }
 
   @Test
-  void anEmptyCatalogRefusesWhatIsNotEmpty() {
-    for (var seen : new Seen[] {FAMILIAR, STRANGE, OURS}) {
-      assertThat(OriginMarkerPolicy.next(new Known("d1", null, true), seen))
+  void emptyCatalogRejectsNonEmptyRoot() {
+    for (var observation : new Observation[] {DATA_DIRECTORIES, UNRECOGNIZED, OURS}) {
+      assertThat(OriginMarkerPolicy.nextStep(new CatalogFacts("d1", null, true), observation))
           .isEqualTo(
-              new Step.Stand(Mark.FOREIGN, "origin holds data that this catalog does not know"));
+              new Step.Finish(
+                  MarkerState.FOREIGN, "origin holds data that this catalog does not know"));
     }
   }
 
   @Test
-  void othersMarkersAreForeign() {
-    assertThat(mark(next("ready", marked(new OriginMarker.Decoded.Foreign(marker("d1", LIFE))))))
-        .isEqualTo(Mark.FOREIGN);
-    assertThat(mark(next("ready", marked(new OriginMarker.Decoded.Ours(marker("d2", LIFE))))))
-        .isEqualTo(Mark.FOREIGN);
-    assertThat(mark(next("ready", marked(new OriginMarker.Decoded.Ours(marker("d1", OTHER_LIFE))))))
-        .isEqualTo(Mark.FOREIGN);
-    assertThat(mark(next("new", marked(new OriginMarker.Decoded.Ours(marker("d1", OTHER_LIFE))))))
-        .isEqualTo(Mark.FOREIGN);
-    assertThat(mark(next(null, OURS))).isEqualTo(Mark.FOREIGN);
+  void mismatchingMarkersAreForeign() {
+    assertThat(
+            markerState(
+                next("ready", marked(new OriginMarker.Decoded.Foreign(marker("d1", INCARNATION))))))
+        .isEqualTo(MarkerState.FOREIGN);
+    assertThat(
+            markerState(
+                next(
+                    "ready",
+                    marked(new OriginMarker.Decoded.Authentic(marker("d2", INCARNATION))))))
+        .isEqualTo(MarkerState.FOREIGN);
+    assertThat(
+            markerState(
+                next(
+                    "ready",
+                    marked(new OriginMarker.Decoded.Authentic(marker("d1", OTHER_INCARNATION))))))
+        .isEqualTo(MarkerState.FOREIGN);
+    assertThat(
+            markerState(
+                next(
+                    "new",
+                    marked(new OriginMarker.Decoded.Authentic(marker("d1", OTHER_INCARNATION))))))
+        .isEqualTo(MarkerState.FOREIGN);
+    assertThat(markerState(next(null, OURS))).isEqualTo(MarkerState.FOREIGN);
   }
 
   @Test
-  void aWrongKeyAnUnreadableMarkerAndAnErrorAreToldApart() {
-    assertThat(mark(next("ready", marked(new OriginMarker.Decoded.WrongKey(marker("d1", LIFE))))))
-        .isEqualTo(Mark.KEY_MISMATCH);
-    assertThat(mark(next("ready", marked(new OriginMarker.Decoded.Unreadable("torn")))))
-        .isEqualTo(Mark.UNREADABLE);
-    assertThat(next("ready", new Seen.Failed("I/O error", false)))
-        .isEqualTo(new Step.Stand(Mark.UNREADABLE, "I/O error"));
-    assertThat(Mark.KEY_MISMATCH.word()).isEqualTo("key-mismatch");
+  void wrongKeyIsDistinguishedFromUnreadableMarker() {
+    assertThat(
+            markerState(
+                next(
+                    "ready", marked(new OriginMarker.Decoded.WrongKey(marker("d1", INCARNATION))))))
+        .isEqualTo(MarkerState.KEY_MISMATCH);
+    assertThat(markerState(next("ready", marked(new OriginMarker.Decoded.Unreadable("torn")))))
+        .isEqualTo(MarkerState.UNREADABLE);
+    assertThat(next("ready", new Observation.Failed("I/O error", false)))
+        .isEqualTo(new Step.Finish(MarkerState.UNREADABLE, "I/O error"));
+    assertThat(MarkerState.KEY_MISMATCH.label()).isEqualTo("key-mismatch");
   }
 
   @Test
-  void aRemovedOriginsIdIsRefusedForEver() {
-    for (var seen : new Seen[] {EMPTY, OURS, new Seen.NoRoot()}) {
-      assertThat(mark(next("removed", seen))).isEqualTo(Mark.FOREIGN);
-      assertThat(replace("removed", seen)).isNotInstanceOf(Step.SaveNew.class);
+  void removedIdIsNeverReused() {
+    for (var observation : new Observation[] {EMPTY, OURS, new Observation.RootMissing()}) {
+      assertThat(markerState(next("removed", observation))).isEqualTo(MarkerState.FOREIGN);
+      assertThat(replace("removed", observation)).isNotInstanceOf(Step.SaveNew.class);
     }
   }
 
   @Test
-  void aBlankOriginIsReplacedUnderANewIncarnation() {
-    assertThat(replace("ready", EMPTY)).isEqualTo(new Step.SaveNew(LIFE));
-    assertThat(replace("ready", FAMILIAR)).isEqualTo(new Step.SaveNew(LIFE));
+  void blankOriginIsReplacedWithNewIncarnation() {
+    assertThat(replace("ready", EMPTY)).isEqualTo(new Step.SaveNew(INCARNATION));
+    assertThat(replace("ready", DATA_DIRECTORIES)).isEqualTo(new Step.SaveNew(INCARNATION));
   }
 
   @Test
-  void aReplacementThatWasCutShortGoesOn() {
+  void interruptedReplacementResumes() {
     assertThat(replace("new", EMPTY)).isInstanceOf(Step.WriteMarker.class);
-    assertThat(replace("new", FAMILIAR)).isInstanceOf(Step.WriteMarker.class);
-    assertThat(replace("new", new Seen.Torn())).isInstanceOf(Step.MendMarker.class);
+    assertThat(replace("new", DATA_DIRECTORIES)).isInstanceOf(Step.WriteMarker.class);
+    assertThat(replace("new", new Observation.MarkerTorn())).isInstanceOf(Step.RewriteMarker.class);
     assertThat(replace("new", OURS)).isInstanceOf(Step.SaveReady.class);
   }
 
   @Test
-  void whatIsOursAlreadyIsNotReplaced() {
-    assertThat(mark(replace("ready", OURS))).isEqualTo(Mark.OURS);
+  void ownedOriginIsNotReplaced() {
+    assertThat(markerState(replace("ready", OURS))).isEqualTo(MarkerState.OURS);
   }
 
   @Test
-  void whatIsNotBlankIsNotReplaced() {
-    assertThat(replace("ready", STRANGE)).isInstanceOf(Step.Refuse.class);
-    assertThat(replace(null, FAMILIAR)).isInstanceOf(Step.Refuse.class);
-    assertThat(replace("ready", new Seen.NoRoot())).isInstanceOf(Step.Refuse.class);
-    assertThat(replace("ready", new Seen.Failed("x", false))).isInstanceOf(Step.Refuse.class);
-    assertThat(replace("ready", marked(new OriginMarker.Decoded.Foreign(marker("d1", LIFE)))))
-        .isInstanceOf(Step.Refuse.class);
+  void nonBlankOriginIsNotReplaced() {
+    assertThat(replace("ready", UNRECOGNIZED)).isInstanceOf(Step.Reject.class);
+    assertThat(replace(null, DATA_DIRECTORIES)).isInstanceOf(Step.Reject.class);
+    assertThat(replace("ready", new Observation.RootMissing())).isInstanceOf(Step.Reject.class);
+    assertThat(replace("ready", new Observation.Failed("x", false)))
+        .isInstanceOf(Step.Reject.class);
+    assertThat(
+            replace("ready", marked(new OriginMarker.Decoded.Foreign(marker("d1", INCARNATION)))))
+        .isInstanceOf(Step.Reject.class);
   }
 
   @Test
-  void onlyABeginningOfTheExpectedMarkerIsTorn() {
+  void onlyPartialWriteOfExpectedMarkerIsTorn() {
     byte[] expected = {1, 2, 3, 4};
     assertThat(OriginInitializer.isTorn(new byte[0], expected)).isTrue();
     assertThat(OriginInitializer.isTorn(new byte[] {1, 2}, expected)).isTrue();
@@ -140,26 +164,28 @@ class OriginMarkerPolicyTest {
     assertThat(OriginInitializer.isTorn(new byte[0], new byte[0])).isFalse();
   }
 
-  private static Step next(@Nullable String state, Seen seen) {
-    return OriginMarkerPolicy.next(known(state), seen);
+  private static Step next(@Nullable String state, Observation observation) {
+    return OriginMarkerPolicy.nextStep(facts(state), observation);
   }
 
-  private static Step replace(@Nullable String state, Seen seen) {
-    return OriginMarkerPolicy.replace(known(state), seen);
+  private static Step replace(@Nullable String state, Observation observation) {
+    return OriginMarkerPolicy.firstReplacementStep(facts(state), observation);
   }
 
-  private static Known known(@Nullable String state) {
+  private static CatalogFacts facts(@Nullable String state) {
     var row =
-        state == null ? null : new OriginRow("d1", "local", "/d1", state, LIFE, Instant.EPOCH);
-    return new Known("d1", row, false);
+        state == null
+            ? null
+            : new OriginRow("d1", "local", "/d1", state, INCARNATION, Instant.EPOCH);
+    return new CatalogFacts("d1", row, false);
   }
 
-  private static @Nullable Mark mark(Step step) {
-    return step instanceof Step.Stand(var mark, _) ? mark : null;
+  private static @Nullable MarkerState markerState(Step step) {
+    return step instanceof Step.Finish(var state, _) ? state : null;
   }
 
-  private static Seen marked(OriginMarker.Decoded decoded) {
-    return new Seen.Marked(decoded);
+  private static Observation marked(OriginMarker.Decoded decoded) {
+    return new Observation.MarkerFound(decoded);
   }
 
   private static OriginMarker marker(String originId, String incarnation) {

@@ -3,7 +3,7 @@ package io.kintsugi.origin.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.origin.House;
+import io.kintsugi.origin.OriginFixture;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonArray;
 import io.vertx.junit5.VertxExtension;
@@ -17,32 +17,32 @@ import org.junit.jupiter.api.io.TempDir;
 @ExtendWith(VertxExtension.class)
 class UnconfiguredOriginCheckTest {
   @TempDir Path directory;
-  private House house;
+  private OriginFixture fixture;
 
   @BeforeEach
-  void build(Vertx vertx) throws Exception {
-    house = new House(vertx, directory);
-    house.stop(house.origin("attic").origin("cellar").start());
-    house.with("origins", new JsonArray());
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory);
+    fixture.stop(fixture.origin("attic").origin("cellar").start());
+    fixture.with("origins", new JsonArray());
   }
 
   @Test
-  void nothingIsWrittenElsewhereInThePlaceOfAllOfThem() throws Exception {
-    house.catalogEmpty = false;
-    house.origin("disk-1");
-    assertThatThrownBy(() -> house.start())
+  void startupFailsWhenAllOriginsAreUnconfigured() throws Exception {
+    fixture.catalogEmpty = false;
+    fixture.origin("disk-1");
+    assertThatThrownBy(() -> fixture.start())
         .hasMessageContaining("attic, cellar")
         .hasMessageContaining("configuration");
-    assertThat(house.root("disk-1")).doesNotExist();
+    assertThat(fixture.root("disk-1")).doesNotExist();
   }
 
   @Test
-  void oneOfThemIsEnoughAndSoIsACatalogWithoutObjects() throws Exception {
-    house.catalogEmpty = false;
-    house.stop(house.origin("cellar").origin("disk-1").start());
-    assertThat(house.root("disk-1")).exists();
-    house.catalogEmpty = true;
-    house.with("origins", new JsonArray()).origin("disk-2").start();
-    assertThat(house.root("disk-2")).exists();
+  void startupSucceedsWithOneKnownOriginOrEmptyCatalog() throws Exception {
+    fixture.catalogEmpty = false;
+    fixture.stop(fixture.origin("cellar").origin("disk-1").start());
+    assertThat(fixture.root("disk-1")).exists();
+    fixture.catalogEmpty = true;
+    fixture.with("origins", new JsonArray()).origin("disk-2").start();
+    assertThat(fixture.root("disk-2")).exists();
   }
 }

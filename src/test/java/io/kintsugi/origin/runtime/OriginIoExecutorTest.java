@@ -30,27 +30,27 @@ class OriginIoExecutorTest {
   private final Vertx vertx = Vertx.vertx();
   private final Context context = vertx.getOrCreateContext();
   private final SimulatedTime time = new SimulatedTime(null);
-  private final OriginIoExecutor threads =
+  private final OriginIoExecutor executor =
       new OriginIoExecutor(time, context, "disk-1", "work", DEADLINE, THREADS);
-  private final Semaphore begun = new Semaphore(0);
-  private final Semaphore ended = new Semaphore(0);
-  private final AtomicInteger underWay = new AtomicInteger();
+  private final Semaphore started = new Semaphore(0);
+  private final Semaphore finishPermits = new Semaphore(0);
+  private final AtomicInteger running = new AtomicInteger();
 
   @AfterEach
   void close() throws Exception {
-    ended.release(10_000);
+    finishPermits.release(10_000);
     onContext(() -> {
-      threads.close();
+      executor.close();
       return true;
     });
     vertx.close().await();
   }
 
-  private <T> T onContext(Callable<T> work) throws Exception {
+  private <T> T onContext(Callable<T> task) throws Exception {
     var done = Promise.<T>promise();
     context.runOnContext(_ -> {
       try {
-        done.complete(work.call());
+        done.complete(task.call());
       } catch (Exception e) {
         done.fail(e);
       }
@@ -58,103 +58,103 @@ class OriginIoExecutorTest {
     return done.future().await(20, TimeUnit.SECONDS);
   }
 
-  private Integer work() {
-    underWay.incrementAndGet();
-    begun.release();
-    ended.acquireUninterruptibly();
-    return underWay.getAndDecrement();
+  private Integer blockingTask() {
+    running.incrementAndGet();
+    started.release();
+    finishPermits.acquireUninterruptibly();
+    return running.getAndDecrement();
   }
 
-  private List<Future<Integer>> ask(int times) throws Exception {
+  private List<Future<Integer>> submit(int times) throws Exception {
     return onContext(() -> {
-      var asked = new ArrayList<Future<Integer>>();
+      var futures = new ArrayList<Future<Integer>>();
       for (int i = 0; i < times; i++) {
-        asked.add(threads.run(this::work));
+        futures.add(executor.run(this::blockingTask));
       }
-      return asked;
+      return futures;
     });
   }
 
-  private void pass(Duration duration) throws Exception {
+  private void advance(Duration duration) throws Exception {
     onContext(() -> {
-      time.pass(duration);
+      time.advance(duration);
       return true;
     });
   }
 
   /// Asserts that exactly this many more tasks start.
-  private void assertBegun(int more) throws Exception {
-    assertThat(begun.tryAcquire(more, 20, TimeUnit.SECONDS)).isTrue();
-    assertThat(begun.tryAcquire(50, TimeUnit.MILLISECONDS)).isFalse();
+  private void assertStarted(int count) throws Exception {
+    assertThat(started.tryAcquire(count, 20, TimeUnit.SECONDS)).isTrue();
+    assertThat(started.tryAcquire(50, TimeUnit.MILLISECONDS)).isFalse();
   }
 
   @Test
   @DisplayName("B4: concurrency ramps up gradually after recovery")
-  void whoComesBackIsGivenLittleAtFirst() throws Exception {
+  void concurrencyRampsUpAfterRecovery() throws Exception {
     onContext(() -> {
-      threads.recovered();
+      executor.beginSlowStart();
       return true;
     });
-    var asked = ask(1000);
-    assertBegun(1);
-    ended.release();
-    assertBegun(1);
-    pass(OriginIoExecutor.STEP);
-    assertBegun(1);
-    pass(OriginIoExecutor.STEP);
-    assertBegun(2);
-    pass(OriginIoExecutor.STEP);
-    assertBegun(0);
-    ended.release(1000);
-    for (var one : asked) {
-      assertThat(one.await(20, TimeUnit.SECONDS)).isBetween(1, THREADS);
+    var futures = submit(1000);
+    assertStarted(1);
+    finishPermits.release();
+    assertStarted(1);
+    advance(OriginIoExecutor.RAMP_UP_INTERVAL);
+    assertStarted(1);
+    advance(OriginIoExecutor.RAMP_UP_INTERVAL);
+    assertStarted(2);
+    advance(OriginIoExecutor.RAMP_UP_INTERVAL);
+    assertStarted(0);
+    finishPermits.release(1000);
+    for (var future : futures) {
+      assertThat(future.await(20, TimeUnit.SECONDS)).isBetween(1, THREADS);
     }
   }
 
   @Test
   @DisplayName("B4: a stall is reported before tasks time out")
-  void silence() throws Exception {
-    var looks = new AtomicInteger();
+  void stallIsReportedBeforeTimeout() throws Exception {
+    var stalls = new AtomicInteger();
     onContext(() -> {
-      threads.whenSilent(looks::incrementAndGet);
+      executor.setStallListener(stalls::incrementAndGet);
       return true;
     });
-    pass(DEADLINE);
-    var asked = new ArrayList<>(ask(1));
-    begun.acquire();
-    pass(OriginIoExecutor.SILENCE);
-    asked.addAll(ask(1));
-    assertThat(looks).hasValue(0);
-    pass(Duration.ofMillis(1));
-    asked.addAll(ask(2));
-    assertThat(looks).hasValue(1);
-    ended.release();
-    Future.any(asked).await(20, TimeUnit.SECONDS);
-    pass(OriginIoExecutor.SILENCE);
-    ask(1);
-    assertThat(looks).hasValue(1);
+    advance(DEADLINE);
+    var futures = new ArrayList<>(submit(1));
+    started.acquire();
+    advance(OriginIoExecutor.STALL_THRESHOLD);
+    futures.addAll(submit(1));
+    assertThat(stalls).hasValue(0);
+    advance(Duration.ofMillis(1));
+    futures.addAll(submit(2));
+    assertThat(stalls).hasValue(1);
+    finishPermits.release();
+    Future.any(futures).await(20, TimeUnit.SECONDS);
+    advance(OriginIoExecutor.STALL_THRESHOLD);
+    submit(1);
+    assertThat(stalls).hasValue(1);
   }
 
   @Test
   @DisplayName("Tasks that cannot start in time are rejected immediately")
-  void whatCannotBeBegunInTimeIsRefused() throws Exception {
+  void tasksThatCannotStartInTimeAreRejected() throws Exception {
     // Bring the average task duration to eight seconds.
     for (int i = 0; i < 100; i++) {
-      var one = ask(1).getFirst();
-      begun.acquire();
-      pass(Duration.ofSeconds(8));
-      ended.release();
-      one.await(20, TimeUnit.SECONDS);
+      var future = submit(1).getFirst();
+      started.acquire();
+      advance(Duration.ofSeconds(8));
+      finishPermits.release();
+      future.await(20, TimeUnit.SECONDS);
     }
-    var asked = ask(100);
-    var refused = asked.stream().filter(Future::failed).toList();
-    assertThat(refused).hasSize(100 - 4 * THREADS);
-    assertThat(KintsugiException.from(refused.getFirst().cause()).code())
+    var futures = submit(100);
+    var rejected = futures.stream().filter(Future::failed).toList();
+    assertThat(rejected).hasSize(100 - 4 * THREADS);
+    assertThat(KintsugiException.from(rejected.getFirst().cause()).code())
         .isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(refused.getFirst().cause()).hasMessageContaining("overloaded");
-    ended.release(100);
-    for (var one : asked.subList(0, 4 * THREADS)) {
-      one.await(20, TimeUnit.SECONDS);
+    assertThat(rejected.getFirst().cause()).hasMessageContaining("overloaded");
+    finishPermits.release(100);
+    for (var future : futures.subList(0, 4 * THREADS)) {
+      future.await(20, TimeUnit.SECONDS);
     }
   }
 }

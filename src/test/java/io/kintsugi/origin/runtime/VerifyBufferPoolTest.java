@@ -9,36 +9,36 @@ import org.junit.jupiter.api.Test;
 
 /// Tests reuse and limits of the verification buffer pool.
 class VerifyBufferPoolTest {
-  private final VerifyBufferPool windows = new VerifyBufferPool();
+  private final VerifyBufferPool pool = new VerifyBufferPool();
 
   @Test
-  void whatWasGivenBackIsUsedAgain() {
-    var window = windows.take(100);
-    assertThat(window).hasSize(VerifyBufferPool.BYTES);
-    assertThat(windows.take(100)).isNotSameAs(window);
-    windows.giveBack(window);
-    assertThat(windows.take(VerifyBufferPool.BYTES)).isSameAs(window);
+  void releasedBufferIsReused() {
+    var buffer = pool.acquire(100);
+    assertThat(buffer).hasSize(VerifyBufferPool.BUFFER_BYTES);
+    assertThat(pool.acquire(100)).isNotSameAs(buffer);
+    pool.release(buffer);
+    assertThat(pool.acquire(VerifyBufferPool.BUFFER_BYTES)).isSameAs(buffer);
   }
 
   @Test
-  void whatIsLongerIsMadeForTheOccasion() {
-    var long1 = windows.take(VerifyBufferPool.BYTES + 1);
-    assertThat(long1).hasSize(VerifyBufferPool.BYTES + 1);
-    windows.giveBack(long1);
-    assertThat(windows.take(1)).hasSize(VerifyBufferPool.BYTES);
+  void oversizedBufferIsNotPooled() {
+    var oversized = pool.acquire(VerifyBufferPool.BUFFER_BYTES + 1);
+    assertThat(oversized).hasSize(VerifyBufferPool.BUFFER_BYTES + 1);
+    pool.release(oversized);
+    assertThat(pool.acquire(1)).hasSize(VerifyBufferPool.BUFFER_BYTES);
   }
 
   @Test
-  void aFewAreKept() {
+  void poolSizeIsBounded() {
     Set<byte[]> taken = Collections.newSetFromMap(new IdentityHashMap<>());
     for (int i = 0; i < 20; i++) {
-      taken.add(windows.take(1));
+      taken.add(pool.acquire(1));
     }
-    taken.forEach(windows::giveBack);
-    int again = 0;
+    taken.forEach(pool::release);
+    int reused = 0;
     for (int i = 0; i < 20; i++) {
-      again += taken.contains(windows.take(1)) ? 1 : 0;
+      reused += taken.contains(pool.acquire(1)) ? 1 : 0;
     }
-    assertThat(again).isEqualTo(8);
+    assertThat(reused).isEqualTo(8);
   }
 }

@@ -10,7 +10,7 @@ import io.kintsugi.driver.StorageDriver.Change;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.origin.ForwardingDriver;
-import io.kintsugi.origin.House;
+import io.kintsugi.origin.OriginFixture;
 import io.kintsugi.origin.ShardFiles;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -44,26 +44,26 @@ class OriginWatchTest {
   private static final int SHARDS = 40;
 
   @TempDir Path directory;
-  private final BlockingQueue<FilesChanged> told = new LinkedBlockingQueue<>();
+  private final BlockingQueue<FilesChanged> events = new LinkedBlockingQueue<>();
   private Vertx vertx;
-  private House house;
+  private OriginFixture fixture;
   private int next;
 
   @BeforeEach
-  void build(Vertx given) throws Exception {
-    vertx = given;
-    house = new House(given, directory);
-    house.listen(OriginContract.FILES_CHANGED, told::add);
+  void setUp(Vertx injected) throws Exception {
+    vertx = injected;
+    fixture = new OriginFixture(injected, directory);
+    fixture.subscribe(OriginContract.FILES_CHANGED, events::add);
   }
 
   private String start(String watch) throws Exception {
-    return house.origin(ID, "settings", new JsonObject().put("watch", watch)).start();
+    return fixture.origin(ID, "settings", new JsonObject().put("watch", watch)).start();
   }
 
-  private Path written() throws Exception {
+  private Path writeShard() throws Exception {
     var shards = ShardFiles.of(ShardFiles.writeId(++next));
-    house.write(ID, shards, 0);
-    return house.path(shards, 0, ID);
+    fixture.write(ID, shards, 0);
+    return fixture.path(shards, 0, ID);
   }
 
   private static String path(int number) {
@@ -74,14 +74,14 @@ class OriginWatchTest {
     return root.relativize(file).toString();
   }
 
-  private FilesChanged news() throws InterruptedException {
-    return Objects.requireNonNull(told.poll(30, TimeUnit.SECONDS), "No event was published");
+  private FilesChanged nextEvent() throws InterruptedException {
+    return Objects.requireNonNull(events.poll(30, TimeUnit.SECONDS), "No event was published");
   }
 
-  private Deque<Path> written(int count) throws Exception {
+  private Deque<Path> writeShards(int count) throws Exception {
     var files = new ArrayDeque<Path>();
     for (int i = 0; i < count; i++) {
-      files.add(written());
+      files.add(writeShard());
     }
     return files;
   }
@@ -89,68 +89,68 @@ class OriginWatchTest {
   /// Deletes shards until one is reported, because the watch starts after the origin.
   private void awaitWatch() throws Exception {
     var removed = new ArrayList<String>();
-    var heard = new HashSet<String>();
-    for (var files = written(SHARDS); heard.isEmpty() && !files.isEmpty(); ) {
+    var reported = new HashSet<String>();
+    for (var files = writeShards(SHARDS); reported.isEmpty() && !files.isEmpty(); ) {
       var file = files.remove();
       Files.delete(file);
-      removed.add(name(house.root(ID), file));
-      var news = told.poll(500, TimeUnit.MILLISECONDS);
-      if (news != null) {
-        heard.addAll(news.vanished());
+      removed.add(name(fixture.root(ID), file));
+      var event = events.poll(500, TimeUnit.MILLISECONDS);
+      if (event != null) {
+        reported.addAll(event.deleted());
       }
     }
-    assertThat(heard).as("events after %d deletions", removed.size()).isNotEmpty();
+    assertThat(reported).as("events after %d deletions", removed.size()).isNotEmpty();
     // Consume the events of the remaining deletions.
-    while (!heard.contains(removed.getLast())) {
-      heard.addAll(news().vanished());
+    while (!reported.contains(removed.getLast())) {
+      reported.addAll(nextEvent().deleted());
     }
-    assertThat(removed).containsAll(heard);
+    assertThat(removed).containsAll(reported);
   }
 
   @Test
   @DisplayName("B8: external changes are published and the node's own are not")
-  void othersDoingsAreTold() throws Exception {
+  void publishesOnlyExternalChanges() throws Exception {
     start("true");
     awaitWatch();
-    var files = written(3);
-    var gone = files.remove();
+    var files = writeShards(3);
+    var deleted = files.remove();
     var changed = files.remove();
     var kept = files.remove();
-    Files.delete(gone);
+    Files.delete(deleted);
     var bytes = Files.readAllBytes(changed);
     bytes[bytes.length - 1] ^= 1;
     // Wait until the self-write filter no longer covers the file.
-    pass(SelfWriteFilter.LINGER.plusMillis(200));
+    sleep(SelfWriteFilter.RETENTION.plusMillis(200));
     Files.write(changed, bytes);
     var all = new ArrayList<FilesChanged>();
-    while (all.stream().allMatch(news -> news.changed().isEmpty())
-        || all.stream().allMatch(news -> news.vanished().isEmpty())) {
-      all.add(news());
+    while (all.stream().allMatch(event -> event.changed().isEmpty())
+        || all.stream().allMatch(event -> event.deleted().isEmpty())) {
+      all.add(nextEvent());
     }
-    var root = house.root(ID);
-    assertThat(all).allMatch(news -> news.originId().equals(ID));
-    assertThat(all).allMatch(news -> news.incarnation().equals(house.incarnation(ID)));
-    assertThat(all.stream().flatMap(news -> news.changed().stream()).toList())
+    var root = fixture.root(ID);
+    assertThat(all).allMatch(event -> event.originId().equals(ID));
+    assertThat(all).allMatch(event -> event.incarnation().equals(fixture.incarnation(ID)));
+    assertThat(all.stream().flatMap(event -> event.changed().stream()).toList())
         .containsExactly(name(root, changed));
-    assertThat(all.stream().flatMap(news -> news.vanished().stream()).toList())
-        .containsExactly(name(root, gone))
+    assertThat(all.stream().flatMap(event -> event.deleted().stream()).toList())
+        .containsExactly(name(root, deleted))
         .doesNotContain(name(root, kept));
-    assertThat(all).allMatch(news -> news.unsure().isEmpty());
+    assertThat(all).allMatch(event -> event.overflowed().isEmpty());
   }
 
-  private void pass(Duration time) {
+  private void sleep(Duration time) {
     vertx.timer(time.toMillis(), TimeUnit.MILLISECONDS).await();
   }
 
   @Test
   @DisplayName("B8: a backend without notifications is polled")
-  void aPlaceThatTellsNothingIsPolled() throws Exception {
-    house
+  void backendWithoutNotificationsIsPolled() throws Exception {
+    fixture
         .origin(ID, "settings", new JsonObject().put("watch", "1s"))
         .start(path ->
             new ForwardingDriver(new io.kintsugi.driver.local.LocalDriver(path)) {
               @Override
-              public @Nullable Watching watch(
+              public @Nullable WatchHandle watch(
                   String directory, java.util.function.Consumer<Change> listener) {
                 return null;
               }
@@ -160,22 +160,24 @@ class OriginWatchTest {
 
   @Test
   @DisplayName("B8: an interrupted watch restarts and reports an overflow")
-  void aWatchThatEndedIsBegunAnew() throws Exception {
+  void interruptedWatchRestartsWithOverflow() throws Exception {
     start("true");
     awaitWatch();
-    sweep(house.root(ID).resolve(StoragePaths.OBJECTS));
-    var unsure = new HashSet<String>();
-    for (int i = 0; i < 300 && unsure.isEmpty(); i++) {
-      house.check(ID);
-      for (var news = told.poll(200, TimeUnit.MILLISECONDS); news != null; news = told.poll()) {
-        unsure.addAll(news.unsure());
+    deleteRecursively(fixture.root(ID).resolve(StoragePaths.OBJECTS));
+    var overflowed = new HashSet<String>();
+    for (int i = 0; i < 300 && overflowed.isEmpty(); i++) {
+      fixture.check(ID);
+      for (var event = events.poll(200, TimeUnit.MILLISECONDS);
+          event != null;
+          event = events.poll()) {
+        overflowed.addAll(event.overflowed());
       }
     }
-    assertThat(unsure).containsExactly(StoragePaths.OBJECTS);
+    assertThat(overflowed).containsExactly(StoragePaths.OBJECTS);
     awaitWatch();
   }
 
-  private static void sweep(Path top) throws IOException {
+  private static void deleteRecursively(Path top) throws IOException {
     try (var all = Files.walk(top)) {
       for (var path : all.sorted(Comparator.reverseOrder()).toList()) {
         Files.delete(path);
@@ -186,25 +188,25 @@ class OriginWatchTest {
   /// A stopped origin leaks no watch thread, descriptor or timer (B8).
   @Test
   @DisplayName("test_watch_cleanup_on_unregister")
-  void nothingStays() throws Exception {
+  void stopReleasesWatchResources() throws Exception {
     // An earlier test's watch may still be closing.
     await().until(() -> threads().isEmpty());
-    int before = inotifies();
+    int before = countInotifyDescriptors();
     var deployment = start("true");
     awaitWatch();
-    assertThat(inotifies()).isEqualTo(before + 1);
+    assertThat(countInotifyDescriptors()).isEqualTo(before + 1);
     assertThat(threads()).isNotEmpty();
     // Stop the origin with an event in flight.
-    Files.delete(written());
-    house.stop(deployment);
+    Files.delete(writeShard());
+    fixture.stop(deployment);
     await().untilAsserted(() -> assertThat(threads()).isEmpty());
-    await().untilAsserted(() -> assertThat(inotifies()).isEqualTo(before));
+    await().untilAsserted(() -> assertThat(countInotifyDescriptors()).isEqualTo(before));
     // Let events that were published before the stop arrive.
-    house.on(() -> io.vertx.core.Future.succeededFuture(true));
-    told.clear();
-    Files.write(house.root(ID).resolve(StoragePaths.OBJECTS).resolve("x"), new byte[1]);
-    pass(WatchEventDebouncer.LONGEST.plus(WatchEventDebouncer.QUIET));
-    assertThat(told).as("events after the stop").isEmpty();
+    fixture.onContext(() -> io.vertx.core.Future.succeededFuture(true));
+    events.clear();
+    Files.write(fixture.root(ID).resolve(StoragePaths.OBJECTS).resolve("x"), new byte[1]);
+    sleep(WatchEventDebouncer.MAX_DELAY.plus(WatchEventDebouncer.QUIET_PERIOD));
+    assertThat(events).as("events after the stop").isEmpty();
   }
 
   private static List<String> threads() {
@@ -214,7 +216,7 @@ class OriginWatchTest {
         .toList();
   }
 
-  private static int inotifies() throws IOException {
+  private static int countInotifyDescriptors() throws IOException {
     int count = 0;
     try (var links = Files.list(Path.of("/proc/self/fd"))) {
       for (var link : (Iterable<Path>) links::iterator) {
@@ -235,57 +237,57 @@ class OriginWatchTest {
 
   @Test
   @DisplayName("B8: changes are debounced for 200 ms and deduplicated")
-  void changesAreToldOnceTheyHaveCome() throws Exception {
+  void changesAreDebouncedAndDeduplicated() throws Exception {
     var name = path(1);
     var other = path(2);
     var own = path(3);
-    var news = new LinkedBlockingQueue<WatchEventDebouncer.News>();
+    var batches = new LinkedBlockingQueue<WatchEventDebouncer.ChangeBatch>();
     var context = vertx.getOrCreateContext();
     var last = new LinkedBlockingQueue<Long>();
     context.runOnContext(_ -> {
       var env = VertxEnvironment.of(vertx, new JsonObject());
       var names = new SelfWriteFilter(env);
-      names.writing(own, () -> io.vertx.core.Future.succeededFuture());
-      var settled = new WatchEventDebouncer(env, names, news::add);
+      names.trackWrite(own, () -> io.vertx.core.Future.succeededFuture());
+      var debouncer = new WatchEventDebouncer(env, names, batches::add);
       for (int i = 0; i < 100; i++) {
-        settled.note(new Change.Appeared(name, false));
-        settled.note(new Change.Appeared(other, false));
-        settled.note(new Change.Appeared(own, false));
-        settled.note(new Change.Appeared("objects/0a1", true));
-        settled.note(new Change.Appeared("objects/0a1/stranger", false));
+        debouncer.add(new Change.Updated(name, false));
+        debouncer.add(new Change.Updated(other, false));
+        debouncer.add(new Change.Updated(own, false));
+        debouncer.add(new Change.Updated("objects/0a1", true));
+        debouncer.add(new Change.Updated("objects/0a1/stranger", false));
       }
-      settled.note(new Change.Vanished(other));
+      debouncer.add(new Change.Deleted(other));
       last.add(System.nanoTime());
     });
-    var first = Objects.requireNonNull(news.poll(30, TimeUnit.SECONDS));
+    var first = Objects.requireNonNull(batches.poll(30, TimeUnit.SECONDS));
     var quiet = Duration.ofNanos(System.nanoTime() - last.take());
-    assertThat(quiet).isGreaterThanOrEqualTo(WatchEventDebouncer.QUIET.minusMillis(5));
+    assertThat(quiet).isGreaterThanOrEqualTo(WatchEventDebouncer.QUIET_PERIOD.minusMillis(5));
     assertThat(first.changed()).containsExactly(name);
-    assertThat(first.vanished()).containsExactly(other);
-    assertThat(news.poll(500, TimeUnit.MILLISECONDS)).isNull();
+    assertThat(first.deleted()).containsExactly(other);
+    assertThat(batches.poll(500, TimeUnit.MILLISECONDS)).isNull();
   }
 
   @Test
-  void moreThanCanBeGatheredIsSaidToBeUnsure() throws Exception {
-    var news = new LinkedBlockingQueue<WatchEventDebouncer.News>();
+  void tooManyChangesAreReportedAsOverflow() throws Exception {
+    var batches = new LinkedBlockingQueue<WatchEventDebouncer.ChangeBatch>();
     vertx
         .getOrCreateContext()
         .runOnContext(_ -> {
           var env = VertxEnvironment.of(vertx, new JsonObject());
-          var settled = new WatchEventDebouncer(env, new SelfWriteFilter(env), news::add);
-          for (int i = 0; i < WatchEventDebouncer.NAMES_MAX + 10; i++) {
+          var debouncer = new WatchEventDebouncer(env, new SelfWriteFilter(env), batches::add);
+          for (int i = 0; i < WatchEventDebouncer.MAX_NAMES + 10; i++) {
             var name = path(i + 1);
-            settled.note(new Change.Vanished(name));
+            debouncer.add(new Change.Deleted(name));
           }
         });
     int names = 0;
-    Set<String> unsure = new HashSet<>();
-    while (unsure.isEmpty()) {
-      var some = Objects.requireNonNull(news.poll(30, TimeUnit.SECONDS));
-      names += some.vanished().size();
-      unsure.addAll(some.unsure());
+    Set<String> overflowed = new HashSet<>();
+    while (overflowed.isEmpty()) {
+      var batch = Objects.requireNonNull(batches.poll(30, TimeUnit.SECONDS));
+      names += batch.deleted().size();
+      overflowed.addAll(batch.overflowed());
     }
-    assertThat(names).isEqualTo(WatchEventDebouncer.NAMES_MAX);
-    assertThat(unsure).containsExactly(StoragePaths.OBJECTS);
+    assertThat(names).isEqualTo(WatchEventDebouncer.MAX_NAMES);
+    assertThat(overflowed).containsExactly(StoragePaths.OBJECTS);
   }
 }

@@ -17,8 +17,8 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.Cid;
-import io.kintsugi.rest.Client;
-import io.kintsugi.rest.RestHouse;
+import io.kintsugi.rest.RestFixture;
+import io.kintsugi.rest.RestTestClient;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -41,24 +41,24 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the block endpoints against an in-memory object store (C4).
-class BlockResourceTest extends RestHouse {
+class BlockResourceTest extends RestFixture {
   private static final String RAW = "application/octet-stream";
   private static final String BLOCKS = "/api/v1/blocks";
   private static final Instant AT = Instant.parse("2026-01-02T03:04:05Z");
 
-  private final Keeper keeper = new Keeper();
+  private final InMemoryObjects store = new InMemoryObjects();
   private String deployment = "";
 
   @BeforeEach
-  void keep() {
-    keeper.kept.clear();
-    keeper.hasBucket = false;
-    keeper.copied = null;
-    deployment = vertx.deployVerticle(keeper).await();
+  void deployStore() {
+    store.objects.clear();
+    store.hasBucket = false;
+    store.cachedAt = null;
+    deployment = vertx.deployVerticle(store).await();
   }
 
   @AfterEach
-  void forget() {
+  void undeployStore() {
     vertx.undeploy(deployment).await();
   }
 
@@ -66,36 +66,36 @@ class BlockResourceTest extends RestHouse {
     return Cid.of(ByteBuffer.wrap(content.getBytes(UTF_8)));
   }
 
-  private Client.Answer put(String content) {
-    return client.call("PUT", BLOCKS + "/" + cid(content).text(), content, "Content-Type", RAW);
+  private RestTestClient.Response put(String content) {
+    return client.call("PUT", BLOCKS + "/" + cid(content).toBase32(), content, "Content-Type", RAW);
   }
 
   @Test
   @DisplayName("test_pool_basic: a stored block can be read back")
-  void whatWasPutIsThere() {
+  void storedBlockCanBeReadBack() {
     var response = put("test data");
     assertThat(response.status()).isEqualTo(201);
-    described.holds("PUT", BLOCKS + "/{cid}", 201, response.json());
+    openApi.assertConforms("PUT", BLOCKS + "/{cid}", 201, response.json());
     assertThat(response.data().getJsonArray("backends"))
         .isEqualTo(new JsonArray(List.of("disk-1", "disk-3")));
 
-    var path = BLOCKS + "/" + cid("test data").text();
-    var got = client.get(path);
-    assertThat(got.response().body()).isEqualTo("test data");
-    assertThat(got.header("content-type")).isEqualTo(RAW);
-    assertThat(got.header("etag")).isEqualTo('"' + cid("test data").text() + '"');
-    assertThat(got.header("x-kintsugi-backends")).isEqualTo("disk-1,disk-3");
+    var path = BLOCKS + "/" + cid("test data").toBase32();
+    var fetched = client.get(path);
+    assertThat(fetched.response().body()).isEqualTo("test data");
+    assertThat(fetched.header("content-type")).isEqualTo(RAW);
+    assertThat(fetched.header("etag")).isEqualTo('"' + cid("test data").toBase32() + '"');
+    assertThat(fetched.header("x-kintsugi-backends")).isEqualTo("disk-1,disk-3");
     var head = client.call("HEAD", path, null);
     assertThat(head.status()).isEqualTo(200);
     assertThat(head.header("content-length")).isEqualTo("9");
     assertThat(head.response().body()).isEmpty();
-    assertThat(keeper.reads.get()).as("a HEAD reads nothing").isEqualTo(1);
+    assertThat(store.reads.get()).as("a HEAD reads nothing").isEqualTo(1);
   }
 
   @Test
-  void aBlockMayBeEmptyOrAsLargeAsTheLimit() {
+  void acceptsSizesFromZeroToLimit() {
     assertThat(put("").status()).isEqualTo(201);
-    assertThat(client.get(BLOCKS + "/" + cid("").text()).response().body()).isEmpty();
+    assertThat(client.get(BLOCKS + "/" + cid("").toBase32()).response().body()).isEmpty();
     var large = "x".repeat(4 << 20);
     assertThat(put(large).status()).isEqualTo(201);
     var response = client.call("POST", BLOCKS, large + "x", "Content-Type", RAW);
@@ -108,67 +108,67 @@ class BlockResourceTest extends RestHouse {
   @ValueSource(
       strings = {"application/x-www-form-urlencoded", "multipart/form-data; boundary=x", "text/x"})
   @DisplayName("C4: the content type of an upload is ignored")
-  void aBlockIsNoForm(String type) {
+  void ignoresContentType(String type) {
     var content = "a%zz&=" + "b".repeat(10_000);
     var response = client.call("POST", BLOCKS, content, "Content-Type", type);
     assertThat(response.status()).isEqualTo(201);
-    assertThat(response.data().getString("cid")).isEqualTo(cid(content).text());
+    assertThat(response.data().getString("cid")).isEqualTo(cid(content).toBase32());
   }
 
   @Test
-  void whoeverDoesNotKnowTheNameIsTold() {
+  void postReturnsCid() {
     var response = client.call("POST", BLOCKS, "hello", "Content-Type", RAW);
     assertThat(response.status()).isEqualTo(201);
-    described.holds("POST", BLOCKS, 201, response.json());
+    openApi.assertConforms("POST", BLOCKS, 201, response.json());
     assertThat(response.data().getString("cid"))
         .isEqualTo("bafkreibm6jg3ux5qumhcn2b3flc3tyu6dmlb4xa7u5bf44yegnrjhc4yeq");
   }
 
   @Test
-  void whatIsThereIsReadAndNotWrittenAgain() {
+  void existingBlockIsNotRewritten() {
     put("twice");
     var again = put("twice");
     assertThat(again.status()).isEqualTo(200);
-    described.holds("PUT", BLOCKS + "/{cid}", 200, again.json());
+    openApi.assertConforms("PUT", BLOCKS + "/{cid}", 200, again.json());
     assertThat(again.data().getBoolean("created")).isFalse();
-    assertThat(keeper.writes.get()).isEqualTo(1);
+    assertThat(store.writes.get()).isEqualTo(1);
   }
 
   @Test
-  void aBlockThatIsDamagedIsNotGivenOutAndIsWholeOnceItIsPutAgain() {
+  void corruptBlockIsRejectedAndRepairedByPut() {
     put("sound");
-    keeper.kept.put(cid("sound").text(), Buffer.buffer("wrong"));
-    var path = BLOCKS + "/" + cid("sound").text();
+    store.objects.put(cid("sound").toBase32(), Buffer.buffer("wrong"));
+    var path = BLOCKS + "/" + cid("sound").toBase32();
     var damaged = client.get(path);
     assertThat(damaged.status()).isEqualTo(500);
     assertThat(damaged.json().getString("code")).isEqualTo("CORRUPT");
     assertThat(damaged.json().getJsonObject("details").getString("found"))
-        .isEqualTo(cid("wrong").text());
+        .isEqualTo(cid("wrong").toBase32());
     assertThat(put("sound").status()).isEqualTo(201);
     assertThat(client.get(path).response().body()).isEqualTo("sound");
   }
 
   @Test
   @DisplayName("B7: a block that is only cached is flagged on GET and rewritten on PUT")
-  void aCopyInACacheIsNoneThatIsStored() {
+  void cachedCopyDoesNotCountAsStored() {
     put("cached");
-    keeper.copied = AT;
-    var got = client.get(BLOCKS + "/" + cid("cached").text());
-    assertThat(got.response().body()).isEqualTo("cached");
-    assertThat(got.header("x-kintsugi-served-from")).isEqualTo("cache");
-    assertThat(got.header("x-kintsugi-cached-at")).isEqualTo(AT.toString());
+    store.cachedAt = AT;
+    var fetched = client.get(BLOCKS + "/" + cid("cached").toBase32());
+    assertThat(fetched.response().body()).isEqualTo("cached");
+    assertThat(fetched.header("x-kintsugi-served-from")).isEqualTo("cache");
+    assertThat(fetched.header("x-kintsugi-cached-at")).isEqualTo(AT.toString());
     assertThat(put("cached").status()).isEqualTo(201);
-    assertThat(keeper.writes.get()).isEqualTo(2);
+    assertThat(store.writes.get()).isEqualTo(2);
   }
 
   @Test
-  void otherBytesThanTheNameSaysAreRefused() {
-    var response = client.call("PUT", BLOCKS + "/" + cid("a").text(), "b", "Content-Type", RAW);
+  void rejectsCidMismatch() {
+    var response = client.call("PUT", BLOCKS + "/" + cid("a").toBase32(), "b", "Content-Type", RAW);
     assertThat(response.status()).isEqualTo(400);
     assertThat(response.json().getString("code")).isEqualTo("INVALID_REQUEST");
     assertThat(response.json().getJsonObject("details").getString("found"))
-        .isEqualTo(cid("b").text());
-    assertThat(keeper.kept).isEmpty();
+        .isEqualTo(cid("b").toBase32());
+    assertThat(store.objects).isEmpty();
   }
 
   @ParameterizedTest
@@ -179,7 +179,7 @@ class BlockResourceTest extends RestHouse {
         "hello",
         "b..%2f..%2fetc"
       })
-  void whatIsNoNameOfABlockIsRefused(String text) {
+  void rejectsInvalidCid(String text) {
     for (var method : List.of("GET", "HEAD", "PUT", "DELETE")) {
       var response = client.call(method, BLOCKS + "/" + text, null);
       assertThat(response.status()).as(method).isEqualTo(400);
@@ -187,54 +187,54 @@ class BlockResourceTest extends RestHouse {
   }
 
   @Test
-  void whatIsNotThereIsNotFoundAndWhatCannotBeToldIsNot() {
-    var path = BLOCKS + "/" + cid("never").text();
+  void distinguishesNotFoundFromUnavailable() {
+    var path = BLOCKS + "/" + cid("never").toBase32();
     assertThat(client.get(path).status()).isEqualTo(404);
-    keeper.hasBucket = true;
+    store.hasBucket = true;
     assertThat(client.get(path).status()).isEqualTo(404);
     put("there");
-    keeper.away = true;
+    store.unavailable = true;
     try {
-      assertThat(client.get(BLOCKS + "/" + cid("there").text()).status()).isEqualTo(503);
+      assertThat(client.get(BLOCKS + "/" + cid("there").toBase32()).status()).isEqualTo(503);
     } finally {
-      keeper.away = false;
+      store.unavailable = false;
     }
   }
 
   @Test
-  void blocksAreListedCountedAndDeleted() {
+  void listsCountsAndDeletesBlocks() {
     var empty = client.get(BLOCKS);
-    described.holds("GET", BLOCKS, 200, empty.json());
+    openApi.assertConforms("GET", BLOCKS, 200, empty.json());
     assertThat(empty.data().getJsonArray("blocks")).isEmpty();
     assertThat(client.get(BLOCKS + "/count").data().getLong("count")).isZero();
     for (int i = 0; i < 5; i++) {
       put("block " + i);
     }
     var count = client.get(BLOCKS + "/count");
-    described.holds("GET", BLOCKS + "/count", 200, count.json());
+    openApi.assertConforms("GET", BLOCKS + "/count", 200, count.json());
     assertThat(count.data().getLong("count")).isEqualTo(5);
 
     var first = client.get(BLOCKS + "?limit=3");
-    described.holds("GET", BLOCKS, 200, first.json());
+    openApi.assertConforms("GET", BLOCKS, 200, first.json());
     assertThat(first.data().getJsonArray("blocks")).hasSize(3);
     var rest = client.get(BLOCKS + "?limit=3&after=" + first.data().getString("next"));
     assertThat(rest.data().getJsonArray("blocks")).hasSize(2);
     assertThat(rest.data().getString("next")).isNull();
 
-    var path = BLOCKS + "/" + cid("block 3").text();
+    var path = BLOCKS + "/" + cid("block 3").toBase32();
     var deleted = client.call("DELETE", path, null);
-    described.holds("DELETE", BLOCKS + "/{cid}", 200, deleted.json());
+    openApi.assertConforms("DELETE", BLOCKS + "/{cid}", 200, deleted.json());
     assertThat(deleted.data().getBoolean("deleted")).isTrue();
     assertThat(client.call("DELETE", path, null).data().getBoolean("deleted")).isFalse();
     assertThat(client.get(path).status()).isEqualTo(404);
   }
 
   /// Reports each object as one segment with durable shards on two origins.
-  private static final class Keeper extends VerticleBase {
-    final NavigableMap<String, Buffer> kept = new ConcurrentSkipListMap<>();
+  private static final class InMemoryObjects extends VerticleBase {
+    final NavigableMap<String, Buffer> objects = new ConcurrentSkipListMap<>();
     volatile boolean hasBucket;
-    volatile boolean away;
-    volatile @Nullable Instant copied;
+    volatile boolean unavailable;
+    volatile @Nullable Instant cachedAt;
     final AtomicInteger reads = new AtomicInteger();
     final AtomicInteger writes = new AtomicInteger();
 
@@ -244,14 +244,14 @@ class BlockResourceTest extends RestHouse {
       writes.set(0);
       var env = VertxEnvironment.of(vertx, new JsonObject());
       var bus = env.bus();
-      bus.handle(CatalogContract.FIND_OBJECT, request -> found(request.key()));
+      bus.handle(CatalogContract.FIND_OBJECT, request -> find(request.key()));
       bus.handle(ObjectContract.GET_OBJECT, request -> read(env, request));
       bus.handle(ObjectContract.PUT_OBJECT, request -> write(env, request));
       bus.handle(
           CatalogContract.COUNT_OBJECTS,
           _ ->
               hasBucket
-                  ? Future.succeededFuture(new CatalogContract.ObjectCount(kept.size()))
+                  ? Future.succeededFuture(new CatalogContract.ObjectCount(objects.size()))
                   : Future.failedFuture(missing("bucket")));
       bus.handle(CatalogContract.LIST_OBJECTS, this::list);
       bus.handle(CatalogContract.DELETE_OBJECTS, this::delete);
@@ -262,8 +262,8 @@ class BlockResourceTest extends RestHouse {
       return KintsugiException.of(FailureCode.NOT_FOUND, "no " + what, "what", what);
     }
 
-    private Future<ObjectEntry> found(String key) {
-      var bytes = kept.get(key);
+    private Future<ObjectEntry> find(String key) {
+      var bytes = objects.get(key);
       if (!hasBucket || bytes == null) {
         return Future.failedFuture(missing(hasBucket ? "key" : "bucket"));
       }
@@ -292,33 +292,34 @@ class BlockResourceTest extends RestHouse {
       return new ObjectInfo(bytes.length(), "e", null, Map.of(), Map.of(), AT);
     }
 
-    private Future<ObjectContract.Reading> read(
+    private Future<ObjectContract.ObjectOpened> read(
         RuntimeEnvironment env, ObjectContract.GetObject request) {
-      if (away) {
+      if (unavailable) {
         return Future.failedFuture(
             KintsugiException.of(FailureCode.UNAVAILABLE, "no origin answers"));
       }
       reads.incrementAndGet();
-      var bytes = kept.getOrDefault(request.key(), Buffer.buffer());
-      var sink = env.streams().connect(request.into());
+      var bytes = objects.getOrDefault(request.key(), Buffer.buffer());
+      var sink = env.streams().connect(request.destination());
       sink.write(bytes);
       sink.end();
       return Future.succeededFuture(
-          new ObjectContract.Reading(
-              "ab".repeat(16), info(bytes), 0, bytes.length(), null, copied));
+          new ObjectContract.ObjectOpened(
+              "ab".repeat(16), info(bytes), 0, bytes.length(), null, cachedAt));
     }
 
-    private Future<ObjectContract.Stored> write(
+    private Future<ObjectContract.ObjectStored> write(
         RuntimeEnvironment env, ObjectContract.PutObject request) {
       var source = env.streams().accept(request.body(), StreamTransport.OBJECT_WINDOW_BYTES);
-      Promise<ObjectContract.Stored> stored = Promise.promise();
+      Promise<ObjectContract.ObjectStored> stored = Promise.promise();
       var bytes = Buffer.buffer();
       source.exceptionHandler(stored::tryFail);
       source.handler(bytes::appendBuffer);
       source.endHandler(_ -> {
         writes.incrementAndGet();
-        kept.put(request.key(), bytes);
-        stored.tryComplete(new ObjectContract.Stored("ab".repeat(16), info(bytes), null, null));
+        objects.put(request.key(), bytes);
+        stored.tryComplete(
+            new ObjectContract.ObjectStored("ab".repeat(16), info(bytes), null, null));
       });
       hasBucket = true;
       return stored.future();
@@ -329,7 +330,7 @@ class BlockResourceTest extends RestHouse {
         return Future.failedFuture(missing("bucket"));
       }
       var after = request.after();
-      var all = after == null ? kept : kept.tailMap(after, false);
+      var all = after == null ? objects : objects.tailMap(after, false);
       var page =
           all.entrySet().stream()
               .limit(request.max())
@@ -340,11 +341,12 @@ class BlockResourceTest extends RestHouse {
               page, List.of(), page.size() < all.size() ? page.getLast().key() : null));
     }
 
-    private Future<CatalogContract.Deleted> delete(CatalogContract.DeleteObjects request) {
+    private Future<CatalogContract.DeleteResult> delete(CatalogContract.DeleteObjects request) {
       var key = request.keys().getFirst().key();
-      boolean existed = kept.remove(key) != null;
+      boolean existed = objects.remove(key) != null;
       return Future.succeededFuture(
-          new CatalogContract.Deleted(List.of(new CatalogContract.DeletedKey(key, existed, null))));
+          new CatalogContract.DeleteResult(
+              List.of(new CatalogContract.DeletedKey(key, existed, null))));
     }
   }
 }

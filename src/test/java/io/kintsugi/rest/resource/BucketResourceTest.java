@@ -3,13 +3,13 @@ package io.kintsugi.rest.resource;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.BucketStanding;
-import io.kintsugi.contract.catalog.CatalogContract.Standing;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.rest.Neighbours;
-import io.kintsugi.rest.RestHouse;
+import io.kintsugi.rest.RestBusStubs;
+import io.kintsugi.rest.RestFixture;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -17,26 +17,26 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 /// Tests the bucket and durability endpoints.
-class BucketResourceTest extends RestHouse {
+class BucketResourceTest extends RestFixture {
   @Test
-  void aBucketThatIsNotThereIsCreatedWithWhatWasAsked() {
-    neighbours.fail(
-        CatalogContract.CHANGE_BUCKET,
+  void putCreatesMissingBucket() {
+    stubs.fail(
+        CatalogContract.UPDATE_BUCKET,
         KintsugiException.of(FailureCode.NOT_FOUND, "no bucket b-1"));
     var response =
         client.call(
             "PUT", "/api/v1/buckets/b-1", "{\"layout\":{\"k\":6,\"m\":2},\"class\":\"critical\"}");
     assertThat(response.status()).isEqualTo(201);
-    assertThat(neighbours.asked(CatalogContract.CREATE_BUCKET))
+    assertThat(stubs.lastRequest(CatalogContract.CREATE_BUCKET))
         .isEqualTo(
             new CatalogContract.CreateBucket("b-1", new ErasureLayout(6, 2), "critical", null));
   }
 
   @Test
-  void versioningIsSetAndTold() {
-    var bucket = Neighbours.bucket();
-    neighbours.answer(
-        CatalogContract.CHANGE_BUCKET,
+  void setsAndReportsVersioning() {
+    var bucket = RestBusStubs.bucket();
+    stubs.respondWith(
+        CatalogContract.UPDATE_BUCKET,
         new CatalogContract.Bucket(
             bucket.name(),
             bucket.layout(),
@@ -49,38 +49,38 @@ class BucketResourceTest extends RestHouse {
             "Suspended"));
     var path = "/api/v1/buckets/user-uploads";
     var response = client.call("PUT", path, "{\"versioning\":\"Suspended\"}");
-    described.holds("PUT", "/api/v1/buckets/{name}", 200, response.json());
+    openApi.assertConforms("PUT", "/api/v1/buckets/{name}", 200, response.json());
     assertThat(response.data().getString("versioning")).isEqualTo("Suspended");
-    assertThat(neighbours.asked(CatalogContract.CHANGE_BUCKET))
+    assertThat(stubs.lastRequest(CatalogContract.UPDATE_BUCKET))
         .isEqualTo(
-            new CatalogContract.ChangeBucket(
+            new CatalogContract.UpdateBucket(
                 "user-uploads", null, null, null, null, null, "Suspended"));
     assertThat(client.get(path).data().getMap()).containsEntry("versioning", null);
     assertThat(client.call("PUT", path, "{\"versioning\":\"Off\"}").status()).isEqualTo(400);
   }
 
   @Test
-  void aBucketIsCreatedAndThenKeepsVersions() {
-    neighbours.fail(
-        CatalogContract.CHANGE_BUCKET,
+  void createsBucketWithVersioning() {
+    stubs.fail(
+        CatalogContract.UPDATE_BUCKET,
         KintsugiException.of(FailureCode.NOT_FOUND, "no bucket b-1"));
     client.call("PUT", "/api/v1/buckets/b-1", "{\"versioning\":\"Enabled\"}");
-    assertThat(neighbours.asked(CatalogContract.CHANGE_BUCKET))
+    assertThat(stubs.lastRequest(CatalogContract.UPDATE_BUCKET))
         .isEqualTo(
-            new CatalogContract.ChangeBucket("b-1", null, null, null, null, null, "Enabled"));
+            new CatalogContract.UpdateBucket("b-1", null, null, null, null, null, "Enabled"));
   }
 
   @Test
   @DisplayName("G5: the durability report warns about unreachable origins")
-  void theStandingWarnsOfWhatIsUnknown() {
-    var standing =
-        new BucketStanding(
+  void durabilityWarnsAboutUnreachableOrigins() {
+    var durability =
+        new BucketDurability(
             "photos", new ErasureLayout(6, 2), 1, 9, 0, Map.of("0", 1L), null, List.of("disk-7"));
-    neighbours.answer(
-        CatalogContract.GET_STANDING,
-        new Standing(List.of(standing), 1, 9, Instant.parse("2026-01-02T03:04:05Z")));
+    stubs.respondWith(
+        CatalogContract.GET_DURABILITY,
+        new DurabilityReport(List.of(durability), 1, 9, Instant.parse("2026-01-02T03:04:05Z")));
     var response = client.get("/api/v1/standing");
-    described.holds("GET", "/api/v1/standing", 200, response.json());
+    openApi.assertConforms("GET", "/api/v1/standing", 200, response.json());
     assertThat(response.data().getJsonArray("buckets").getJsonObject(0).getMap())
         .containsEntry("unreachable_origins", List.of("disk-7"))
         .containsEntry(
@@ -88,12 +88,12 @@ class BucketResourceTest extends RestHouse {
   }
 
   @Test
-  void aBucketThatMustBeThereIsNotCreated() {
-    neighbours.fail(
-        CatalogContract.CHANGE_BUCKET,
+  void ifMatchPreventsCreation() {
+    stubs.fail(
+        CatalogContract.UPDATE_BUCKET,
         KintsugiException.of(FailureCode.NOT_FOUND, "no bucket b-1"));
     var response = client.call("PUT", "/api/v1/buckets/b-1", "{}", "If-Match", "\"1\"");
     assertThat(response.status()).isEqualTo(412);
-    assertThat(neighbours.wasAsked(CatalogContract.CREATE_BUCKET)).isFalse();
+    assertThat(stubs.wasCalled(CatalogContract.CREATE_BUCKET)).isFalse();
   }
 }

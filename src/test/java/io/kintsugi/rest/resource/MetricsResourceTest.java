@@ -6,7 +6,7 @@ import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.model.SubsystemStatus;
-import io.kintsugi.rest.RestHouse;
+import io.kintsugi.rest.RestFixture;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.List;
@@ -14,10 +14,10 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 /// Tests the metrics endpoints (A11).
-class MetricsResourceTest extends RestHouse {
+class MetricsResourceTest extends RestFixture {
   @Test
   @DisplayName("A11: metrics/system as JSON and CSV")
-  void systemMetrics() {
+  void exportsJsonAndCsv() {
     var path = "/metrics/system?period=1h&metrics=objects_total,scan_rate,heal_success_rate";
     var data = client.get(path).data();
     assertThat(data.getString("period")).isEqualTo("1h");
@@ -28,7 +28,7 @@ class MetricsResourceTest extends RestHouse {
                 .put("value", 2_500_000)
                 .put("unit", "count")
                 .put("labels", new JsonObject()));
-    assertThat(neighbours.asked(MetricsContract.QUERY_METRICS))
+    assertThat(stubs.lastRequest(MetricsContract.QUERY_METRICS))
         .isEqualTo(
             new QueryMetrics(
                 3_600_000, List.of("objects_total", "scan_rate", "heal_success_rate")));
@@ -40,7 +40,7 @@ class MetricsResourceTest extends RestHouse {
   }
 
   @Test
-  void prometheusTextComesFromBothPaths() {
+  void servesPrometheusTextOnBothPaths() {
     for (var path : List.of("/metrics/prometheus", "/metrics")) {
       var response = client.get(path);
       assertThat(response.header("content-type")).startsWith("text/plain; version=0.0.4");
@@ -50,8 +50,8 @@ class MetricsResourceTest extends RestHouse {
 
   @Test
   @DisplayName("D3: component health is exported to Prometheus")
-  void whatComplainsHasAFigure() {
-    neighbours.answer(
+  void exportsComponentHealthGauge() {
+    stubs.respondWith(
         JournalContract.STATUS,
         new SubsystemStatus("journal", "Running", Instant.EPOCH, "no origin takes the journal"));
     assertThat(client.get("/metrics").response().body())

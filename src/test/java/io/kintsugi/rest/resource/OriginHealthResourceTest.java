@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
-import io.kintsugi.rest.RestHouse;
+import io.kintsugi.rest.RestFixture;
 import java.time.Instant;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -12,10 +12,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the origin health endpoints (B4).
-class OriginHealthResourceTest extends RestHouse {
+class OriginHealthResourceTest extends RestFixture {
   @Test
   @DisplayName("B4: origin health details are reported")
-  void figures() {
+  void reportsHealthDetails() {
     var health = client.get("/api/v1/origins/disk-1/health").data();
     assertThat(health.getString("health")).isEqualTo("degraded");
     assertThat(health.getJsonArray("flags").encode()).isEqualTo("[\"full\"]");
@@ -29,16 +29,16 @@ class OriginHealthResourceTest extends RestHouse {
 
   @Test
   @DisplayName("B4: health can be overridden until a time or for a duration")
-  void forced() {
+  void setsAndClearsOverride() {
     force("{\"state\": \"unhealthy\", \"until\": \"2034-01-15T10:30:00Z\"}");
-    assertThat(neighbours.asked(OriginHealthContract.FORCE_HEALTH))
+    assertThat(stubs.lastRequest(OriginHealthContract.FORCE_HEALTH))
         .isEqualTo(new ForceHealth("disk-1", "unhealthy", Instant.parse("2034-01-15T10:30:00Z")));
     var before = Instant.now();
     force("{\"state\": \"healthy\", \"for\": \"10m\"}");
-    assertThat(neighbours.asked(OriginHealthContract.FORCE_HEALTH).until())
+    assertThat(stubs.lastRequest(OriginHealthContract.FORCE_HEALTH).until())
         .isBetween(before.plusSeconds(600), Instant.now().plusSeconds(600));
     force("{\"state\": \"measured\"}");
-    assertThat(neighbours.asked(OriginHealthContract.FORCE_HEALTH))
+    assertThat(stubs.lastRequest(OriginHealthContract.FORCE_HEALTH))
         .isEqualTo(new ForceHealth("disk-1", null, null));
   }
 
@@ -57,7 +57,7 @@ class OriginHealthResourceTest extends RestHouse {
         "{\"state\": \"measured\", \"for\": \"1m\"}",
         "{\"state\": \"healthy\", \"for\": \"1m\", \"why\": \"because\"}"
       })
-  void whatMakesNoSenseIsRefused(String body) {
+  void rejectsInvalidOverride(String body) {
     assertThat(client.call("POST", "/api/v1/origins/disk-1/health", body).status()).isEqualTo(400);
   }
 }

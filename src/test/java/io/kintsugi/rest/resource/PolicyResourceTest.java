@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.OutageContract;
 import io.kintsugi.contract.PolicyContract;
-import io.kintsugi.rest.RestHouse;
+import io.kintsugi.rest.RestFixture;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -12,10 +12,10 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests the policy and outage endpoints (A8).
-class PolicyResourceTest extends RestHouse {
+class PolicyResourceTest extends RestFixture {
   @Test
   @DisplayName("A8: PUT returns the full scan policy and its version")
-  void scanPolicy() {
+  void updatesScanPolicy() {
     var response =
         client.call(
             "PUT",
@@ -33,7 +33,7 @@ class PolicyResourceTest extends RestHouse {
         .containsEntry("default_scan_interval", "12h")
         .containsEntry("default_scan_interval_seconds", 43_200.0)
         .containsEntry("version", 3);
-    assertThat(neighbours.asked(PolicyContract.CHANGE_SCAN_POLICY))
+    assertThat(stubs.lastRequest(PolicyContract.CHANGE_SCAN_POLICY))
         .isEqualTo(
             new PolicyContract.ChangeScanPolicy(
                 2L, null, 43_200_000L, 0.1, 100L, 4, true, List.of("critical-data", "user-data")));
@@ -41,7 +41,7 @@ class PolicyResourceTest extends RestHouse {
 
   @Test
   @DisplayName("A8: PUT updates the heal policy")
-  void healPolicy() {
+  void updatesHealPolicy() {
     var response =
         client.call(
             "PUT",
@@ -55,16 +55,16 @@ class PolicyResourceTest extends RestHouse {
     assertThat(response.data().getString("emergency_heal_timeout")).isEqualTo("5m");
     assertThat(response.data().getJsonObject("priority_mapping").getString("critical_buckets"))
         .isEqualTo("Emergency");
-    assertThat(neighbours.asked(PolicyContract.CHANGE_HEAL_POLICY).emergencyHealTimeoutMillis())
+    assertThat(stubs.lastRequest(PolicyContract.CHANGE_HEAL_POLICY).emergencyHealTimeoutMillis())
         .isEqualTo(300_000);
   }
 
   @ParameterizedTest
   @CsvSource({"2h, 7200000", "never, 0", "90s, 90000"})
   @DisplayName("A8: rebuild_after is a duration or never")
-  void rebuildAfter(String text, long millis) {
+  void parsesRebuildAfter(String text, long millis) {
     client.call("PUT", "/admin/policy/heal", "{\"rebuild_after\": \"" + text + "\"}");
-    assertThat(neighbours.asked(PolicyContract.CHANGE_HEAL_POLICY).rebuildAfterMillis())
+    assertThat(stubs.lastRequest(PolicyContract.CHANGE_HEAL_POLICY).rebuildAfterMillis())
         .isEqualTo(millis);
     var read = client.get("/admin/policy/heal").data();
     assertThat(read.getString("rebuild_after")).isEqualTo("30m");
@@ -75,20 +75,20 @@ class PolicyResourceTest extends RestHouse {
 
   @Test
   @DisplayName("outages are listed and origins can be marked lost")
-  void absences() {
-    var away = client.get("/api/v1/absences").data();
-    assertThat(away.getString("held_up_by")).isEqualTo("NO_SPARE_DOMAIN");
-    assertThat(away.getJsonArray("origins").getJsonObject(0).getString("state"))
+  void listsOutagesAndMarksOriginLost() {
+    var outages = client.get("/api/v1/absences").data();
+    assertThat(outages.getString("held_up_by")).isEqualTo("NO_SPARE_DOMAIN");
+    assertThat(outages.getJsonArray("origins").getJsonObject(0).getString("state"))
         .isEqualTo("absent");
     assertThat(client.call("POST", "/api/v1/origins/disk-2/lost", "").status()).isEqualTo(200);
-    assertThat(neighbours.asked(OutageContract.SET_LOST))
+    assertThat(stubs.lastRequest(OutageContract.SET_LOST))
         .isEqualTo(new OutageContract.SetLost("disk-2", true));
     assertThat(client.call("POST", "/api/v1/origins/disk-2/found", "").status()).isEqualTo(200);
   }
 
   @ParameterizedTest
   @CsvSource({"scan", "heal"})
-  void whatAPolicyAnswersCanBePutBack(String name) {
+  void getResponseIsValidPutBody(String name) {
     var read = client.get("/admin/policy/" + name).data();
     assertThat(client.call("PUT", "/admin/policy/" + name, read.encode()).status()).isEqualTo(200);
   }

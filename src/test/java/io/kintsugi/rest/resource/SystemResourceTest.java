@@ -18,8 +18,8 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.rest.Neighbours;
-import io.kintsugi.rest.RestHouse;
+import io.kintsugi.rest.RestBusStubs;
+import io.kintsugi.rest.RestFixture;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,10 +29,10 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 /// Tests the start, stop, health and logging endpoints (A1, A2, D5).
-class SystemResourceTest extends RestHouse {
+class SystemResourceTest extends RestFixture {
   @Test
   @DisplayName("A1: system/start matches the specified format")
-  void systemStart() {
+  void startsSystem() {
     var response =
         client.call(
             "POST",
@@ -50,22 +50,22 @@ class SystemResourceTest extends RestHouse {
                 .put("system_id", "ahm-001")
                 .put("status", "Running")
                 .put("started_at", "2024-01-15T10:30:00Z"));
-    assertThat(neighbours.asked(PolicyContract.START_SYSTEM))
+    assertThat(stubs.lastRequest(PolicyContract.START_SYSTEM))
         .isEqualTo(new StartSystem(10_000, 1_000, "Normal", 86_400_000L, 16, 50_000));
   }
 
   @Test
-  void systemStartNeedsNoBody() {
+  void startNeedsNoBody() {
     assertThat(client.call("POST", "/admin/system/start", null).status()).isEqualTo(200);
-    assertThat(neighbours.asked(PolicyContract.START_SYSTEM))
+    assertThat(stubs.lastRequest(PolicyContract.START_SYSTEM))
         .isEqualTo(new StartSystem(null, null, null, null, null, null));
     assertThat(client.call("POST", "/admin/system/stop", null).data().getString("status"))
         .isEqualTo("Stopped");
   }
 
   @Test
-  void aSettingThePolicyRefusesIsNamedAsTheCallerWroteIt() {
-    neighbours.fail(
+  void validationErrorUsesRequestFieldName() {
+    stubs.fail(
         PolicyContract.START_SYSTEM,
         new KintsugiException(
             FailureCode.INVALID_REQUEST,
@@ -82,7 +82,7 @@ class SystemResourceTest extends RestHouse {
 
   @Test
   @DisplayName("A2: status/health has every specified field")
-  void statusHealth() {
+  void reportsSubsystemStatus() {
     var data = client.get("/status/health").data();
     assertThat(data.getString("status")).isEqualTo("Running");
     assertThat(data.getString("version")).isEqualTo("0.1.0");
@@ -98,11 +98,11 @@ class SystemResourceTest extends RestHouse {
   }
 
   @Test
-  void aBlankOriginDegradesTheWholeAndIsNamed() {
-    neighbours.answer(
+  void blankOriginDegradesHealth() {
+    stubs.respondWith(
         OriginContract.LIST_ORIGINS,
         new OriginContract.Origins(
-            List.of(Neighbours.DISK, Neighbours.origin("disk-2", "unhealthy", "blank"))));
+            List.of(RestBusStubs.DISK, RestBusStubs.origin("disk-2", "unhealthy", "blank"))));
     var data = client.get("/status/health").data();
     assertThat(data.getString("status")).isEqualTo("Degraded");
     assertThat(data.getJsonObject("subsystems").getJsonObject("origins").getString("error_message"))
@@ -111,11 +111,11 @@ class SystemResourceTest extends RestHouse {
   }
 
   @Test
-  void aPartThatFallsSilentIsToldOfAndNotWaitedFor() {
-    neighbours.silence(ScanContract.STATUS);
-    long begun = System.nanoTime();
+  void unresponsiveComponentDoesNotBlockHealth() {
+    stubs.hang(ScanContract.STATUS);
+    long startNanos = System.nanoTime();
     var data = client.get("/status/health").data();
-    assertThat(System.nanoTime() - begun)
+    assertThat(System.nanoTime() - startNanos)
         .as("below the default bus timeout")
         .isLessThan(Duration.ofMillis(RpcMethod.DEFAULT_TIMEOUT_MILLIS).toNanos());
     var scanner = data.getJsonObject("subsystems").getJsonObject("scanner");
@@ -126,33 +126,33 @@ class SystemResourceTest extends RestHouse {
 
   @Test
   @DisplayName("D5: api/v1/health has no envelope and returns 503 only when unhealthy")
-  void componentHealth() {
+  void reportsComponentHealth() {
     var healthy = client.get("/api/v1/health");
     assertThat(healthy.status()).isEqualTo(200);
     assertThat(healthy.json().getString("status")).isEqualTo("healthy");
     assertThat(healthy.json().getJsonObject("components").fieldNames()).contains("catalog");
-    neighbours.fail(MetricsContract.STATUS, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
+    stubs.fail(MetricsContract.STATUS, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
     var unknown = client.get("/api/v1/health");
     assertThat(unknown.status()).isEqualTo(200);
     assertThat(unknown.json().getString("status")).isEqualTo("degraded");
     assertThat(
             unknown.json().getJsonObject("components").getJsonObject("metrics").getString("status"))
         .isEqualTo("unknown");
-    neighbours.fail(
+    stubs.fail(
         CatalogOriginContract.GET_CLUSTER, KintsugiException.of(FailureCode.UNAVAILABLE, "gone"));
     var unhealthy = client.get("/api/v1/health");
     assertThat(unhealthy.status()).isEqualTo(503);
     assertThat(unhealthy.json().getString("status")).isEqualTo("unhealthy");
-    described.holds("GET", "/api/v1/health", 503, unhealthy.json());
+    openApi.assertConforms("GET", "/api/v1/health", 503, unhealthy.json());
     assertThat(client.get("/readyz").status()).isEqualTo(503);
     assertThat(client.get("/livez").status()).isEqualTo(200);
   }
 
   @Test
   @DisplayName("D5: a node with a fenced catalog is neither healthy nor ready")
-  void aCatalogThatIsNotInUse() {
+  void fencedCatalogFailsHealthAndReadiness() {
     assertThat(client.get("/readyz").status()).isEqualTo(200);
-    neighbours.answer(
+    stubs.respondWith(
         JournalContract.STATUS,
         new SubsystemStatus(
             "journal", "Failed", Instant.EPOCH, "the catalog is not in use (lost)"));
@@ -165,8 +165,8 @@ class SystemResourceTest extends RestHouse {
 
   @Test
   @DisplayName("A2: unrecoverable segments and low disk space degrade health")
-  void whatFiguresTellAlone() {
-    neighbours.answer(
+  void metricsCanDegradeHealth() {
+    stubs.respondWith(
         MetricsContract.QUERY_METRICS,
         new MetricValues(
             Instant.EPOCH,
@@ -185,10 +185,10 @@ class SystemResourceTest extends RestHouse {
 
   @Test
   @DisplayName("D5: a stopped system is reported as stopped and degraded")
-  void whatWasStopped() {
-    neighbours.answer(
+  void reportsStoppedSystem() {
+    stubs.respondWith(
         HealContract.STATUS, new SubsystemStatus("heal", "Stopped", Instant.EPOCH, null));
-    neighbours.answer(PolicyContract.GET_POLICIES, Neighbours.policies("Stopped"));
+    stubs.respondWith(PolicyContract.GET_POLICIES, RestBusStubs.policies("Stopped"));
     assertThat(client.get("/status/health").data().getString("status")).isEqualTo("Stopped");
     var health = client.get("/api/v1/health").json();
     assertThat(health.getString("status")).isEqualTo("degraded");
@@ -197,10 +197,10 @@ class SystemResourceTest extends RestHouse {
   }
 
   @Test
-  void logLevelsAreSetOneByOne() {
+  void setsLogLevel() {
     assertThat(client.call("PUT", "/admin/logging", "{\"levels\":{\"scan\":\"debug\"}}").status())
         .isEqualTo(200);
-    assertThat(neighbours.asked(MemberContract.SET_LOG_LEVEL))
+    assertThat(stubs.lastRequest(MemberContract.SET_LOG_LEVEL))
         .isEqualTo(new SetLogLevel("scan", "debug"));
   }
 }

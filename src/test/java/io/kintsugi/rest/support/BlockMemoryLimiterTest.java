@@ -3,8 +3,8 @@ package io.kintsugi.rest.support;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.rest.Client;
-import io.kintsugi.rest.RestHouse;
+import io.kintsugi.rest.RestFixture;
+import io.kintsugi.rest.RestTestClient;
 import io.kintsugi.rest.RestVerticle;
 import io.vertx.core.DeploymentOptions;
 import java.io.IOException;
@@ -16,7 +16,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 /// Tests the memory limit for concurrent block requests (C4).
-class BlockMemoryLimiterTest extends RestHouse {
+class BlockMemoryLimiterTest extends RestFixture {
   private static final int BLOCK_BYTES = 200_000;
 
   @BeforeAll
@@ -26,10 +26,10 @@ class BlockMemoryLimiterTest extends RestHouse {
     var config = ANY_PORT.copy().put("blockBudgetBytes", 1L << 20);
     vertx.deployVerticle(new RestVerticle(), new DeploymentOptions().setConfig(config)).await();
     port = announcedPort();
-    client = new Client(port);
+    client = new RestTestClient(port);
   }
 
-  private Socket begin() throws IOException {
+  private Socket startStalledUpload() throws IOException {
     var socket = new Socket(InetAddress.ofLiteral("127.0.0.1"), port);
     var head =
         "POST /api/v1/blocks HTTP/1.1\r\nHost: 127.0.0.1:%d\r\nContent-Length: %d\r\n\r\n"
@@ -39,7 +39,7 @@ class BlockMemoryLimiterTest extends RestHouse {
     return socket;
   }
 
-  private static Client.Answer post(Client from) {
+  private static RestTestClient.Response post(RestTestClient from) {
     return from.call(
         "POST",
         "/api/v1/blocks",
@@ -49,7 +49,7 @@ class BlockMemoryLimiterTest extends RestHouse {
   }
 
   /// Retries, because the stalled upload may not have reserved its memory yet.
-  private static Client.Answer postUntilRefused(Client from) {
+  private static RestTestClient.Response postUntilRefused(RestTestClient from) {
     var response = post(from);
     while (response.json().getJsonObject("details").getString("hint") == null) {
       response = post(from);
@@ -59,8 +59,8 @@ class BlockMemoryLimiterTest extends RestHouse {
 
   @Test
   @DisplayName("requests over the budget are rejected until memory is released")
-  void whoFindsNoRoomIsSentAway() throws Exception {
-    try (var first = begin()) {
+  void rejectsRequestsOverBudget() throws Exception {
+    try (var first = startStalledUpload()) {
       assertThat(first.isConnected()).isTrue();
       var refused = postUntilRefused(client);
       assertThat(refused.status()).isEqualTo(503);
@@ -78,9 +78,9 @@ class BlockMemoryLimiterTest extends RestHouse {
 
   @Test
   @DisplayName("a rejection keeps an HTTP/2 connection open")
-  void byHttp2TheConnectionStays() throws Exception {
-    try (var first = begin();
-        var second = Client.http2(port)) {
+  void rejectionKeepsHttp2Connection() throws Exception {
+    try (var first = startStalledUpload();
+        var second = RestTestClient.http2(port)) {
       assertThat(first.isConnected()).isTrue();
       var refused = postUntilRefused(second);
       assertThat(refused.response().version()).isEqualTo(HttpClient.Version.HTTP_2);

@@ -21,16 +21,20 @@ class SigV4SignatureTest {
   private static final String ACCESS = "AKIAIOSFODNN7EXAMPLE";
   private static final S3Credentials CREDENTIALS =
       new S3Credentials(ACCESS, "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY");
-  private static final Instant THEN = Instant.parse("2013-05-24T00:00:00Z");
+  private static final Instant SIGNED_AT = Instant.parse("2013-05-24T00:00:00Z");
   private static final String REGION = "us-east-1";
 
   private static S3RequestHead head(
-      String method, String target, String signed, String signature, Map<String, String> more) {
+      String method,
+      String target,
+      String signed,
+      String signature,
+      Map<String, String> extraHeaders) {
     var headers = new LinkedHashMap<String, String>();
     headers.put("Host", "examplebucket.s3.amazonaws.com");
     headers.put("x-amz-date", "20130524T000000Z");
-    headers.put("x-amz-content-sha256", Digests.SHA256_OF_NOTHING);
-    headers.putAll(more);
+    headers.put("x-amz-content-sha256", Digests.EMPTY_SHA256);
+    headers.putAll(extraHeaders);
     headers.put(
         "Authorization",
         "AWS4-HMAC-SHA256 Credential="
@@ -39,16 +43,16 @@ class SigV4SignatureTest {
             + signed
             + ",Signature="
             + signature);
-    return S3RequestHead.of(method, target, headers.entrySet());
+    return S3RequestHead.parse(method, target, headers.entrySet());
   }
 
-  private static void admit(S3RequestHead head) {
-    assertThatCode(() -> AuthenticatedRequest.of(head, CREDENTIALS, REGION, THEN))
+  private static void assertAccepted(S3RequestHead head) {
+    assertThatCode(() -> AuthenticatedRequest.authenticate(head, CREDENTIALS, REGION, SIGNED_AT))
         .doesNotThrowAnyException();
   }
 
-  private static void refuse(S3RequestHead head, Instant now, S3ErrorCode code) {
-    assertThatThrownBy(() -> AuthenticatedRequest.of(head, CREDENTIALS, REGION, now))
+  private static void assertRejected(S3RequestHead head, Instant now, S3ErrorCode code) {
+    assertThatThrownBy(() -> AuthenticatedRequest.authenticate(head, CREDENTIALS, REGION, now))
         .isInstanceOfSatisfying(
             S3GatewayException.class, e -> assertThat(e.code()).isEqualTo(code));
   }
@@ -63,13 +67,13 @@ class SigV4SignatureTest {
   }
 
   @Test
-  void theExampleOfGettingAnObjectIsAdmitted() {
-    admit(getObject());
+  void acceptsGetObjectExample() {
+    assertAccepted(getObject());
   }
 
   @Test
-  void theExampleOfPuttingAnObjectIsAdmitted() {
-    admit(
+  void acceptsPutObjectExample() {
+    assertAccepted(
         head(
             "PUT",
             "/test$file.text",
@@ -89,8 +93,9 @@ class SigV4SignatureTest {
     "/?lifecycle, fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543",
     "/?max-keys=2&prefix=J, 34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"
   })
-  void theExamplesOfQueriesAreAdmitted(String target, String signature) {
-    admit(head("GET", target, "host;x-amz-content-sha256;x-amz-date", signature, Map.of()));
+  void acceptsQueryExamples(String target, String signature) {
+    assertAccepted(
+        head("GET", target, "host;x-amz-content-sha256;x-amz-date", signature, Map.of()));
   }
 
   private static S3RequestHead presigned() {
@@ -100,18 +105,19 @@ class SigV4SignatureTest {
             + "%2F20130524%2Fus-east-1%2Fs3%2Faws4_request&X-Amz-Date=20130524T000000Z"
             + "&X-Amz-Expires=86400&X-Amz-SignedHeaders=host&X-Amz-Signature="
             + "aeeed9bbccd4d02ee5c0109b86d86835f995330da4c265957d157751f604d404";
-    return S3RequestHead.of(
+    return S3RequestHead.parse(
         "GET", target, Map.of("host", "examplebucket.s3.amazonaws.com").entrySet());
   }
 
   @Test
-  void theExampleOfAPresignedUrlHoldsForItsTimeAndNoLonger() {
-    admit(presigned());
+  void acceptsPresignedUrlUntilExpiry() {
+    assertAccepted(presigned());
     assertThatCode(() ->
-            AuthenticatedRequest.of(presigned(), CREDENTIALS, REGION, THEN.plusSeconds(86_400)))
+            AuthenticatedRequest.authenticate(
+                presigned(), CREDENTIALS, REGION, SIGNED_AT.plusSeconds(86_400)))
         .doesNotThrowAnyException();
-    refuse(presigned(), THEN.plusSeconds(86_401), S3ErrorCode.ACCESS_DENIED);
-    refuse(presigned(), THEN.minusSeconds(901), S3ErrorCode.ACCESS_DENIED);
+    assertRejected(presigned(), SIGNED_AT.plusSeconds(86_401), S3ErrorCode.ACCESS_DENIED);
+    assertRejected(presigned(), SIGNED_AT.minusSeconds(901), S3ErrorCode.ACCESS_DENIED);
   }
 
   @ParameterizedTest
@@ -120,9 +126,9 @@ class SigV4SignatureTest {
     "/?Param2=value2&Param1=value1,"
         + "816cd5b414d056048ba4f7c5386d6e0533120fb1fcfa93762cf0fc39e2cf19e0"
   })
-  void theCanonicalRequestsOfTheTestSuiteHaveTheirDigests(String target, String sha256) {
+  void canonicalRequestsMatchAwsTestSuite(String target, String sha256) {
     var head =
-        S3RequestHead.of(
+        S3RequestHead.parse(
             "GET",
             target,
             Map.of("Host", "example.amazonaws.com", "X-Amz-Date", "20150830T123600Z").entrySet());
@@ -133,70 +139,76 @@ class SigV4SignatureTest {
             REGION,
             "20150830/us-east-1/service/aws4_request",
             "20150830T123600Z",
-            THEN,
+            SIGNED_AT,
             List.of("host", "x-amz-date"),
             "",
             false,
             0);
-    assertThat(Digests.sha256Hex(signature.canonicalRequest(head, Digests.SHA256_OF_NOTHING)))
+    assertThat(Digests.sha256Hex(signature.canonicalRequest(head, Digests.EMPTY_SHA256)))
         .isEqualTo(sha256);
   }
 
   @Test
-  void fifteenMinutesOfSkewAreAllowed() {
-    assertThatCode(
-            () -> AuthenticatedRequest.of(getObject(), CREDENTIALS, REGION, THEN.plusSeconds(900)))
+  void allowsFifteenMinutesOfClockSkew() {
+    assertThatCode(() ->
+            AuthenticatedRequest.authenticate(
+                getObject(), CREDENTIALS, REGION, SIGNED_AT.plusSeconds(900)))
         .doesNotThrowAnyException();
-    refuse(getObject(), THEN.plusSeconds(901), S3ErrorCode.REQUEST_TIME_TOO_SKEWED);
-    refuse(getObject(), THEN.minusSeconds(901), S3ErrorCode.REQUEST_TIME_TOO_SKEWED);
+    assertRejected(getObject(), SIGNED_AT.plusSeconds(901), S3ErrorCode.REQUEST_TIME_TOO_SKEWED);
+    assertRejected(getObject(), SIGNED_AT.minusSeconds(901), S3ErrorCode.REQUEST_TIME_TOO_SKEWED);
   }
 
   @Test
-  void anyChangeBreaksTheSignature() {
+  void rejectsModifiedRequest() {
     var signature = "f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41";
     var signed = "host;range;x-amz-content-sha256;x-amz-date";
     var range = Map.of("Range", "bytes=0-9");
-    refuse(head("PUT", "/test.txt", signed, signature, range), THEN, SIGNATURE);
-    refuse(head("GET", "/test.txt2", signed, signature, range), THEN, SIGNATURE);
-    refuse(head("GET", "/test.txt?acl", signed, signature, range), THEN, SIGNATURE);
-    refuse(
-        head("GET", "/test.txt", signed, signature, Map.of("Range", "bytes=0-8")), THEN, SIGNATURE);
+    assertRejected(head("PUT", "/test.txt", signed, signature, range), SIGNED_AT, SIGNATURE);
+    assertRejected(head("GET", "/test.txt2", signed, signature, range), SIGNED_AT, SIGNATURE);
+    assertRejected(head("GET", "/test.txt?acl", signed, signature, range), SIGNED_AT, SIGNATURE);
+    assertRejected(
+        head("GET", "/test.txt", signed, signature, Map.of("Range", "bytes=0-8")),
+        SIGNED_AT,
+        SIGNATURE);
   }
 
   private static final S3ErrorCode SIGNATURE = S3ErrorCode.SIGNATURE_DOES_NOT_MATCH;
 
   @Test
-  void aHeaderOfAmazonsThatIsNotSignedIsRefused() {
-    refuse(
+  void rejectsUnsignedAmzHeader() {
+    assertRejected(
         head(
             "GET",
             "/test.txt",
             "host;range;x-amz-content-sha256;x-amz-date",
             "f0e8bdb87c964420e857bd35b5d6ed310bd44f0170aba48dd91039c6036bdb41",
             Map.of("Range", "bytes=0-9", "x-amz-copy-source", "/secret/plans")),
-        THEN,
+        SIGNED_AT,
         S3ErrorCode.ACCESS_DENIED);
   }
 
   @Test
-  void whoIsUnknownOrSaysNothingIsRefused() {
-    var nobody = S3RequestHead.of("GET", "/", Map.of("host", "h").entrySet());
-    refuse(nobody, THEN, S3ErrorCode.ACCESS_DENIED);
-    var old =
-        S3RequestHead.of("GET", "/", Map.of("host", "h", "authorization", "AWS a:b").entrySet());
-    refuse(old, THEN, S3ErrorCode.INVALID_REQUEST);
+  void rejectsMissingOrWrongCredentials() {
+    var anonymous = S3RequestHead.parse("GET", "/", Map.of("host", "h").entrySet());
+    assertRejected(anonymous, SIGNED_AT, S3ErrorCode.ACCESS_DENIED);
+    var signatureV2 =
+        S3RequestHead.parse("GET", "/", Map.of("host", "h", "authorization", "AWS a:b").entrySet());
+    assertRejected(signatureV2, SIGNED_AT, S3ErrorCode.INVALID_REQUEST);
     var other = new S3Credentials("OTHER", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY");
-    assertThatThrownBy(() -> AuthenticatedRequest.of(getObject(), other, REGION, THEN))
-        .hasMessage(S3ErrorCode.INVALID_ACCESS_KEY_ID.sentence());
-    assertThatThrownBy(() -> AuthenticatedRequest.of(getObject(), CREDENTIALS, "eu-west-1", THEN))
+    assertThatThrownBy(
+            () -> AuthenticatedRequest.authenticate(getObject(), other, REGION, SIGNED_AT))
+        .hasMessage(S3ErrorCode.INVALID_ACCESS_KEY_ID.defaultMessage());
+    assertThatThrownBy(() ->
+            AuthenticatedRequest.authenticate(getObject(), CREDENTIALS, "eu-west-1", SIGNED_AT))
         .hasMessageContaining("expecting 'eu-west-1'");
   }
 
   @Test
-  void neitherErrorsNorTextsHoldTheSecret() {
+  void neverExposesSecret() {
     var secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
     var forged = head("GET", "/", "host;x-amz-content-sha256;x-amz-date", "0".repeat(64), Map.of());
-    assertThatThrownBy(() -> AuthenticatedRequest.of(forged, CREDENTIALS, REGION, THEN))
+    assertThatThrownBy(
+            () -> AuthenticatedRequest.authenticate(forged, CREDENTIALS, REGION, SIGNED_AT))
         .isInstanceOfSatisfying(
             S3GatewayException.class,
             e -> assertThat(e.text() + e.elements()).doesNotContain(secret));

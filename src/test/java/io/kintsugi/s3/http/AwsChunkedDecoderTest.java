@@ -80,86 +80,88 @@ class AwsChunkedDecoderTest {
   private static final String TRAILER_SIGNATURE =
       "d81f82fc3505edab99d459891051a732e8730629a2e4a59689829ca17fe2e435";
 
-  private static byte[] decode(AwsChunkedDecoder body, byte[] framed, int... cuts) {
+  private static byte[] decode(AwsChunkedDecoder decoder, byte[] framed, int... splitOffsets) {
     var out = new ByteArrayOutputStream();
     int from = 0;
-    for (int i = 0; i <= cuts.length; i++) {
-      int to = i == cuts.length ? framed.length : cuts[i];
+    for (int i = 0; i <= splitOffsets.length; i++) {
+      int to = i == splitOffsets.length ? framed.length : splitOffsets[i];
       var piece = Arrays.copyOfRange(framed, from, to);
-      out.write(piece, 0, body.decode(piece, piece.length));
+      out.write(piece, 0, decoder.decode(piece, piece.length));
       from = to;
     }
     return out.toByteArray();
   }
 
   @Test
-  void theSignedExampleDecodes() {
-    var body = new AwsChunkedDecoder(signer(PLAIN_SEED), false, LENGTH);
-    assertThat(decode(body, signedExample())).isEqualTo(letters(LENGTH));
-    assertThat(body.finish()).isEmpty();
+  void decodesSignedExample() {
+    var decoder = new AwsChunkedDecoder(signer(PLAIN_SEED), false, LENGTH);
+    assertThat(decode(decoder, signedExample())).isEqualTo(letters(LENGTH));
+    assertThat(decoder.finish()).isEmpty();
   }
 
   @Test
-  void theExampleWithATrailerDecodes() {
-    var body = new AwsChunkedDecoder(signer(TRAILER_SEED), true, LENGTH);
-    assertThat(decode(body, trailerExample(TRAILER_SIGNATURE))).isEqualTo(letters(LENGTH));
-    assertThat(body.finish()).isEqualTo(Map.of("x-amz-checksum-crc32c", "sOO8/Q=="));
+  void decodesTrailerExample() {
+    var decoder = new AwsChunkedDecoder(signer(TRAILER_SEED), true, LENGTH);
+    assertThat(decode(decoder, trailerExample(TRAILER_SIGNATURE))).isEqualTo(letters(LENGTH));
+    assertThat(decoder.finish()).isEqualTo(Map.of("x-amz-checksum-crc32c", "sOO8/Q=="));
   }
 
   @Test
-  void itDecodesWhereverItIsCut() {
+  void decodesAtAnyBufferBoundary() {
     var framed =
         join("5\r\nhello\r\n6;x=y\r\n world\r\n0\r\nx-amz-checksum-crc32:DUoRhQ==\r\n\r\n");
     for (int a = 0; a <= framed.length; a++) {
       for (int b = a; b <= framed.length; b++) {
-        var body = new AwsChunkedDecoder(null, true, 11);
-        assertThat(decode(body, framed, a, b)).asString().isEqualTo("hello world");
-        assertThat(body.finish()).containsEntry("x-amz-checksum-crc32", "DUoRhQ==");
+        var decoder = new AwsChunkedDecoder(null, true, 11);
+        assertThat(decode(decoder, framed, a, b)).asString().isEqualTo("hello world");
+        assertThat(decoder.finish()).containsEntry("x-amz-checksum-crc32", "DUoRhQ==");
       }
     }
   }
 
   @Test
-  void theSignedExampleDecodesWhereverItIsCut() {
+  void decodesSignedExampleAtAnyBufferBoundary() {
     var framed = trailerExample(TRAILER_SIGNATURE);
-    for (int cut = 0; cut < framed.length; cut += cut < 200 || cut > 65_600 ? 1 : 997) {
-      var body = new AwsChunkedDecoder(signer(TRAILER_SEED), true, LENGTH);
-      assertThat(decode(body, framed, cut)).hasSize(LENGTH);
-      assertThat(body.finish()).hasSize(1);
+    for (int splitOffset = 0;
+        splitOffset < framed.length;
+        splitOffset += splitOffset < 200 || splitOffset > 65_600 ? 1 : 997) {
+      var decoder = new AwsChunkedDecoder(signer(TRAILER_SEED), true, LENGTH);
+      assertThat(decode(decoder, framed, splitOffset)).hasSize(LENGTH);
+      assertThat(decoder.finish()).hasSize(1);
     }
   }
 
   @ParameterizedTest
   @ValueSource(ints = {30, 100, 60_000, 65_700, 66_700, 66_860})
-  void aFlippedBitIsFound(int at) {
+  void detectsBitFlip(int offset) {
     var framed = trailerExample(TRAILER_SIGNATURE);
-    framed[at] ^= 1;
+    framed[offset] ^= 1;
     assertThatThrownBy(
             () -> {
-              var body = new AwsChunkedDecoder(signer(TRAILER_SEED), true, LENGTH);
-              decode(body, framed);
-              body.finish();
+              var decoder = new AwsChunkedDecoder(signer(TRAILER_SEED), true, LENGTH);
+              decode(decoder, framed);
+              decoder.finish();
             })
         .isInstanceOf(S3GatewayException.class);
   }
 
   @Test
-  void aTrailerWithAnotherSignatureIsRefused() {
-    var body = new AwsChunkedDecoder(signer(TRAILER_SEED), true, LENGTH);
-    decode(body, trailerExample("0".repeat(64)));
-    assertThatThrownBy(body::finish)
+  void rejectsWrongTrailerSignature() {
+    var decoder = new AwsChunkedDecoder(signer(TRAILER_SEED), true, LENGTH);
+    decode(decoder, trailerExample("0".repeat(64)));
+    assertThatThrownBy(decoder::finish)
         .isInstanceOfSatisfying(
             S3GatewayException.class,
             e -> assertThat(e.code()).isEqualTo(S3ErrorCode.SIGNATURE_DOES_NOT_MATCH));
   }
 
   @Test
-  void aBodyThatEndsTooEarlyIsRefused() {
+  void rejectsTruncatedBody() {
     var framed = signedExample();
     for (int end : new int[] {0, 10, 100, 65_000, 65_700, 66_690, framed.length - 10}) {
-      var body = new AwsChunkedDecoder(signer(PLAIN_SEED), false, LENGTH);
-      decode(body, Arrays.copyOf(framed, end));
-      assertThatThrownBy(body::finish)
+      var decoder = new AwsChunkedDecoder(signer(PLAIN_SEED), false, LENGTH);
+      decode(decoder, Arrays.copyOf(framed, end));
+      assertThatThrownBy(decoder::finish)
           .as("cut at %s", end)
           .isInstanceOfSatisfying(
               S3GatewayException.class,
@@ -180,26 +182,26 @@ class AwsChunkedDecoderTest {
         "a\r\nhello hell\r\n0\r\nx:y\r\n\r\n",
         "a\r\nhello hell\r\n0\r\n\r\nmore"
       })
-  void whatIsNotTheFramingOfTenBytesIsRefused(String framed) {
+  void rejectsMalformedFraming(String framed) {
     assertThatThrownBy(
             () -> {
-              var body = new AwsChunkedDecoder(null, false, 10);
-              decode(body, join(framed));
-              body.finish();
+              var decoder = new AwsChunkedDecoder(null, false, 10);
+              decode(decoder, join(framed));
+              decoder.finish();
             })
         .isInstanceOf(S3GatewayException.class);
   }
 
   @Test
-  void aLineWithoutEndIsNotCollectedForEver() {
-    var body = new AwsChunkedDecoder(null, false, 10);
-    assertThatThrownBy(() -> decode(body, letters(5000))).isInstanceOf(S3GatewayException.class);
+  void limitsLineLength() {
+    var decoder = new AwsChunkedDecoder(null, false, 10);
+    assertThatThrownBy(() -> decode(decoder, letters(5000))).isInstanceOf(S3GatewayException.class);
   }
 
   @Test
-  void anUnsignedChunkInASignedBodyIsRefused() {
-    var body = new AwsChunkedDecoder(signer(PLAIN_SEED), false, 5);
-    assertThatThrownBy(() -> decode(body, join("5\r\nhello\r\n0\r\n\r\n")))
+  void rejectsUnsignedChunkInSignedBody() {
+    var decoder = new AwsChunkedDecoder(signer(PLAIN_SEED), false, 5);
+    assertThatThrownBy(() -> decode(decoder, join("5\r\nhello\r\n0\r\n\r\n")))
         .isInstanceOfSatisfying(
             S3GatewayException.class,
             e -> assertThat(e.code()).isEqualTo(S3ErrorCode.SIGNATURE_DOES_NOT_MATCH));

@@ -23,13 +23,13 @@ class RequestBodyVerifierTest {
 
   private static Map<String, String> check(
       PayloadSigningMode payload, Map<String, String> headers, int length) {
-    var head = S3RequestHead.of("PUT", "/b-1/k", headers.entrySet());
-    var checks = RequestBodyVerifier.of(head, payload, null, length, true);
+    var head = S3RequestHead.parse("PUT", "/b-1/k", headers.entrySet());
+    var verifier = RequestBodyVerifier.of(head, payload, null, length, true);
     var first = BODY.clone();
-    checks.feed(first, 4);
+    verifier.update(first, 4);
     var rest = java.util.Arrays.copyOfRange(BODY, 4, 9);
-    checks.feed(rest, rest.length);
-    return checks.finish();
+    verifier.update(rest, rest.length);
+    return verifier.finish();
   }
 
   @ParameterizedTest
@@ -40,7 +40,7 @@ class RequestBodyVerifierTest {
     "x-amz-checksum-sha1, 98O8HYCOBHMq32eZZczDTKeuNEE=",
     "x-amz-checksum-sha256, FeKw08M4keuw8e9gnsQZQgwg4yDOlMZfvIwzEkSOsiU="
   })
-  void theCheckValueOfEachChecksumHolds(String header, String value) {
+  void acceptsCheckValueOfEachAlgorithm(String header, String value) {
     assertThat(check(UNSIGNED, Map.of(header, value), 9)).isEqualTo(Map.of(header, value));
   }
 
@@ -54,19 +54,19 @@ class RequestBodyVerifierTest {
     "content-md5, AAAAAAAAAAAAAAAAAAAAAA==, BAD_DIGEST",
     "content-md5, nonsense, INVALID_DIGEST"
   })
-  void whatDoesNotMatchIsRefused(String header, String value, S3ErrorCode code) {
+  void rejectsInvalidChecksum(String header, String value, S3ErrorCode code) {
     assertThatThrownBy(() -> check(UNSIGNED, Map.of(header, value), 9))
         .isInstanceOfSatisfying(
             S3GatewayException.class, e -> assertThat(e.code()).isEqualTo(code));
   }
 
   @Test
-  void theMd5Holds() {
+  void acceptsMatchingMd5() {
     assertThat(check(UNSIGNED, Map.of("content-md5", "JfnnlDI7RTiF9RgfG2JNCw=="), 9)).isEmpty();
   }
 
   @Test
-  void theSha256OfTheSignatureHolds() {
+  void verifiesSignedSha256() {
     var sha256 = Digests.sha256Hex("123456789");
     assertThat(check(new PayloadSigningMode.Hashed(sha256), Map.of(), 9)).isEmpty();
     assertThatThrownBy(() -> check(new PayloadSigningMode.Hashed("0".repeat(64)), Map.of(), 9))
@@ -77,7 +77,7 @@ class RequestBodyVerifierTest {
 
   @ParameterizedTest
   @CsvSource({"8", "10"})
-  void anotherLengthIsRefused(int length) {
+  void rejectsWrongLength(int length) {
     assertThatThrownBy(() -> check(UNSIGNED, Map.of(), length))
         .isInstanceOfSatisfying(
             S3GatewayException.class,
@@ -85,24 +85,24 @@ class RequestBodyVerifierTest {
   }
 
   @Test
-  void twoChecksumsAtOnceAreRefused() {
+  void rejectsMultipleChecksums() {
     var both = Map.of("x-amz-checksum-crc32", "y/Q5Jg==", "x-amz-checksum-crc32c", "4waSgw==");
     assertThatThrownBy(() -> check(UNSIGNED, both, 9)).isInstanceOf(S3GatewayException.class);
   }
 
   @Test
-  void framingThatIsNotSignedAsSuchIsNeverStoredAsBytes() {
+  void rejectsAwsChunkedWithoutStreamingMode() {
     assertThatThrownBy(() -> check(UNSIGNED, Map.of("content-encoding", "gzip,aws-chunked"), 9))
         .isInstanceOf(S3GatewayException.class);
   }
 
   @Test
-  void theTrailerMustComeAndHold() {
+  void requiresMatchingTrailer() {
     var streaming = new PayloadSigningMode.Streaming(false, true);
     var headers = Map.of("x-amz-trailer", "x-amz-checksum-crc32");
     assertThat(trailer(streaming, headers, "x-amz-checksum-crc32:y/Q5Jg==\r\n")).hasSize(1);
     assertThatThrownBy(() -> trailer(streaming, headers, ""))
-        .hasMessage(S3ErrorCode.MALFORMED_TRAILER.sentence());
+        .hasMessage(S3ErrorCode.MALFORMED_TRAILER.defaultMessage());
     assertThatThrownBy(() -> trailer(streaming, headers, "x-amz-checksum-crc32:AAAAAA==\r\n"))
         .hasMessageContaining("CRC32");
     assertThatThrownBy(() -> trailer(streaming, Map.of("x-amz-trailer", "x-other"), ""))
@@ -111,25 +111,25 @@ class RequestBodyVerifierTest {
 
   private static Map<String, String> trailer(
       PayloadSigningMode payload, Map<String, String> headers, String trailer) {
-    var head = S3RequestHead.of("PUT", "/b-1/k", headers.entrySet());
-    var checks = RequestBodyVerifier.of(head, payload, null, 9, true);
+    var head = S3RequestHead.parse("PUT", "/b-1/k", headers.entrySet());
+    var verifier = RequestBodyVerifier.of(head, payload, null, 9, true);
     var framed = ("9\r\n123456789\r\n0\r\n" + trailer + "\r\n").getBytes(StandardCharsets.US_ASCII);
-    checks.feed(framed, framed.length);
-    return checks.finish();
+    verifier.update(framed, framed.length);
+    return verifier.finish();
   }
 
   @Test
-  void theCrc64IsTheSameHoweverItIsFed() {
+  void crc64BulkUpdateMatchesBytewiseUpdate() {
     var bytes = new byte[1000];
     new Random(7).nextBytes(bytes);
-    var whole = new Crc64Nvme();
-    whole.update(bytes, 0, bytes.length);
+    var bulk = new Crc64Nvme();
+    bulk.update(bytes, 0, bytes.length);
     var single = new Crc64Nvme();
     for (byte b : bytes) {
       single.update(b);
     }
-    assertThat(whole.getValue()).isEqualTo(single.getValue());
-    whole.reset();
-    assertThat(whole.getValue()).isZero();
+    assertThat(bulk.getValue()).isEqualTo(single.getValue());
+    bulk.reset();
+    assertThat(bulk.getValue()).isZero();
   }
 }

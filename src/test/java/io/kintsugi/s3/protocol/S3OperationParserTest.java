@@ -14,7 +14,7 @@ class S3OperationParserTest {
 
   private static S3Operation parse(String method, String target) {
     return S3OperationParser.parse(
-        S3RequestHead.of(method, target, Map.<String, String>of().entrySet()), null);
+        S3RequestHead.parse(method, target, Map.<String, String>of().entrySet()), null);
   }
 
   @ParameterizedTest
@@ -47,7 +47,7 @@ class S3OperationParserTest {
     "DELETE, /b-1/k?uploadId=0123456789abcdef0123456789abcdef, AbortUpload",
     "GET, /b-1/k?uploadId=0123456789abcdef0123456789abcdef&max-parts=5, ListParts"
   })
-  void methodPathAndQueryNameTheOperation(String method, String target, String operation) {
+  void selectsOperationByMethodPathAndQuery(String method, String target, String operation) {
     assertThat(parse(method, target).getClass().getSimpleName()).isEqualTo(operation);
   }
 
@@ -83,14 +83,14 @@ class S3OperationParserTest {
     "PATCH, /b-1/k, METHOD_NOT_ALLOWED",
     "PUT, /, METHOD_NOT_ALLOWED"
   })
-  void whatCannotBeDoneIsRefused(String method, String target, S3ErrorCode code) {
+  void rejectsInvalidOrUnsupportedRequest(String method, String target, S3ErrorCode code) {
     assertThatThrownBy(() -> parse(method, target))
         .isInstanceOfSatisfying(
             S3GatewayException.class, e -> assertThat(e.code()).isEqualTo(code));
   }
 
   @Test
-  void keysAreDecodedOnceAndOtherwiseKept() {
+  void decodesKeyOnceWithoutNormalizing() {
     assertThat(parse("GET", "/b-1/a%2Bb+c%20d%252F//../%C3%A9"))
         .isEqualTo(new S3Operation.GetObject("b-1", "a+b+c d%2F//../é", null, null, false));
     assertThat(parse("GET", "http://host:1/b-1/k"))
@@ -98,7 +98,7 @@ class S3OperationParserTest {
   }
 
   @Test
-  void keysHaveAtMost1024Bytes() {
+  void limitsKeyTo1024Bytes() {
     assertThat(parse("GET", "/b-1/" + "%C3%A9".repeat(512))).isNotNull();
     assertThatThrownBy(() -> parse("GET", "/b-1/" + "%C3%A9".repeat(512) + "a"))
         .isInstanceOfSatisfying(
@@ -107,16 +107,16 @@ class S3OperationParserTest {
   }
 
   @Test
-  void aHostNameCanStandForTheBucket() {
-    var head = S3RequestHead.of("GET", "/b/c", Map.<String, String>of().entrySet());
+  void supportsVirtualHostedStyle() {
+    var head = S3RequestHead.parse("GET", "/b/c", Map.<String, String>of().entrySet());
     assertThat(S3OperationParser.parse(head, "b-1"))
         .isEqualTo(new S3Operation.GetObject("b-1", "b/c", null, null, false));
   }
 
   @Test
-  void aCopyNamesItsSource() {
+  void parsesCopySource() {
     var head =
-        S3RequestHead.of(
+        S3RequestHead.parse(
             "PUT",
             "/b-1/k",
             Map.of("X-Amz-Copy-Source", "/b-2/a%20b+c?versionId=" + ID).entrySet());
@@ -127,7 +127,7 @@ class S3OperationParserTest {
   }
 
   @Test
-  void aVersionThatIsNamedIsNeverTakenForTheCurrentOne() {
+  void preservesExplicitVersionId() {
     assertThat(parse("GET", "/b-1/k?versionId=null"))
         .isEqualTo(new S3Operation.GetObject("b-1", "k", "null", null, false));
     assertThat(parse("DELETE", "/b-1/k?versionId=" + ID))
@@ -137,8 +137,8 @@ class S3OperationParserTest {
   }
 
   @Test
-  void pagesHaveAtMostAThousandEntries() {
+  void limitsPageSizeTo1000() {
     var list = (S3Operation.ListObjectsV2) parse("GET", "/b-1?list-type=2&max-keys=5000");
-    assertThat(list.window().max()).isEqualTo(1000);
+    assertThat(list.listOptions().max()).isEqualTo(1000);
   }
 }

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.core.VertxEnvironment;
-import io.kintsugi.s3.RawClient;
-import io.kintsugi.s3.S3Node;
-import io.kintsugi.s3.TwinStorage;
+import io.kintsugi.s3.RawS3Client;
+import io.kintsugi.s3.S3FakeStorage;
+import io.kintsugi.s3.S3GatewayFixture;
 import io.kintsugi.s3.auth.ChunkSigner;
 import io.kintsugi.s3.auth.S3Credentials;
 import io.vertx.core.json.JsonObject;
@@ -27,24 +27,24 @@ import software.amazon.awssdk.services.s3.S3Client;
 class S3WireTest {
   private static final String UNSIGNED = "UNSIGNED-PAYLOAD";
   private static final String TRAILER = "STREAMING-UNSIGNED-PAYLOAD-TRAILER";
-  private static S3Node node;
+  private static S3GatewayFixture gateway;
   private static S3Client s3;
 
   @BeforeAll
   static void start() {
-    node = new S3Node();
-    s3 = node.client();
+    gateway = new S3GatewayFixture();
+    s3 = gateway.client();
     s3.createBucket(b -> b.bucket("b-1"));
   }
 
   @AfterAll
   static void stop() {
     s3.close();
-    node.close();
+    gateway.close();
   }
 
-  private static RawClient connect() throws IOException {
-    return new RawClient(node.port);
+  private static RawS3Client connect() throws IOException {
+    return new RawS3Client(gateway.port);
   }
 
   private static boolean exists(String key) {
@@ -55,10 +55,11 @@ class S3WireTest {
     return s3.getObjectAsBytes(b -> b.bucket("b-1").key(key)).asUtf8String();
   }
 
-  private static String putNow(String key, String payload, Map<String, String> more, String body)
+  private static String put(
+      String key, String payload, Map<String, String> extraHeaders, String body)
       throws IOException {
     try (var client = connect()) {
-      client.send(client.head("PUT", "/b-1/" + key, payload, more) + body);
+      client.send(client.signedHead("PUT", "/b-1/" + key, payload, extraHeaders) + body);
       var response = client.receive();
       return response.status()
           + " "
@@ -67,7 +68,7 @@ class S3WireTest {
   }
 
   @Test
-  void aChunkedTransferWithoutContentLengthIsTakenIfTheDecodedLengthIsSaid() throws IOException {
+  void acceptsChunkedTransferWithDecodedLength() throws IOException {
     var headers =
         Map.of(
             "Transfer-Encoding", "chunked",
@@ -76,52 +77,51 @@ class S3WireTest {
             "Content-Encoding", "aws-chunked");
     var inner = "9\r\n123456789\r\n0\r\nx-amz-checksum-crc32:y/Q5Jg==\r\n\r\n";
     var outer = Integer.toHexString(inner.length()) + "\r\n" + inner + "\r\n0\r\n\r\n";
-    assertThat(putNow("js", TRAILER, headers, outer)).startsWith("200");
+    assertThat(put("js", TRAILER, headers, outer)).startsWith("200");
     assertThat(get("js")).isEqualTo("123456789");
   }
 
   @Test
-  void aBodyOfUnknownLengthIsRefused() throws IOException {
+  void rejectsBodyOfUnknownLength() throws IOException {
     assertThat(
-            putNow(
-                "unknown", UNSIGNED, Map.of("Transfer-Encoding", "chunked"), "1\r\na\r\n0\r\n\r\n"))
+            put("unknown", UNSIGNED, Map.of("Transfer-Encoding", "chunked"), "1\r\na\r\n0\r\n\r\n"))
         .isEqualTo("411 MissingContentLength");
-    assertThat(putNow("unknown", UNSIGNED, Map.of(), "")).isEqualTo("411 MissingContentLength");
+    assertThat(put("unknown", UNSIGNED, Map.of(), "")).isEqualTo("411 MissingContentLength");
   }
 
   @Test
-  void whatDoesNotMatchItsDeclarationIsNotStored() throws IOException {
+  void doesNotStoreMismatchedBody() throws IOException {
     var length = Map.of("Content-Length", "9");
-    assertThat(putNow("bad", "0".repeat(64), length, "123456789"))
+    assertThat(put("bad", "0".repeat(64), length, "123456789"))
         .isEqualTo("400 XAmzContentSHA256Mismatch");
     assertThat(
-            putNow(
+            put(
                 "bad",
                 UNSIGNED,
                 Map.of("Content-Length", "9", "Content-MD5", "AAAAAAAAAAAAAAAAAAAAAA=="),
                 "123456789"))
         .isEqualTo("400 BadDigest");
     assertThat(
-            putNow(
+            put(
                 "bad",
                 UNSIGNED,
                 Map.of("Content-Length", "9", "x-amz-checksum-crc32", "AAAAAA=="),
                 "123456789"))
         .isEqualTo("400 BadDigest");
     assertThat(
-            putNow(
+            put(
                 "bad",
                 TRAILER,
                 Map.of("Content-Length", "18", "x-amz-decoded-content-length", "9"),
                 "9\r\n12345678\r\n0\r\n\r\n"))
         .isEqualTo("400 IncompleteBody");
-    assertThat(putNow("bad", UNSIGNED, Map.of("Content-Length", "6000000000"), ""))
+    assertThat(put("bad", UNSIGNED, Map.of("Content-Length", "6000000000"), ""))
         .isEqualTo("400 EntityTooLarge");
     assertThat(exists("bad")).isFalse();
   }
 
   @Test
-  void partsThatDoNotComeToTheDeclaredSizeAreNoObject() throws IOException {
+  void rejectsCompletionWithWrongObjectSize() throws IOException {
     var id = s3.createMultipartUpload(b -> b.bucket("b-1").key("sum")).uploadId();
     var body = RequestBody.fromString("x");
     var etag =
@@ -132,17 +132,18 @@ class S3WireTest {
       try (var client = connect()) {
         var headers =
             Map.of("Content-Length", "" + parts.length(), "x-amz-mp-object-size", "" + size);
-        client.send(client.head("POST", "/b-1/sum?uploadId=" + id, UNSIGNED, headers) + parts);
+        client.send(
+            client.signedHead("POST", "/b-1/sum?uploadId=" + id, UNSIGNED, headers) + parts);
         assertThat(client.receive().status()).isEqualTo(size == 1 ? 200 : 400);
       }
     }
   }
 
   @Test
-  void theClientIsToldToGoOnInAnyLetterCase() throws IOException {
+  void expectHeaderIsCaseInsensitive() throws IOException {
     try (var client = connect()) {
       client.send(
-          client.head(
+          client.signedHead(
               "PUT",
               "/b-1/expect",
               UNSIGNED,
@@ -155,10 +156,10 @@ class S3WireTest {
   }
 
   @Test
-  void whoIsNotAdmittedIsNeverToldToSend() throws IOException {
+  void sendsNoContinueToUnauthenticatedClient() throws IOException {
     try (var client = connect()) {
       client.send(
-          client.head(
+          client.signedHead(
               "PUT",
               "/b-1/expect",
               UNSIGNED,
@@ -173,11 +174,11 @@ class S3WireTest {
 
   /// Some clients drop an error that immediately follows 100 Continue, and then hang.
   @Test
-  void whoseObjectIsRefusedIsNeverToldToSend() throws IOException {
+  void sendsNoContinueForRejectedWrite() throws IOException {
     for (var target : new String[] {"/b-1/fault/STORAGE_ERROR", "/no-such-bucket/k"}) {
       try (var client = connect()) {
         client.send(
-            client.head(
+            client.signedHead(
                 "PUT", target, UNSIGNED, Map.of("Content-Length", "5", "Expect", "100-continue")));
         assertThat(client.receive().status()).as(target).isIn(404, 507);
         assertThat(client.isClosed()).isTrue();
@@ -186,106 +187,108 @@ class S3WireTest {
   }
 
   @Test
-  void aRefusalReachesAClientThatSendsItsWholeBodyFirst() throws IOException {
+  void drainsBodyOfRejectedRequest() throws IOException {
     try (var client = connect()) {
       int length = 30_000_000;
       client.send(
-          client.head("PUT", "/no-such-bucket/k", UNSIGNED, Map.of("Content-Length", "" + length)));
+          client.signedHead(
+              "PUT", "/no-such-bucket/k", UNSIGNED, Map.of("Content-Length", "" + length)));
       client.send(new byte[length]);
       assertThat(client.receive().body()).contains("<Code>NoSuchBucket</Code>");
-      client.send(client.head("GET", "/b-1?location", Digests.SHA256_OF_NOTHING, Map.of()));
+      client.send(client.signedHead("GET", "/b-1?location", Digests.EMPTY_SHA256, Map.of()));
       assertThat(client.receive().status()).as("the connection is reusable").isEqualTo(200);
     }
   }
 
   @Test
-  void aClientThatVanishesLeavesNothing() throws Exception {
+  void disconnectDuringUploadStoresNothing() throws Exception {
     try (var client = connect()) {
       client.send(
-          client.head("PUT", "/b-1/vanished", UNSIGNED, Map.of("Content-Length", "1000000")));
+          client.signedHead("PUT", "/b-1/vanished", UNSIGNED, Map.of("Content-Length", "1000000")));
       client.send(new byte[900_000]);
     }
-    node.storage.awaitBroken("put vanished");
+    gateway.storage.awaitEvent("put vanished");
     assertThat(exists("vanished")).isFalse();
   }
 
   @Test
   @DisplayName("F6: a PUT is abandoned when its client disconnects")
-  void whoLeavesBeforeTheAnswerIsNotWaitedFor() throws Exception {
+  void disconnectAbandonsPut() throws Exception {
     try (var client = connect()) {
       client.send(
-          client.head("PUT", "/b-1/fault/endless", UNSIGNED, Map.of("Content-Length", "1000")));
+          client.signedHead(
+              "PUT", "/b-1/fault/endless", UNSIGNED, Map.of("Content-Length", "1000")));
       client.send(new byte[1000]);
-      node.storage.awaitBroken("taken fault/endless");
+      gateway.storage.awaitEvent("taken fault/endless");
     }
-    node.storage.awaitBroken("abandoned fault/endless");
+    gateway.storage.awaitEvent("abandoned fault/endless");
   }
 
   @Test
   @DisplayName("F6: a copy is abandoned when its client disconnects")
-  void whoLeavesBeforeTheCopyIsNotWaitedFor() throws Exception {
+  void disconnectAbandonsCopy() throws Exception {
     try (var client = connect()) {
       var headers = Map.of("Content-Length", "0", "x-amz-copy-source", "/b-1/any");
-      client.send(client.head("PUT", "/b-1/fault/slow-ever", UNSIGNED, headers));
-      node.storage.awaitBroken("taken fault/slow-ever");
+      client.send(client.signedHead("PUT", "/b-1/fault/slow-ever", UNSIGNED, headers));
+      gateway.storage.awaitEvent("taken fault/slow-ever");
     }
-    node.storage.awaitBroken("abandoned fault/slow-ever");
+    gateway.storage.awaitEvent("abandoned fault/slow-ever");
   }
 
   @Test
-  void requestsFollowEachOtherOnOneConnection() throws IOException {
+  void reusesConnectionAfterErrors() throws IOException {
     try (var client = connect()) {
       for (int i = 0; i < 50; i++) {
         var body = "body " + i;
         var length = Map.of("Content-Length", "" + body.length());
         var sha256 = Digests.sha256Hex(i % 3 == 0 ? "other" : body);
-        client.send(client.head("PUT", "/b-1/loop", sha256, length) + body);
+        client.send(client.signedHead("PUT", "/b-1/loop", sha256, length) + body);
         assertThat(client.receive().status()).isEqualTo(i % 3 == 0 ? 400 : 200);
       }
-      client.send(client.head("HEAD", "/b-1/loop", Digests.SHA256_OF_NOTHING, Map.of()));
+      client.send(client.signedHead("HEAD", "/b-1/loop", Digests.EMPTY_SHA256, Map.of()));
       assertThat(client.receive(true).headers()).containsEntry("content-length", "7");
-      client.send(client.head("HEAD", "/b-1/none", Digests.SHA256_OF_NOTHING, Map.of()));
+      client.send(client.signedHead("HEAD", "/b-1/none", Digests.EMPTY_SHA256, Map.of()));
       assertThat(client.receive(true).status()).isEqualTo(404);
     }
   }
 
   @Test
-  void aCopyTakesUnquotedETagsAndABucketInTheHost() throws IOException {
+  void copyAcceptsUnquotedEtagAndVirtualHost() throws IOException {
     s3.putObject(b -> b.bucket("b-1").key("from"), RequestBody.fromString("x"));
-    var etag = TwinStorage.md5(new byte[] {'x'});
+    var etag = S3FakeStorage.md5(new byte[] {'x'});
     try (var client = connect()) {
       var headers =
           Map.of(
               "Host",
-              "b-1.s3.test:" + node.port,
+              "b-1.s3.test:" + gateway.port,
               "Content-Length",
               "0",
               "X-Amz-Copy-Source",
               "b-1/from",
               "X-Amz-Copy-Source-If-Match",
               etag);
-      client.send(client.head("PUT", "/to", Digests.SHA256_OF_NOTHING, headers));
+      client.send(client.signedHead("PUT", "/to", Digests.EMPTY_SHA256, headers));
       assertThat(client.receive().body()).contains("<CopyObjectResult");
     }
     assertThat(get("to")).isEqualTo("x");
   }
 
   @Test
-  void metadataBeyondAsciiComesBackByteForByte() throws IOException {
+  void preservesNonAsciiMetadata() throws IOException {
     try (var client = connect()) {
       var headers = Map.of("Content-Length", "0", "x-amz-meta-name", "Grüße 😀");
-      client.send(client.head("PUT", "/b-1/meta", Digests.SHA256_OF_NOTHING, headers));
+      client.send(client.signedHead("PUT", "/b-1/meta", Digests.EMPTY_SHA256, headers));
       assertThat(client.receive().status()).isEqualTo(200);
-      client.send(client.head("HEAD", "/b-1/meta", Digests.SHA256_OF_NOTHING, Map.of()));
+      client.send(client.signedHead("HEAD", "/b-1/meta", Digests.EMPTY_SHA256, Map.of()));
       assertThat(client.receive(true).headers()).containsEntry("x-amz-meta-name", "Grüße 😀");
     }
   }
 
   @Test
-  void promisesThatAreNotKeptAreRefused() throws IOException {
+  void rejectsUnsupportedFeatureHeaders() throws IOException {
     for (var header :
         new String[] {"x-amz-server-side-encryption", "x-amz-tagging", "x-amz-object-lock-mode"}) {
-      assertThat(putNow("refused", UNSIGNED, Map.of("Content-Length", "1", header, "AES256"), "x"))
+      assertThat(put("refused", UNSIGNED, Map.of("Content-Length", "1", header, "AES256"), "x"))
           .isEqualTo("501 NotImplemented");
     }
     assertThat(exists("refused")).isFalse();
@@ -293,7 +296,7 @@ class S3WireTest {
 
   @Test
   @DisplayName("F6: a delete with an unsupported condition deletes nothing")
-  void aDeleteUnderAnUnknownConditionIsRefused() throws IOException {
+  void rejectsUnsupportedDeleteCondition() throws IOException {
     s3.putObject(b -> b.bucket("b-1").key("kept"), RequestBody.fromString("x"));
     for (var header :
         new String[] {
@@ -301,7 +304,7 @@ class S3WireTest {
         }) {
       try (var client = connect()) {
         client.send(
-            client.head("DELETE", "/b-1/kept", Digests.SHA256_OF_NOTHING, Map.of(header, "7")));
+            client.signedHead("DELETE", "/b-1/kept", Digests.EMPTY_SHA256, Map.of(header, "7")));
         assertThat(client.receive().status()).isEqualTo(501);
       }
     }
@@ -309,7 +312,7 @@ class S3WireTest {
   }
 
   @Test
-  void signedChunksAreVerifiedWhateverTheirSize() throws IOException {
+  void verifiesLargeSignedChunk() throws IOException {
     var payload = new byte[200_000];
     Arrays.fill(payload, (byte) 'x');
     assertThat(putSigned("signed", payload, false).status()).isEqualTo(200);
@@ -320,14 +323,14 @@ class S3WireTest {
   }
 
   /// Sends the payload as one signed chunk, as clients without a Content-Encoding header do.
-  private static RawClient.Answer putSigned(String key, byte[] payload, boolean forged)
+  private static RawS3Client.Response putSigned(String key, byte[] payload, boolean forged)
       throws IOException {
     try (var client = connect()) {
       int signatureBytes = ";chunk-signature=".length() + 64;
       var size = Integer.toHexString(payload.length);
       int length = size.length() + payload.length + 1 + 2 * signatureBytes + 8;
       var head =
-          client.head(
+          client.signedHead(
               "PUT",
               "/b-1/" + key,
               "STREAMING-AWS4-HMAC-SHA256-PAYLOAD",
@@ -335,17 +338,17 @@ class S3WireTest {
                   "Content-Length", "" + length,
                   "x-amz-decoded-content-length", "" + payload.length));
       var seed = head.replaceAll("(?s).*Signature=([0-9a-f]{64}).*", "$1");
-      var stamp = head.replaceAll("(?s).*x-amz-date: (\\S+).*", "$1");
-      var date = stamp.substring(0, 8);
+      var timestamp = head.replaceAll("(?s).*x-amz-date: (\\S+).*", "$1");
+      var date = timestamp.substring(0, 8);
       var signer =
           new ChunkSigner(
-              S3Credentials.derive(S3Node.SECRET_KEY, date, "us-east-1"),
-              stamp,
+              S3Credentials.derive(S3GatewayFixture.SECRET_KEY, date, "us-east-1"),
+              timestamp,
               date + "/us-east-1/s3/aws4_request",
               seed);
-      var sha256 = HexFormat.of().formatHex(Digests.of("SHA-256").digest(payload));
-      var first = signer.chunk(seed, sha256);
-      var last = signer.chunk(first, Digests.SHA256_OF_NOTHING);
+      var sha256 = HexFormat.of().formatHex(Digests.newDigest("SHA-256").digest(payload));
+      var first = signer.signChunk(seed, sha256);
+      var last = signer.signChunk(first, Digests.EMPTY_SHA256);
       client.send(head + size + ";chunk-signature=" + first + "\r\n");
       payload[100_000] ^= (byte) (forged ? 1 : 0);
       client.send(payload);
@@ -355,28 +358,28 @@ class S3WireTest {
   }
 
   @Test
-  void usageIsTold() throws Exception {
-    var told = new CompletableFuture<Map<String, Long>>();
-    node.vertx.runOnContext(_ ->
-        VertxEnvironment.of(node.vertx, new JsonObject())
+  void publishesUsageMetrics() throws Exception {
+    var published = new CompletableFuture<Map<String, Long>>();
+    gateway.vertx.runOnContext(_ ->
+        VertxEnvironment.of(gateway.vertx, new JsonObject())
             .bus()
             .subscribe(
                 MetricsContract.USAGE,
                 usage -> {
                   if (usage
-                      .counts()
+                      .increments()
                       .containsKey("requests_total{method=\"HEAD\",status=\"2xx\"}")) {
-                    told.complete(usage.counts());
+                    published.complete(usage.increments());
                   }
                 }));
-    for (int i = 0; i < 300 && !told.isDone(); i++) {
+    for (int i = 0; i < 300 && !published.isDone(); i++) {
       s3.headBucket(b -> b.bucket("b-1"));
       try {
-        told.get(100, TimeUnit.MILLISECONDS);
+        published.get(100, TimeUnit.MILLISECONDS);
       } catch (java.util.concurrent.TimeoutException e) {
         assertThat(i).isLessThan(299);
       }
     }
-    assertThat(told.get(1, TimeUnit.SECONDS)).containsKeys("sent_bytes_total");
+    assertThat(published.get(1, TimeUnit.SECONDS)).containsKeys("sent_bytes_total");
   }
 }

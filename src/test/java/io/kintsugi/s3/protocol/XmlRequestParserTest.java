@@ -15,9 +15,9 @@ class XmlRequestParserTest {
   }
 
   @Test
-  void keysToDeleteAreRead() {
+  void parsesKeysToDelete() {
     var read =
-        XmlRequestParser.delete(
+        XmlRequestParser.parseDelete(
             utf8(
                 "<?xml version=\"1.0\"?><Delete"
                     + " xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\"><Quiet>true</Quiet>"
@@ -29,18 +29,18 @@ class XmlRequestParserTest {
   }
 
   @Test
-  void aConditionOnWhatIsDeletedIsNeverPassedOver() {
+  void rejectsUnsupportedDeleteCondition() {
     var conditional = utf8("<Delete><Object><Key>a</Key><Size>7</Size></Object></Delete>");
-    assertThatThrownBy(() -> XmlRequestParser.delete(conditional))
+    assertThatThrownBy(() -> XmlRequestParser.parseDelete(conditional))
         .isInstanceOfSatisfying(
             S3GatewayException.class,
             e -> assertThat(e.code()).isEqualTo(S3ErrorCode.NOT_IMPLEMENTED));
   }
 
   @Test
-  void partsToCompleteAreRead() {
+  void parsesCompletedParts() {
     var parts =
-        XmlRequestParser.complete(
+        XmlRequestParser.parseCompletedParts(
             utf8(
                 "<CompleteMultipartUpload><Part><ETag>&quot;x&quot;</ETag><PartNumber>1"
                     + "</PartNumber><ChecksumCRC32>a</ChecksumCRC32></Part><Part><PartNumber>3"
@@ -50,9 +50,9 @@ class XmlRequestParserTest {
   }
 
   @Test
-  void partsMustAscend() {
+  void requiresAscendingPartNumbers() {
     assertThatThrownBy(() ->
-            XmlRequestParser.complete(
+            XmlRequestParser.parseCompletedParts(
                 utf8(
                     "<CompleteMultipartUpload><Part><ETag>x</ETag><PartNumber>2</PartNumber>"
                         + "</Part><Part><ETag>y</ETag><PartNumber>2</PartNumber></Part>"
@@ -63,11 +63,11 @@ class XmlRequestParserTest {
   }
 
   @Test
-  void aRegionMayStandInTheDocumentOrNot() {
-    assertThat(XmlRequestParser.location(new byte[0])).isNull();
-    assertThat(XmlRequestParser.location(utf8("<CreateBucketConfiguration/>"))).isNull();
+  void parsesOptionalRegion() {
+    assertThat(XmlRequestParser.parseLocation(new byte[0])).isNull();
+    assertThat(XmlRequestParser.parseLocation(utf8("<CreateBucketConfiguration/>"))).isNull();
     assertThat(
-            XmlRequestParser.location(
+            XmlRequestParser.parseLocation(
                 utf8(
                     "<CreateBucketConfiguration><LocationConstraint>us-east-1"
                         + "</LocationConstraint></CreateBucketConfiguration>")))
@@ -88,25 +88,25 @@ class XmlRequestParserTest {
         "<!DOCTYPE d [<!ENTITY x \"y\">]><Delete><Object><Key>&x;</Key></Object></Delete>",
         "<a><b><c><d><e><f><g><h><i><j/></i></h></g></f></e></d></c></b></a>"
       })
-  void whatIsNotThatDocumentIsRefused(String document) {
-    assertThatThrownBy(() -> XmlRequestParser.delete(utf8(document)))
+  void rejectsMalformedDocument(String document) {
+    assertThatThrownBy(() -> XmlRequestParser.parseDelete(utf8(document)))
         .isInstanceOfSatisfying(
             S3GatewayException.class,
             e -> assertThat(e.code()).isEqualTo(S3ErrorCode.MALFORMED_XML));
   }
 
   @Test
-  void anyTextIsWrittenSoThatItIsReadAsItWas() {
+  void roundTripsSpecialCharacters() {
     var key = "a<b>&\"c'\r\n\té😀]]>";
     var text = XmlWriter.document("Delete").open("Object").put("Key", key).toString();
-    assertThat(XmlRequestParser.delete(utf8(text)).keys().getFirst().key()).isEqualTo(key);
+    assertThat(XmlRequestParser.parseDelete(utf8(text)).keys().getFirst().key()).isEqualTo(key);
   }
 
   @Test
-  void continuationTokensCarryAnyKey() {
-    assertThat(ListResponseWriter.afterOf(ListResponseWriter.token("a/ü \u0001")))
+  void roundTripsContinuationToken() {
+    assertThat(ListResponseWriter.decodeToken(ListResponseWriter.encodeToken("a/ü \u0001")))
         .isEqualTo("a/ü \u0001");
-    assertThatThrownBy(() -> ListResponseWriter.afterOf("%%%"))
+    assertThatThrownBy(() -> ListResponseWriter.decodeToken("%%%"))
         .isInstanceOf(S3GatewayException.class);
   }
 }

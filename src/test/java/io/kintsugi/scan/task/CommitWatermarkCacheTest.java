@@ -20,26 +20,26 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
 class CommitWatermarkCacheTest {
-  private static final Instant BEGIN = Instant.parse("2026-01-01T00:00:00Z");
+  private static final Instant START = Instant.parse("2026-01-01T00:00:00Z");
 
   private final Vertx vertx = Vertx.vertx();
   private final SimulatedTime time =
       new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()));
-  private final CommitWatermarkCache horizon = new CommitWatermarkCache(time);
-  private final AtomicInteger asked = new AtomicInteger();
-  private volatile boolean silent;
+  private final CommitWatermarkCache watermark = new CommitWatermarkCache(time);
+  private final AtomicInteger requestCount = new AtomicInteger();
+  private volatile boolean failing;
 
   @BeforeEach
-  void answer() {
+  void registerHandler() {
     time.bus()
         .handle(
             CatalogScanContract.GET_HORIZON,
             _ ->
-                silent
+                failing
                     ? Future.failedFuture(
                         KintsugiException.of(FailureCode.INTERNAL_ERROR, "injected failure"))
                     : Future.succeededFuture(
-                        new Horizon(BEGIN.plusSeconds(asked.getAndIncrement()))));
+                        new Horizon(START.plusSeconds(requestCount.getAndIncrement()))));
     time.bus().registered().await();
   }
 
@@ -49,19 +49,19 @@ class CommitWatermarkCacheTest {
   }
 
   @Test
-  void oneAnswerServesForASecond() {
-    assertThat(horizon.get().await()).isEqualTo(BEGIN);
-    time.pass(Duration.ofMillis(999));
-    assertThat(horizon.get().await()).isEqualTo(BEGIN);
-    time.pass(Duration.ofMillis(1));
-    assertThat(horizon.get().await()).isEqualTo(BEGIN.plusSeconds(1));
+  void cachesForOneSecond() {
+    assertThat(watermark.get().await()).isEqualTo(START);
+    time.advance(Duration.ofMillis(999));
+    assertThat(watermark.get().await()).isEqualTo(START);
+    time.advance(Duration.ofMillis(1));
+    assertThat(watermark.get().await()).isEqualTo(START.plusSeconds(1));
   }
 
   @Test
-  void aQuestionThatFailedIsAskedAgain() {
-    silent = true;
-    assertThatThrownBy(() -> horizon.get().await()).hasMessageContaining("injected failure");
-    silent = false;
-    assertThat(horizon.get().await()).isEqualTo(BEGIN);
+  void doesNotCacheFailure() {
+    failing = true;
+    assertThatThrownBy(() -> watermark.get().await()).hasMessageContaining("injected failure");
+    failing = false;
+    assertThat(watermark.get().await()).isEqualTo(START);
   }
 }

@@ -9,13 +9,13 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
-import io.kintsugi.contract.origin.OriginContract.Depth;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.scan.ScanFixture;
-import io.kintsugi.scan.task.DamageClassifier.Judged;
-import io.kintsugi.scan.task.DamageClassifier.OriginLook;
-import io.kintsugi.scan.task.DamageClassifier.Shard;
+import io.kintsugi.scan.task.DamageClassifier.OriginFindings;
+import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
+import io.kintsugi.scan.task.DamageClassifier.ShardAssessment;
 import io.kintsugi.testing.StoredSegment;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -55,14 +55,17 @@ class DamageClassifierTest {
         List.of());
   }
 
-  private static OriginLook look(boolean trusted, ShardStatus evidence, long size, String footer) {
-    var finding = new ShardFinding(STORED.name(0), size, evidence, "why", false, false, footer, 0);
-    return new OriginLook(trusted, Map.of(finding.name(), finding));
+  private static OriginFindings findings(
+      boolean trusted, ShardStatus status, long size, String footer) {
+    var finding = new ShardFinding(STORED.name(0), size, status, "why", false, false, footer, 0);
+    return new OriginFindings(trusted, Map.of(finding.name(), finding));
   }
 
-  private static ShardStatus judge(OriginState origin, OriginLook look, Depth depth) {
-    return DamageClassifier.judge(SEGMENT, SEGMENT.locations().getFirst(), origin, look, depth)
-        .evidence();
+  private static ShardStatus classify(
+      OriginState origin, OriginFindings findings, VerifyDepth depth) {
+    return DamageClassifier.classify(
+            SEGMENT, SEGMENT.locations().getFirst(), origin, findings, depth)
+        .status();
   }
 
   @ParameterizedTest
@@ -85,177 +88,190 @@ class DamageClassifierTest {
     "unreadable, true, none,      UNREACHABLE",
     "key-mismatch, true, none,    UNREACHABLE"
   })
-  void evidenceIsOnlyWhatWasProven(
-      String marker, boolean trusted, String found, ShardStatus expected) {
-    var look =
-        found.equals("none")
-            ? new OriginLook(trusted, Map.of())
-            : look(
-                trusted, ShardStatus.valueOf(found), SEGMENT.shardBytes(), SEGMENT.footerSha256());
-    for (var depth : List.of(Depth.QUICK, Depth.NORMAL, Depth.DEEP)) {
-      assertThat(judge(origin(marker, INCARNATION), look, depth)).isEqualTo(expected);
+  void classifiesByMarkerTrustAndFinding(
+      String marker, boolean trusted, String reported, ShardStatus expected) {
+    var findings =
+        reported.equals("none")
+            ? new OriginFindings(trusted, Map.of())
+            : findings(
+                trusted,
+                ShardStatus.valueOf(reported),
+                SEGMENT.shardBytes(),
+                SEGMENT.footerSha256());
+    for (var depth : List.of(VerifyDepth.QUICK, VerifyDepth.NORMAL, VerifyDepth.DEEP)) {
+      assertThat(classify(origin(marker, INCARNATION), findings, depth)).isEqualTo(expected);
     }
   }
 
   @Test
-  void anOriginThatNobodyKnowsIsAway() {
+  void unknownOriginIsUnreachable() {
     var shard =
-        DamageClassifier.judge(
+        DamageClassifier.classify(
             SEGMENT,
             SEGMENT.locations().getFirst(),
             null,
-            new OriginLook(true, Map.of()),
-            Depth.DEEP);
-    assertThat(shard.evidence()).isEqualTo(ShardStatus.UNREACHABLE);
+            new OriginFindings(true, Map.of()),
+            VerifyDepth.DEEP);
+    assertThat(shard.status()).isEqualTo(ShardStatus.UNREACHABLE);
   }
 
   @Test
-  void aRowOfAnotherIncarnationIsMissing() {
-    var look = look(true, ShardStatus.HEALTHY, SEGMENT.shardBytes(), SEGMENT.footerSha256());
-    assertThat(judge(origin("ours", "2".repeat(16)), look, Depth.DEEP))
+  void shardOfOldIncarnationIsMissing() {
+    var findings =
+        findings(true, ShardStatus.HEALTHY, SEGMENT.shardBytes(), SEGMENT.footerSha256());
+    assertThat(classify(origin("ours", "2".repeat(16)), findings, VerifyDepth.DEEP))
         .isEqualTo(ShardStatus.MISSING);
   }
 
   @Test
-  void whatNeverLandedIsMissingEvenWhileItsOriginIsAway() {
+  void unwrittenShardIsMissingEvenIfOriginIsDown() {
     var location = new ShardLocation(0, "a".repeat(32), "disk-a", INCARNATION, false);
-    var shard = DamageClassifier.judge(SEGMENT, location, null, OriginLook.NONE, Depth.QUICK);
-    assertThat(shard.evidence()).isEqualTo(ShardStatus.MISSING);
+    var shard =
+        DamageClassifier.classify(SEGMENT, location, null, OriginFindings.NONE, VerifyDepth.QUICK);
+    assertThat(shard.status()).isEqualTo(ShardStatus.MISSING);
   }
 
   @Test
-  void aWrongSizeIsCorruptAtEveryDepth() {
-    var look = look(true, ShardStatus.HEALTHY, SEGMENT.shardBytes() - 1, SEGMENT.footerSha256());
-    for (var depth : List.of(Depth.QUICK, Depth.NORMAL, Depth.DEEP)) {
-      assertThat(judge(origin("ours", INCARNATION), look, depth)).isEqualTo(ShardStatus.CORRUPT);
+  void wrongSizeIsCorruptAtEveryDepth() {
+    var findings =
+        findings(true, ShardStatus.HEALTHY, SEGMENT.shardBytes() - 1, SEGMENT.footerSha256());
+    for (var depth : List.of(VerifyDepth.QUICK, VerifyDepth.NORMAL, VerifyDepth.DEEP)) {
+      assertThat(classify(origin("ours", INCARNATION), findings, depth))
+          .isEqualTo(ShardStatus.CORRUPT);
     }
   }
 
   @Test
-  void aSoundFooterThatWasNotCommittedIsCorruptFromNormalOn() {
-    var look = look(true, ShardStatus.HEALTHY, SEGMENT.shardBytes(), "0".repeat(64));
-    var ours = origin("ours", INCARNATION);
-    assertThat(judge(ours, look, Depth.QUICK)).isEqualTo(ShardStatus.HEALTHY);
-    assertThat(judge(ours, look, Depth.NORMAL)).isEqualTo(ShardStatus.CORRUPT);
-    assertThat(judge(ours, look, Depth.DEEP)).isEqualTo(ShardStatus.CORRUPT);
+  void uncommittedFooterIsCorruptExceptInQuickScan() {
+    var findings = findings(true, ShardStatus.HEALTHY, SEGMENT.shardBytes(), "0".repeat(64));
+    var origin = origin("ours", INCARNATION);
+    assertThat(classify(origin, findings, VerifyDepth.QUICK)).isEqualTo(ShardStatus.HEALTHY);
+    assertThat(classify(origin, findings, VerifyDepth.NORMAL)).isEqualTo(ShardStatus.CORRUPT);
+    assertThat(classify(origin, findings, VerifyDepth.DEEP)).isEqualTo(ShardStatus.CORRUPT);
   }
 
   @Test
-  void aFooterThatWasNotReadProvesNothing() {
+  void unreadFooterIsUnknown() {
     var finding =
         new ShardFinding(
             STORED.name(0), SEGMENT.shardBytes(), ShardStatus.HEALTHY, null, false, false, null, 0);
-    var look = new OriginLook(true, Map.of(finding.name(), finding));
-    assertThat(judge(origin("ours", INCARNATION), look, Depth.NORMAL))
+    var findings = new OriginFindings(true, Map.of(finding.name(), finding));
+    assertThat(classify(origin("ours", INCARNATION), findings, VerifyDepth.NORMAL))
         .isEqualTo(ShardStatus.UNKNOWN);
   }
 
   @Test
-  void onlyAnOriginWhereEveryShardWasJudgedIsCovered() {
-    var sound = judged(List.of(), ShardStatus.HEALTHY);
-    var away = judged(List.of(1), ShardStatus.UNREACHABLE);
-    var lost = judged(List.of(2), ShardStatus.MISSING);
-    var trusted = new OriginLook(true, Map.of());
-    var looks = Map.of("disk-a", trusted, "disk-b", trusted, "disk-c", OriginLook.NONE);
-    assertThat(DamageClassifier.covered(List.of(sound, lost), looks))
+  void coverageRequiresConclusiveResults() {
+    var intact = assessment(List.of(), ShardStatus.HEALTHY);
+    var unreachable = assessment(List.of(1), ShardStatus.UNREACHABLE);
+    var lost = assessment(List.of(2), ShardStatus.MISSING);
+    var trusted = new OriginFindings(true, Map.of());
+    var findingsByOrigin =
+        Map.of("disk-a", trusted, "disk-b", trusted, "disk-c", OriginFindings.NONE);
+    assertThat(DamageClassifier.coveredOrigins(List.of(intact, lost), findingsByOrigin))
         .containsExactly("disk-a", "disk-b");
-    assertThat(DamageClassifier.covered(List.of(sound, away), looks)).containsExactly("disk-a");
+    assertThat(DamageClassifier.coveredOrigins(List.of(intact, unreachable), findingsByOrigin))
+        .containsExactly("disk-a");
   }
 
   @Test
-  void namesWithoutARowAreToldApart() {
-    var stray = STORED.name(0).replace(".00.", ".01.");
-    var known = look(true, ShardStatus.HEALTHY, 1, "").findings().get(STORED.name(0));
-    var look = new OriginLook(true, Map.of(STORED.name(0), known, stray, known));
-    assertThat(DamageClassifier.unreferenced("disk-a", List.of(STORED.row()), look))
-        .containsExactly(stray);
-    assertThat(DamageClassifier.unreferenced("disk-z", List.of(STORED.row()), look))
-        .containsExactlyInAnyOrder(STORED.name(0), stray);
+  void findsUnreferencedFiles() {
+    var orphan = STORED.name(0).replace(".00.", ".01.");
+    var finding = findings(true, ShardStatus.HEALTHY, 1, "").findings().get(STORED.name(0));
+    var findings = new OriginFindings(true, Map.of(STORED.name(0), finding, orphan, finding));
+    assertThat(DamageClassifier.findUnreferenced("disk-a", List.of(STORED.row()), findings))
+        .containsExactly(orphan);
+    assertThat(DamageClassifier.findUnreferenced("disk-z", List.of(STORED.row()), findings))
+        .containsExactlyInAnyOrder(STORED.name(0), orphan);
   }
 
-  private static Judged judged(List<Integer> hit, ShardStatus evidence) {
-    return judged(STORED, hit, evidence, false);
+  private static SegmentAssessment assessment(List<Integer> affected, ShardStatus status) {
+    return assessment(STORED, affected, status, false);
   }
 
-  private static Judged judged(
-      StoredSegment stored, List<Integer> hit, ShardStatus evidence, boolean manifestOnly) {
-    var shards = new ArrayList<Shard>();
+  private static SegmentAssessment assessment(
+      StoredSegment stored, List<Integer> affected, ShardStatus status, boolean manifestOnly) {
+    var shards = new ArrayList<ShardAssessment>();
     for (var location : stored.segment().locations()) {
-      boolean damaged = hit.contains(location.index());
+      boolean damaged = affected.contains(location.index());
       shards.add(
-          new Shard(
+          new ShardAssessment(
               location,
-              damaged ? evidence : ShardStatus.HEALTHY,
+              damaged ? status : ShardStatus.HEALTHY,
               damaged && manifestOnly,
               false,
               ""));
     }
-    return new Judged(stored.row(), shards);
+    return new SegmentAssessment(stored.row(), shards);
   }
 
-  private static Issue only(Judged judged) {
-    var issues = ScanIssueFactory.of(judged, Instant.EPOCH);
+  private static Issue singleIssue(SegmentAssessment assessment) {
+    var issues = ScanIssueFactory.forSegment(assessment, Instant.EPOCH);
     assertThat(issues).hasSize(1);
     return issues.getFirst();
   }
 
   @Test
-  void issuesSpeakAsTheReferenceDoes() {
-    assertThat(only(judged(List.of(0), ShardStatus.MISSING)).description())
+  void issueDescriptionsMatchSpecification() {
+    assertThat(singleIssue(assessment(List.of(0), ShardStatus.MISSING)).description())
         .isEqualTo("Missing 1 data shard");
-    assertThat(only(judged(List.of(0, 1), ShardStatus.MISSING)).description())
+    assertThat(singleIssue(assessment(List.of(0, 1), ShardStatus.MISSING)).description())
         .isEqualTo("Missing 2 data shards");
-    assertThat(only(judged(List.of(5), ShardStatus.MISSING)).description())
+    assertThat(singleIssue(assessment(List.of(5), ShardStatus.MISSING)).description())
         .isEqualTo("Missing 1 parity shard");
-    assertThat(only(judged(List.of(0, 5), ShardStatus.CORRUPT)).description())
+    assertThat(singleIssue(assessment(List.of(0, 5), ShardStatus.CORRUPT)).description())
         .isEqualTo("2 corrupt shards (1 data, 1 parity)");
-    assertThat(only(judged(List.of(5), ShardStatus.STALE)).description())
+    assertThat(singleIssue(assessment(List.of(5), ShardStatus.STALE)).description())
         .isEqualTo("1 stale parity shard");
-    var manifest = only(judged(STORED, List.of(1), ShardStatus.CORRUPT, true));
+    var manifest = singleIssue(assessment(STORED, List.of(1), ShardStatus.CORRUPT, true));
     assertThat(manifest.type()).isEqualTo(IssueType.CORRUPT_MANIFEST);
     assertThat(manifest.description()).isEqualTo("Corrupt manifest on 1 data shard");
   }
 
   @Test
-  void severityIsWhatIsLeftToSpare() {
-    assertThat(only(judged(List.of(0), ShardStatus.MISSING)).severity()).isEqualTo(Severity.HIGH);
-    assertThat(only(judged(List.of(0, 1), ShardStatus.MISSING)).severity())
+  void severityReflectsRemainingRedundancy() {
+    assertThat(singleIssue(assessment(List.of(0), ShardStatus.MISSING)).severity())
+        .isEqualTo(Severity.HIGH);
+    assertThat(singleIssue(assessment(List.of(0, 1), ShardStatus.MISSING)).severity())
         .isEqualTo(Severity.CRITICAL);
     var copies = ScanFixture.segment("photos", new ErasureLayout(1, 3), 1000, 2);
-    assertThat(only(judged(copies, List.of(0), ShardStatus.MISSING, false)).severity())
+    assertThat(singleIssue(assessment(copies, List.of(0), ShardStatus.MISSING, false)).severity())
         .isEqualTo(Severity.MEDIUM);
   }
 
   @Test
-  void beyondParityIsUnrecoverableButWhatIsOnlyAwayIsNot() {
-    var lost = only(judged(List.of(0, 1, 5), ShardStatus.MISSING));
+  void onlyConfirmedLossIsUnrecoverable() {
+    var lost = singleIssue(assessment(List.of(0, 1, 5), ShardStatus.MISSING));
     assertThat(lost.type()).isEqualTo(IssueType.UNRECOVERABLE);
     assertThat(lost.severity()).isEqualTo(Severity.CRITICAL);
     assertThat(lost.description())
         .isEqualTo("Only 3 of the 4 required shards are left: missing 3 shards (2 data, 1 parity)");
-    var away = new ArrayList<>(judged(List.of(0), ShardStatus.MISSING).shards());
+    var unreachable = new ArrayList<>(assessment(List.of(0), ShardStatus.MISSING).shards());
     for (int index : List.of(1, 2)) {
-      var shard = away.get(index);
-      away.set(index, new Shard(shard.location(), ShardStatus.UNREACHABLE, false, false, ""));
+      var shard = unreachable.get(index);
+      unreachable.set(
+          index, new ShardAssessment(shard.location(), ShardStatus.UNREACHABLE, false, false, ""));
     }
-    var issue = only(new Judged(STORED.row(), away));
+    var issue = singleIssue(new SegmentAssessment(STORED.row(), unreachable));
     assertThat(issue.type()).isEqualTo(IssueType.MISSING_SHARDS);
     assertThat(issue.severity()).isEqualTo(Severity.CRITICAL);
   }
 
   @Test
-  void whatIsOnlyAwayIsNoIssue() {
+  void unreachableShardIsNoIssue() {
     assertThat(
-            ScanIssueFactory.of(judged(List.of(0, 1, 2), ShardStatus.UNREACHABLE), Instant.EPOCH))
+            ScanIssueFactory.forSegment(
+                assessment(List.of(0, 1, 2), ShardStatus.UNREACHABLE), Instant.EPOCH))
         .isEmpty();
-    assertThat(ScanIssueFactory.of(judged(List.of(0), ShardStatus.UNKNOWN), Instant.EPOCH))
+    assertThat(
+            ScanIssueFactory.forSegment(assessment(List.of(0), ShardStatus.UNKNOWN), Instant.EPOCH))
         .isEmpty();
   }
 
   @Test
-  void orphansOfOneWriteAreOneLowIssue() {
+  void orphansOfOneWriteFormOneLowSeverityIssue() {
     var issues =
-        ScanIssueFactory.ofOrphans(
+        ScanIssueFactory.forOrphans(
             Map.of("disk-a", List.of(STORED.name(0)), "disk-b", List.of(STORED.name(1))),
             Instant.EPOCH);
     assertThat(issues).hasSize(1);
@@ -264,19 +280,19 @@ class DamageClassifierTest {
   }
 
   @Test
-  void bandwidthIsSharedSoThatTheSumNeverExceedsTheLimit() {
-    assertThat(ScanBandwidthAllocator.share(0, 5, 3, 3))
+  void bandwidthSharesStayWithinLimit() {
+    assertThat(ScanBandwidthAllocator.allocate(0, 5, 3, 3))
         .isEqualTo(ScanBandwidthAllocator.UNLIMITED);
-    long taken = 0;
+    long allocated = 0;
     for (int free = 4; free > 0; free--) {
-      long share = ScanBandwidthAllocator.share(100_000_000, taken, free, 1000);
+      long share = ScanBandwidthAllocator.allocate(100_000_000, allocated, free, 1000);
       assertThat(share).isEqualTo(25_000_000);
-      taken += share;
+      allocated += share;
     }
-    assertThat(ScanBandwidthAllocator.share(100_000_000, 0, 4, 1)).isEqualTo(100_000_000);
-    assertThat(ScanBandwidthAllocator.share(100_000_000, 100_000_000, 3, 7))
+    assertThat(ScanBandwidthAllocator.allocate(100_000_000, 0, 4, 1)).isEqualTo(100_000_000);
+    assertThat(ScanBandwidthAllocator.allocate(100_000_000, 100_000_000, 3, 7))
         .isEqualTo(ScanBandwidthAllocator.NONE);
-    assertThat(ScanBandwidthAllocator.share(10_000_000, 25_000_000, 3, 7))
+    assertThat(ScanBandwidthAllocator.allocate(10_000_000, 25_000_000, 3, 7))
         .isEqualTo(ScanBandwidthAllocator.NONE);
     assertThat(ScanBandwidthAllocator.perOrigin(25_000_000, 8)).isEqualTo(3_125_000);
     assertThat(ScanBandwidthAllocator.perOrigin(ScanBandwidthAllocator.UNLIMITED, 8)).isZero();

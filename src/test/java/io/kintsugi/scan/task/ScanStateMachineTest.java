@@ -4,11 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.model.Priority;
-import io.kintsugi.contract.origin.OriginContract.Depth;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.scan.AutoScanPolicy;
 import io.kintsugi.scan.task.ScanStateMachine.Action;
-import io.kintsugi.scan.task.ScanStateMachine.Walking;
+import io.kintsugi.scan.task.ScanStateMachine.Scanning;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -21,181 +21,193 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests scan state transitions and checkpoints (A3, A7).
 class ScanStateMachineTest {
-  private static final List<String> LEAVES = List.of("000", "001", "00a", "010", "fff");
+  private static final List<String> UNITS = List.of("000", "001", "00a", "010", "fff");
   private static final ScanCounters ONE = new ScanCounters(1, 10, 5, 0, 0, List.of());
 
-  private static Walking begin(ScanCheckpoint from, List<String> first) {
-    return ScanStateMachine.begin(from, LEAVES, first, Map.of("disk-a", "1"));
+  private static Scanning startScan(ScanCheckpoint checkpoint, List<String> priorityUnits) {
+    return ScanStateMachine.start(checkpoint, UNITS, priorityUnits, Map.of("disk-a", "1"));
   }
 
-  private static Walking start(Walking walk) {
-    return ScanStateMachine.next(walk, null).next();
+  private static Scanning startNextUnit(Scanning scanning) {
+    return ScanStateMachine.nextStep(scanning, null).nextState();
   }
 
   @Test
-  void leavesAreWalkedInOrderAndThenItIsDone() {
-    var walk = begin(ScanCheckpoint.START, List.of());
-    for (int i = 0; i < LEAVES.size(); i++) {
-      var step = ScanStateMachine.next(walk, null);
-      assertThat(step.action()).isEqualTo(new Action.Look(i, LEAVES.get(i), null));
-      walk = ScanStateMachine.looked(step.next(), i, ONE);
+  void runsUnitsInOrderThenFinishes() {
+    var scanning = startScan(ScanCheckpoint.INITIAL, List.of());
+    for (int i = 0; i < UNITS.size(); i++) {
+      var step = ScanStateMachine.nextStep(scanning, null);
+      assertThat(step.action()).isEqualTo(new Action.RunUnit(i, UNITS.get(i), null));
+      scanning = ScanStateMachine.onUnitCompleted(step.nextState(), i, ONE);
     }
-    assertThat(ScanStateMachine.next(walk, null).action()).isEqualTo(new Action.Finish());
-    assertThat(walk.found()).isEqualTo(new ScanCounters(5, 50, 25, 0, 0, List.of()));
+    assertThat(ScanStateMachine.nextStep(scanning, null).action()).isEqualTo(new Action.Finish());
+    assertThat(scanning.totalCounters()).isEqualTo(new ScanCounters(5, 50, 25, 0, 0, List.of()));
   }
 
   @Test
-  void priorityLeavesComeFirst() {
-    var walk = begin(ScanCheckpoint.START, List.of("00a", "fff"));
-    assertThat(walk.leaves()).containsExactly("00a", "fff", "000", "001", "010");
+  void runsPriorityUnitsFirst() {
+    var scanning = startScan(ScanCheckpoint.INITIAL, List.of("00a", "fff"));
+    assertThat(scanning.units()).containsExactly("00a", "fff", "000", "001", "010");
   }
 
   @Test
-  void itIsNotDoneWhileALookRuns() {
-    var walk = begin(ScanCheckpoint.START, List.of());
-    for (int i = 0; i < LEAVES.size(); i++) {
-      walk = start(walk);
+  void waitsForRunningUnits() {
+    var scanning = startScan(ScanCheckpoint.INITIAL, List.of());
+    for (int i = 0; i < UNITS.size(); i++) {
+      scanning = startNextUnit(scanning);
     }
-    assertThat(ScanStateMachine.next(walk, null).action()).isEqualTo(new Action.Wait());
+    assertThat(ScanStateMachine.nextStep(scanning, null).action()).isEqualTo(new Action.Wait());
   }
 
   @Test
-  void theBookmarkPassesALeafOnlyWithAllBeforeIt() {
-    var walk = start(start(start(begin(ScanCheckpoint.START, List.of()))));
-    walk = ScanStateMachine.looked(walk, 1, ONE);
-    walk = ScanStateMachine.looked(walk, 2, ONE);
-    assertThat(ScanStateMachine.bookmark(walk, 7).leaf()).isNull();
-    assertThat(ScanStateMachine.bookmark(walk, 7).figures()).isEqualTo(ScanCounters.NONE);
-    assertThat(walk.found().objects()).isEqualTo(2);
-    walk = ScanStateMachine.looked(walk, 0, ONE);
-    assertThat(ScanStateMachine.bookmark(walk, 7).leaf()).isEqualTo("00a");
-    assertThat(ScanStateMachine.bookmark(walk, 7).figures().objects()).isEqualTo(3);
-    assertThat(ScanStateMachine.bookmark(walk, 7).activeMillis()).isEqualTo(7);
+  void checkpointAdvancesOnlyOverContiguousUnits() {
+    var scanning =
+        startNextUnit(startNextUnit(startNextUnit(startScan(ScanCheckpoint.INITIAL, List.of()))));
+    scanning = ScanStateMachine.onUnitCompleted(scanning, 1, ONE);
+    scanning = ScanStateMachine.onUnitCompleted(scanning, 2, ONE);
+    assertThat(ScanStateMachine.checkpointOf(scanning, 7).lastUnit()).isNull();
+    assertThat(ScanStateMachine.checkpointOf(scanning, 7).counters()).isEqualTo(ScanCounters.NONE);
+    assertThat(scanning.totalCounters().objects()).isEqualTo(2);
+    scanning = ScanStateMachine.onUnitCompleted(scanning, 0, ONE);
+    assertThat(ScanStateMachine.checkpointOf(scanning, 7).lastUnit()).isEqualTo("00a");
+    assertThat(ScanStateMachine.checkpointOf(scanning, 7).counters().objects()).isEqualTo(3);
+    assertThat(ScanStateMachine.checkpointOf(scanning, 7).activeMillis()).isEqualTo(7);
   }
 
   @Test
-  void aBrokenOffLookComesAgain() {
-    var walk = start(start(begin(ScanCheckpoint.START, List.of())));
-    walk = ScanStateMachine.dropped(walk, 0);
-    assertThat(ScanStateMachine.next(walk, null).action())
-        .isEqualTo(new Action.Look(0, "000", null));
+  void rerunsAbortedUnit() {
+    var scanning = startNextUnit(startNextUnit(startScan(ScanCheckpoint.INITIAL, List.of())));
+    scanning = ScanStateMachine.requeue(scanning, 0);
+    assertThat(ScanStateMachine.nextStep(scanning, null).action())
+        .isEqualTo(new Action.RunUnit(0, "000", null));
   }
 
   @Test
-  void aLimitOfObjectsIsKeptByLookingAtOneLeafAtATime() {
-    var walk = begin(ScanCheckpoint.START, List.of());
-    var step = ScanStateMachine.next(walk, 2L);
-    assertThat(step.action()).isEqualTo(new Action.Look(0, "000", 2L));
-    assertThat(ScanStateMachine.next(step.next(), 2L).action()).isEqualTo(new Action.Wait());
-    walk = ScanStateMachine.looked(step.next(), 0, ONE);
-    step = ScanStateMachine.next(walk, 2L);
-    assertThat(step.action()).isEqualTo(new Action.Look(1, "001", 1L));
-    walk = ScanStateMachine.looked(step.next(), 1, ONE);
-    assertThat(ScanStateMachine.next(walk, 2L).action()).isEqualTo(new Action.Finish());
+  void objectLimitRunsOneUnitAtATime() {
+    var scanning = startScan(ScanCheckpoint.INITIAL, List.of());
+    var step = ScanStateMachine.nextStep(scanning, 2L);
+    assertThat(step.action()).isEqualTo(new Action.RunUnit(0, "000", 2L));
+    assertThat(ScanStateMachine.nextStep(step.nextState(), 2L).action())
+        .isEqualTo(new Action.Wait());
+    scanning = ScanStateMachine.onUnitCompleted(step.nextState(), 0, ONE);
+    step = ScanStateMachine.nextStep(scanning, 2L);
+    assertThat(step.action()).isEqualTo(new Action.RunUnit(1, "001", 1L));
+    scanning = ScanStateMachine.onUnitCompleted(step.nextState(), 1, ONE);
+    assertThat(ScanStateMachine.nextStep(scanning, 2L).action()).isEqualTo(new Action.Finish());
   }
 
   @Test
-  void wordsAreThoseOfTheReference() {
-    var waiting = new ScanStateMachine.Waiting(ScanCheckpoint.START);
-    var walk = begin(ScanCheckpoint.START, List.of());
-    assertThat(ScanStateMachine.word(waiting)).isEqualTo("Started");
-    assertThat(ScanStateMachine.word(walk)).isEqualTo("Scanning");
-    assertThat(ScanStateMachine.word(ScanStateMachine.pause(walk))).isEqualTo("Paused");
-    assertThat(ScanStateMachine.word(ScanStateMachine.resume(ScanStateMachine.pause(walk))))
+  void statusNamesMatchSpecification() {
+    var waiting = new ScanStateMachine.Waiting(ScanCheckpoint.INITIAL);
+    var scanning = startScan(ScanCheckpoint.INITIAL, List.of());
+    assertThat(ScanStateMachine.statusOf(waiting)).isEqualTo("Started");
+    assertThat(ScanStateMachine.statusOf(scanning)).isEqualTo("Scanning");
+    assertThat(ScanStateMachine.statusOf(ScanStateMachine.pause(scanning))).isEqualTo("Paused");
+    assertThat(ScanStateMachine.statusOf(ScanStateMachine.resume(ScanStateMachine.pause(scanning))))
         .isEqualTo("Scanning");
     assertThat(
-            ScanStateMachine.word(ScanStateMachine.end(walk, ScanStateMachine.CANCELLED, null, 0)))
+            ScanStateMachine.statusOf(
+                ScanStateMachine.end(scanning, ScanStateMachine.CANCELLED, null, 0)))
         .isEqualTo("Cancelled");
     assertThat(
             ScanStateMachine.end(
-                ScanStateMachine.end(walk, ScanStateMachine.CANCELLED, null, 0),
+                ScanStateMachine.end(scanning, ScanStateMachine.CANCELLED, null, 0),
                 ScanStateMachine.COMPLETED,
                 null,
                 0))
-        .isEqualTo(ScanStateMachine.end(walk, ScanStateMachine.CANCELLED, null, 0));
+        .isEqualTo(ScanStateMachine.end(scanning, ScanStateMachine.CANCELLED, null, 0));
   }
 
   @Test
-  void aPausedTourHasNoLookRunning() {
-    var walk = start(start(begin(ScanCheckpoint.START, List.of())));
-    var paused = (ScanStateMachine.Paused) ScanStateMachine.pause(walk);
-    assertThat(((Walking) paused.of()).running()).isEmpty();
-    assertThat(((Walking) paused.of()).again()).containsExactly(0, 1);
+  void pauseRequeuesRunningUnits() {
+    var scanning = startNextUnit(startNextUnit(startScan(ScanCheckpoint.INITIAL, List.of())));
+    var paused = (ScanStateMachine.Paused) ScanStateMachine.pause(scanning);
+    assertThat(((Scanning) paused.previous()).running()).isEmpty();
+    assertThat(((Scanning) paused.previous()).requeued()).containsExactly(0, 1);
   }
 
   @ParameterizedTest
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
-  void afterAnyNumberOfRestartsEveryLeafWasCountedOnce(long seed) {
+  void countsEveryUnitOnceAcrossRestarts(long seed) {
     var random = new Random(seed);
-    var leaves = new ArrayList<String>();
+    var units = new ArrayList<String>();
     for (int i = 0; i < 40; i++) {
-      leaves.add("%03x".formatted(i * 7));
+      units.add("%03x".formatted(i * 7));
     }
-    var first = random.nextBoolean() ? List.of("007", "031") : List.<String>of();
-    var walk = ScanStateMachine.begin(ScanCheckpoint.START, leaves, first, Map.of());
+    var priorityUnits = random.nextBoolean() ? List.of("007", "031") : List.<String>of();
+    var scanning = ScanStateMachine.start(ScanCheckpoint.INITIAL, units, priorityUnits, Map.of());
     for (int i = 0; i < 10_000; i++) {
-      var step = ScanStateMachine.next(walk, null);
+      var step = ScanStateMachine.nextStep(scanning, null);
       if (step.action() instanceof Action.Finish) {
         break;
       }
-      if (step.action() instanceof Action.Look && walk.running().size() < 4) {
-        walk = step.next();
+      if (step.action() instanceof Action.RunUnit && scanning.running().size() < 4) {
+        scanning = step.nextState();
       } else {
-        var running = new ArrayList<>(walk.running());
+        var running = new ArrayList<>(scanning.running());
         Collections.shuffle(running, random);
-        walk = ScanStateMachine.looked(walk, running.getFirst(), ONE);
+        scanning = ScanStateMachine.onUnitCompleted(scanning, running.getFirst(), ONE);
       }
       if (random.nextInt(10) == 0) {
-        var kept =
+        var checkpoint =
             JsonCodec.decode(
-                JsonCodec.text(ScanStateMachine.bookmark(walk, 0)), ScanCheckpoint.class);
-        walk = ScanStateMachine.begin(kept, leaves, first, Map.of());
+                JsonCodec.encodeToString(ScanStateMachine.checkpointOf(scanning, 0)),
+                ScanCheckpoint.class);
+        scanning = ScanStateMachine.start(checkpoint, units, priorityUnits, Map.of());
       }
     }
-    assertThat(walk.found().objects()).isEqualTo(40);
+    assertThat(scanning.totalCounters().objects()).isEqualTo(40);
     var end =
-        (ScanStateMachine.Ended) ScanStateMachine.end(walk, ScanStateMachine.COMPLETED, null, 5);
-    assertThat(end.at().fraction()).isEqualTo(1);
+        (ScanStateMachine.Ended)
+            ScanStateMachine.end(scanning, ScanStateMachine.COMPLETED, null, 5);
+    assertThat(end.checkpoint().fraction()).isEqualTo(1);
   }
 
   @Test
-  void progressIsOnlyFullWhenItIsOver() {
-    var figures = new ScanCounters(50, 5_000, 9_000, 2, 1, List.of());
-    var progress = ScanEstimator.progress(figures, 0.5, 100, 10_000, false);
+  void progressReachesHundredOnlyWhenCompleted() {
+    var counters = new ScanCounters(50, 5_000, 9_000, 2, 1, List.of());
+    var progress = ScanEstimator.progress(counters, 0.5, 100, 10_000, false);
     assertThat(progress.completionPercentage()).isEqualTo(50);
     assertThat(progress.scanRateOps()).isEqualTo(5);
     assertThat(progress.scanRateBps()).isEqualTo(500);
     assertThat(progress.remainingMillis()).isEqualTo(10_000);
-    assertThat(ScanEstimator.progress(figures, 1, 100, 1, false).completionPercentage())
+    assertThat(ScanEstimator.progress(counters, 1, 100, 1, false).completionPercentage())
         .isEqualTo(99.9);
-    assertThat(ScanEstimator.progress(figures, 1, 100, 1, true).completionPercentage())
+    assertThat(ScanEstimator.progress(counters, 1, 100, 1, true).completionPercentage())
         .isEqualTo(100);
     assertThat(ScanEstimator.progress(ScanCounters.NONE, 0, 100, 0, false).remainingMillis())
         .isNull();
-    assertThat(ScanEstimator.durationMillis(Depth.DEEP, 1, 1_000_000_000, 100_000_000))
+    assertThat(ScanEstimator.durationMillis(VerifyDepth.DEEP, 1, 1_000_000_000, 100_000_000))
         .isEqualTo(10_000);
   }
 
   @Test
-  void aScanNobodyAskedForComesWhenItsTimeHasComeAndNoOtherSeesEverythingAnyway() {
+  void periodicScanStartsWhenDueAndNoFullScanIsOpen() {
     var policy = new ScanPolicy(1, "Normal", 60_000, 0.1, 0, 4, true, List.of());
     var ended = Instant.EPOCH;
     var due = ended.plusMillis(60_000);
-    assertThat(AutoScanPolicy.byInterval(policy, ended, due.minusMillis(1), List.of(), 0)).isNull();
-    assertThat(AutoScanPolicy.byInterval(policy, ended, due, List.of(), 0.05))
+    assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due.minusMillis(1), List.of(), 0))
+        .isNull();
+    assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due, List.of(), 0.05))
         .isEqualTo(
-            new AutoScanPolicy.Due(ScanSpec.whole("Deep", false, ScanSpec.INTERVAL), Priority.LOW));
-    assertThat(AutoScanPolicy.byInterval(policy, ended, due, List.of(), 0.1))
+            new AutoScanPolicy.DueScan(
+                ScanSpec.fullScan("Deep", false, ScanSpec.INTERVAL), Priority.LOW));
+    assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due, List.of(), 0.1))
         .isEqualTo(
-            new AutoScanPolicy.Due(
-                ScanSpec.whole("Normal", false, ScanSpec.INTERVAL), Priority.LOW));
-    var whole = new AutoScanPolicy.Open(ScanSpec.whole("Quick", true, ScanSpec.ASKED), false);
-    assertThat(AutoScanPolicy.byInterval(policy, ended, due, List.of(whole), 0)).isNull();
-    assertThat(AutoScanPolicy.isReplaceComing(List.of(whole))).isFalse();
-    var plan = AutoScanPolicy.afterReplace().plan();
-    assertThat(AutoScanPolicy.isReplaceComing(List.of(new AutoScanPolicy.Open(plan, false))))
+            new AutoScanPolicy.DueScan(
+                ScanSpec.fullScan("Normal", false, ScanSpec.INTERVAL), Priority.LOW));
+    var fullScan =
+        new AutoScanPolicy.OpenScan(ScanSpec.fullScan("Quick", true, ScanSpec.ON_DEMAND), false);
+    assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due, List.of(fullScan), 0)).isNull();
+    assertThat(AutoScanPolicy.isReplacementScanPending(List.of(fullScan))).isFalse();
+    var spec = AutoScanPolicy.afterOriginReplaced().spec();
+    assertThat(
+            AutoScanPolicy.isReplacementScanPending(
+                List.of(new AutoScanPolicy.OpenScan(spec, false))))
         .isFalse();
-    assertThat(AutoScanPolicy.isReplaceComing(List.of(new AutoScanPolicy.Open(plan, true))))
+    assertThat(
+            AutoScanPolicy.isReplacementScanPending(
+                List.of(new AutoScanPolicy.OpenScan(spec, true))))
         .isTrue();
   }
 }

@@ -34,32 +34,32 @@ import org.slf4j.LoggerFactory;
 class EmbeddedPgServerIT {
   @TempDir Path temp;
 
-  private EmbeddedPgConfig setup = EmbeddedPgConfig.of(Path.of(""));
+  private EmbeddedPgConfig config = EmbeddedPgConfig.of(Path.of(""));
   private final List<EmbeddedPgServer> servers = new ArrayList<>();
 
   @BeforeEach
-  void prepare() {
+  void setUp() {
     // The space exercises shell quoting in pg_ctl.
-    setup = EmbeddedPgConfig.of(temp.resolve("my data")).withBinaries(TestPostgres.BINARIES);
+    config = EmbeddedPgConfig.of(temp.resolve("my data")).withBinaries(TestPostgres.BINARIES);
   }
 
   @AfterEach
-  void stopWhatRuns() throws IOException {
+  void stopServers() throws IOException {
     servers.forEach(EmbeddedPgServer::stop);
     if (Files.exists(directory())
-        && PostmasterState.observe(directory()) instanceof PostmasterState.Live(var pid, _, _)) {
+        && PostmasterState.inspect(directory()) instanceof PostmasterState.Live(var pid, _, _)) {
       kill(pid);
       throw new AssertionError("a server was left running");
     }
   }
 
   @Test
-  void keepsDataPortAndPasswordOverStopAndStart() throws Exception {
+  void preservesDataPortAndPasswordAcrossRestart() throws Exception {
     var first = start();
     write(first, "kept");
     first.stop();
     first.stop();
-    assertThat(PostmasterState.observe(directory())).isInstanceOf(PostmasterState.Absent.class);
+    assertThat(PostmasterState.inspect(directory())).isInstanceOf(PostmasterState.Absent.class);
 
     var second = start();
     assertThat(second.adopted()).isFalse();
@@ -68,7 +68,7 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void runsWithSafeSettingsBehindAPassword() throws Exception {
+  void usesSafeSettingsAndRequiresPassword() throws Exception {
     var server = start();
     for (var name : List.of("fsync", "synchronous_commit", "full_page_writes", "data_checksums")) {
       assertThat(query(server, "SHOW " + name)).as(name).containsExactly("on");
@@ -79,30 +79,30 @@ class EmbeddedPgServerIT {
     assertThat(query(server, "SELECT rolpassword FROM pg_authid WHERE rolname = 'kintsugi'").get(0))
         .startsWith("SCRAM-SHA-256$");
 
-    var right = server.address();
-    var wrong =
-        new PgConnectionConfig(right.host(), right.port(), right.database(), right.user(), "wrong");
-    assertThatThrownBy(wrong::connect)
+    var valid = server.address();
+    var invalid =
+        new PgConnectionConfig(valid.host(), valid.port(), valid.database(), valid.user(), "wrong");
+    assertThatThrownBy(invalid::connect)
         .isInstanceOfSatisfying(
             SQLException.class, f -> assertThat(f.getSQLState()).isEqualTo("28P01"));
   }
 
   @Test
-  void keepsItsSecretToItself() throws Exception {
-    var seen = new ListAppender<ILoggingEvent>();
+  void neverLeaksPassword() throws Exception {
+    var appender = new ListAppender<ILoggingEvent>();
     var root = (Logger) LoggerFactory.getLogger(org.slf4j.Logger.ROOT_LOGGER_NAME);
-    var ours = (Logger) LoggerFactory.getLogger("io.kintsugi");
-    seen.start();
-    root.addAppender(seen);
-    ours.setLevel(Level.TRACE);
+    var appLogger = (Logger) LoggerFactory.getLogger("io.kintsugi");
+    appender.start();
+    root.addAppender(appender);
+    appLogger.setLevel(Level.TRACE);
     try {
-      var server = start(setup);
+      var server = start(config);
       var password = server.address().password();
       assertThat(password).hasSizeGreaterThanOrEqualTo(32);
       server.stop();
       server = start();
-      assertThat(seen.list).isNotEmpty();
-      assertThat(seen.list)
+      assertThat(appender.list).isNotEmpty();
+      assertThat(appender.list)
           .allSatisfy(event -> assertThat(event.getFormattedMessage()).doesNotContain(password));
       assertThat(server.address().toString()).doesNotContain(password);
       assertThat(Files.readString(home().resolve("server.log"))).doesNotContain(password);
@@ -122,26 +122,26 @@ class EmbeddedPgServerIT {
             .containsExactlyInAnyOrder("data", "password", "port", "server.log");
       }
     } finally {
-      root.detachAppender(seen);
-      ours.setLevel(null);
+      root.detachAppender(appender);
+      appLogger.setLevel(null);
     }
   }
 
   @Test
-  void runsAgainSoonAfterItWasKilledBeneathItsNode() throws Exception {
+  void watchdogRestartsKilledServer() throws Exception {
     var server = start();
     write(server, "kept");
-    server.keepAlive();
+    server.startWatchdog();
     kill(pid());
     await()
         .ignoreExceptions()
         .untilAsserted(() -> assertThat(read(server)).containsExactly("kept"));
     server.stop();
-    assertThat(PostmasterState.observe(directory())).isInstanceOf(PostmasterState.Absent.class);
+    assertThat(PostmasterState.inspect(directory())).isInstanceOf(PostmasterState.Absent.class);
   }
 
   @Test
-  void comesBackAtOnceAfterTheServerWasKilled() throws Exception {
+  void startsAfterServerWasKilled() throws Exception {
     var first = start();
     write(first, "kept");
     kill(pid());
@@ -153,7 +153,7 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void adoptsTheServerThatOutlivedItsNode() throws Exception {
+  void adoptsServerAfterNodeCrash() throws Exception {
     var first = start();
     write(first, "kept");
     var pid = pid();
@@ -168,19 +168,20 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void replacesALivingServerThatRunsWithoutFsync() throws Exception {
+  void replacesRunningServerWithFsyncOff() throws Exception {
     var first = start();
     write(first, "kept");
     first.stop();
     var port = Files.readString(home().resolve("port")).strip();
-    var words =
-        new ArrayList<>(HostCapabilities.account(owner(), true, programs(), home()).prefix());
-    words.addAll(
-        List.of(programs().resolve("bin/pg_ctl").toString(), "-D", directory().toString()));
-    words.addAll(List.of("-w", "-l", home().resolve("server.log").toString()));
-    words.addAll(List.of("-o", "-c fsync=off -c unix_socket_directories='' -c port=" + port));
-    words.add("start");
-    assertThat(ProcessRunner.run(words, home(), 30).succeeded()).isTrue();
+    var command =
+        new ArrayList<>(
+            HostCapabilities.selectAccount(owner(), true, binaries(), home()).commandPrefix());
+    command.addAll(
+        List.of(binaries().resolve("bin/pg_ctl").toString(), "-D", directory().toString()));
+    command.addAll(List.of("-w", "-l", home().resolve("server.log").toString()));
+    command.addAll(List.of("-o", "-c fsync=off -c unix_socket_directories='' -c port=" + port));
+    command.add("start");
+    assertThat(ProcessRunner.run(command, home(), 30).succeeded()).isTrue();
     var pid = pid();
 
     var second = start();
@@ -191,45 +192,45 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void leavesAForeignProcessAloneThatHasTheOldId() throws Exception {
+  void ignoresUnrelatedProcessWithReusedPid() throws Exception {
     var first = start();
     write(first, "kept");
     kill(pid());
     first.abandon();
-    var stranger = new ProcessBuilder("sleep", "120").start();
+    var unrelatedProcess = new ProcessBuilder("sleep", "120").start();
     try {
-      var file = directory().resolve(PostmasterState.FILE);
+      var file = directory().resolve(PostmasterState.PID_FILE);
       var text = Files.readString(file);
-      Files.writeString(file, stranger.pid() + text.substring(text.indexOf('\n')));
+      Files.writeString(file, unrelatedProcess.pid() + text.substring(text.indexOf('\n')));
 
       var second = start();
       assertThat(read(second)).containsExactly("kept");
       second.stop();
-      assertThat(stranger.isAlive()).isTrue();
+      assertThat(unrelatedProcess.isAlive()).isTrue();
     } finally {
-      stranger.destroyForcibly();
+      unrelatedProcess.destroyForcibly();
     }
   }
 
   @Test
-  void startsOverAnEmptyProcessIdFile() throws Exception {
+  void startsWithEmptyPidFile() throws Exception {
     start().stop();
-    Files.createFile(directory().resolve(PostmasterState.FILE));
-    OwnerOnlyFiles.giveTo(owner(), directory().resolve(PostmasterState.FILE));
+    Files.createFile(directory().resolve(PostmasterState.PID_FILE));
+    OwnerOnlyFiles.chown(owner(), directory().resolve(PostmasterState.PID_FILE));
     assertThat(query(start(), "SELECT 1")).containsExactly("1");
   }
 
   @Test
-  void repairsHalfUnpackedProgramsAndAHalfMadeDatabase() throws Exception {
+  void recoversFromInterruptedUnpackAndInitdb() throws Exception {
     var binaries = Files.createDirectories(temp.resolve("binaries"));
-    var half = Files.createDirectories(binaries.resolve(PgBinaries.VERSION).resolve("bin"));
-    Files.writeString(half.resolve("postgres"), "half");
+    var partial = Files.createDirectories(binaries.resolve(PgBinaries.VERSION).resolve("bin"));
+    Files.writeString(partial.resolve("postgres"), "half");
     Files.createDirectories(binaries.resolve("unpacking-123/lib"));
     Files.createDirectories(home().resolve("initializing-456/base"));
     Files.writeString(home().resolve("initializing-456/PG_VERSION"), "17\n");
     Files.writeString(home().resolve("initializing-7.secret"), "old");
 
-    var server = start(setup.withBinaries(binaries));
+    var server = start(config.withBinaries(binaries));
     assertThat(query(server, "SELECT 1")).containsExactly("1");
     try (var entries = Files.list(binaries)) {
       assertThat(entries.map(entry -> entry.getFileName().toString()))
@@ -240,14 +241,14 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void refusesASecondStartOnTheSameDirectory() throws Exception {
+  void rejectsSecondStartInSameDirectory() throws Exception {
     var server = start();
-    assertFails(Code.DATA_IN_USE).hasMessageContaining(setup.dataDir().toString());
+    assertFails(Code.DATA_IN_USE).hasMessageContaining(config.dataDir().toString());
     assertThat(query(server, "SELECT 1")).containsExactly("1");
   }
 
   @Test
-  void takesAnotherPortWhenItsOwnIsTaken() throws Exception {
+  void choosesAnotherPortWhenSavedPortIsInUse() throws Exception {
     var first = start();
     first.stop();
     var port = first.address().port();
@@ -259,7 +260,7 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void refusesSettingsUnderWhichACommitCouldBeLost() throws Exception {
+  void rejectsNonDurableSettings() throws Exception {
     var first = start();
     query(first, "ALTER SYSTEM SET fsync = off");
     first.stop();
@@ -268,14 +269,14 @@ class EmbeddedPgServerIT {
     query(second, "ALTER ROLE kintsugi SET synchronous_commit = off");
     second.stop();
     assertFails(Code.UNSAFE_SETTINGS).hasMessageContaining("synchronous_commit is 'off'");
-    assertThat(PostmasterState.observe(directory())).isInstanceOf(PostmasterState.Absent.class);
+    assertThat(PostmasterState.inspect(directory())).isInstanceOf(PostmasterState.Absent.class);
   }
 
   @Test
-  void theOwnerOfTheDatabaseDecidesWhoRunsTheServer() throws Exception {
+  void runsAsDatabaseOwner() throws Exception {
     // Without namespaces, root creates the database under another account; other users own it
     // themselves.
-    var first = start(setup.withoutNamespaces());
+    var first = start(config.withoutNamespaces());
     write(first, "kept");
     var owner = owner();
     assertThat(owner).isNotZero();
@@ -291,7 +292,7 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void saysWhatTheServerSaidWhenItDoesNotStart() throws Exception {
+  void includesServerLogInStartFailure() throws Exception {
     start().stop();
     var control = directory().resolve("global/pg_control");
     Files.move(control, temp.resolve("pg_control"));
@@ -301,7 +302,7 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void touchesNothingThatIsNotItsDatabase() throws Exception {
+  void leavesNonDatabaseDirectoryUntouched() throws Exception {
     Files.createDirectories(directory());
     Files.writeString(directory().resolve("letter"), "dear");
     assertFails(Code.NOT_A_DATABASE);
@@ -309,8 +310,8 @@ class EmbeddedPgServerIT {
   }
 
   @Test
-  void refusesADatabaseOfAnotherVersionOrWithoutItsPassword() throws Exception {
-    TestPostgres.copy(TestPostgres.template(), setup.dataDir());
+  void rejectsWrongVersionOrMissingPassword() throws Exception {
+    TestPostgres.copy(TestPostgres.template(), config.dataDir());
     Files.writeString(directory().resolve("PG_VERSION"), "16\n");
     assertFails(Code.WRONG_VERSION).hasMessageContaining("16");
     Files.writeString(directory().resolve("PG_VERSION"), "17\n");
@@ -320,18 +321,18 @@ class EmbeddedPgServerIT {
 
   /// Starts from a copy of the template, because `initdb` is slow.
   private EmbeddedPgServer start() {
-    if (!Files.exists(setup.dataDir())) {
+    if (!Files.exists(config.dataDir())) {
       try {
-        TestPostgres.copy(TestPostgres.template(), setup.dataDir());
+        TestPostgres.copy(TestPostgres.template(), config.dataDir());
       } catch (IOException failure) {
         throw new UncheckedIOException(failure);
       }
     }
-    return start(setup);
+    return start(config);
   }
 
-  private EmbeddedPgServer start(EmbeddedPgConfig here) {
-    var server = EmbeddedPgServer.start(here);
+  private EmbeddedPgServer start(EmbeddedPgConfig serverConfig) {
+    var server = EmbeddedPgServer.start(serverConfig);
     servers.add(server);
     return server;
   }
@@ -343,14 +344,14 @@ class EmbeddedPgServerIT {
   }
 
   private Path home() {
-    return setup.dataDir().resolve("postgres");
+    return config.dataDir().resolve("postgres");
   }
 
   private Path directory() {
     return home().resolve("data");
   }
 
-  private static Path programs() {
+  private static Path binaries() {
     return TestPostgres.BINARIES.resolve(PgBinaries.VERSION);
   }
 
@@ -359,7 +360,8 @@ class EmbeddedPgServerIT {
   }
 
   private long pid() throws IOException {
-    return Long.parseLong(Files.readAllLines(directory().resolve(PostmasterState.FILE)).getFirst());
+    return Long.parseLong(
+        Files.readAllLines(directory().resolve(PostmasterState.PID_FILE)).getFirst());
   }
 
   /// Does not wait, so the next start may encounter a zombie.
@@ -367,9 +369,9 @@ class EmbeddedPgServerIT {
     ProcessHandle.of(pid).orElseThrow().destroyForcibly();
   }
 
-  private static void write(EmbeddedPgServer server, String word) throws SQLException {
+  private static void write(EmbeddedPgServer server, String value) throws SQLException {
     query(server, "CREATE TABLE IF NOT EXISTS words (word text)");
-    query(server, "INSERT INTO words VALUES ('" + word + "')");
+    query(server, "INSERT INTO words VALUES ('" + value + "')");
   }
 
   private static List<String> read(EmbeddedPgServer server) throws SQLException {
@@ -379,13 +381,13 @@ class EmbeddedPgServerIT {
   private static List<String> query(EmbeddedPgServer server, String query) throws SQLException {
     try (var connection = server.address().connect();
         var statement = connection.createStatement()) {
-      var found = new ArrayList<String>();
+      var values = new ArrayList<String>();
       if (statement.execute(query)) {
         for (var rows = statement.getResultSet(); rows.next(); ) {
-          found.add(String.valueOf(rows.getString(1)));
+          values.add(String.valueOf(rows.getString(1)));
         }
       }
-      return found;
+      return values;
     }
   }
 }

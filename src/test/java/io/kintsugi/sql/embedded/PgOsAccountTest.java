@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.sql.DatabaseSetupException;
-import io.kintsugi.sql.embedded.PgOsAccount.Circumstances;
+import io.kintsugi.sql.embedded.PgOsAccount.HostState;
 import org.junit.jupiter.api.Test;
 
 /// Tests the choice of the account that runs PostgreSQL.
@@ -12,17 +12,17 @@ class PgOsAccountTest {
   private static final String SEARCH = "dac_read_search";
 
   @Test
-  void anOrdinaryUserRunsTheServerItself() {
-    assertThat(PgOsAccount.choose(new Circumstances(1000, null, false, null)))
-        .isEqualTo(new PgOsAccount.Self());
-    assertThat(PgOsAccount.choose(new Circumstances(1000, 1000, true, SEARCH)))
-        .isEqualTo(new PgOsAccount.Self());
-    assertThat(new PgOsAccount.Self().prefix()).isEmpty();
+  void nonRootUserRunsServerDirectly() {
+    assertThat(PgOsAccount.choose(new HostState(1000, null, false, null)))
+        .isEqualTo(new PgOsAccount.CurrentUser());
+    assertThat(PgOsAccount.choose(new HostState(1000, 1000, true, SEARCH)))
+        .isEqualTo(new PgOsAccount.CurrentUser());
+    assertThat(new PgOsAccount.CurrentUser().commandPrefix()).isEmpty();
   }
 
   @Test
-  void anOrdinaryUserIsRefusedOnFilesOfAnother() {
-    assertThatThrownBy(() -> PgOsAccount.choose(new Circumstances(1000, 0, true, SEARCH)))
+  void nonRootUserCannotRunDatabaseOfAnotherOwner() {
+    assertThatThrownBy(() -> PgOsAccount.choose(new HostState(1000, 0, true, SEARCH)))
         .isInstanceOfSatisfying(
             DatabaseSetupException.class,
             f -> assertThat(f.code()).isEqualTo(DatabaseSetupException.Code.WRONG_OWNER))
@@ -31,29 +31,30 @@ class PgOsAccountTest {
   }
 
   @Test
-  void rootPrefersANamespaceForANewDatabase() {
-    assertThat(PgOsAccount.choose(new Circumstances(0, null, true, SEARCH)))
-        .isEqualTo(new PgOsAccount.Namespace());
-    assertThat(PgOsAccount.choose(new Circumstances(0, null, false, SEARCH)))
-        .isEqualTo(new PgOsAccount.Other(PgOsAccount.NOBODY, SEARCH));
+  void rootPrefersNamespaceForNewDatabase() {
+    assertThat(PgOsAccount.choose(new HostState(0, null, true, SEARCH)))
+        .isEqualTo(new PgOsAccount.UserNamespace());
+    assertThat(PgOsAccount.choose(new HostState(0, null, false, SEARCH)))
+        .isEqualTo(new PgOsAccount.OtherUser(PgOsAccount.UNPRIVILEGED_UID, SEARCH));
   }
 
   @Test
-  void theOwnerOfAnExistingDatabaseDecides() {
-    assertThat(PgOsAccount.choose(new Circumstances(0, 0, true, SEARCH)))
-        .isEqualTo(new PgOsAccount.Namespace());
-    assertThat(PgOsAccount.choose(new Circumstances(0, 999, true, null)))
-        .isEqualTo(new PgOsAccount.Other(999, null));
-    assertThatThrownBy(() -> PgOsAccount.choose(new Circumstances(0, 0, false, SEARCH)))
+  void existingDatabaseRunsAsItsOwner() {
+    assertThat(PgOsAccount.choose(new HostState(0, 0, true, SEARCH)))
+        .isEqualTo(new PgOsAccount.UserNamespace());
+    assertThat(PgOsAccount.choose(new HostState(0, 999, true, null)))
+        .isEqualTo(new PgOsAccount.OtherUser(999, null));
+    assertThatThrownBy(() -> PgOsAccount.choose(new HostState(0, 0, false, SEARCH)))
         .isInstanceOfSatisfying(
             DatabaseSetupException.class,
             f -> assertThat(f.code()).isEqualTo(DatabaseSetupException.Code.WRONG_OWNER));
   }
 
   @Test
-  void handsOnTheRightToPassDirectoriesOnlyWhereItIsHeld() {
-    assertThat(new PgOsAccount.Other(999, SEARCH).prefix())
+  void passesCapabilityOnlyWhenAvailable() {
+    assertThat(new PgOsAccount.OtherUser(999, SEARCH).commandPrefix())
         .contains("--reuid=999", "--ambient-caps=-all,+dac_read_search");
-    assertThat(new PgOsAccount.Other(999, null).prefix()).contains("--ambient-caps=-all");
+    assertThat(new PgOsAccount.OtherUser(999, null).commandPrefix())
+        .contains("--ambient-caps=-all");
   }
 }

@@ -4,8 +4,8 @@ import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
-import io.kintsugi.sql.embedded.PostmasterState.Facts;
-import io.kintsugi.sql.embedded.PostmasterState.Verdict;
+import io.kintsugi.sql.embedded.PostmasterState.Ownership;
+import io.kintsugi.sql.embedded.PostmasterState.ProcessInfo;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -18,92 +18,95 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Tests identification of the process in `postmaster.pid`.
 class PostmasterStateTest {
-  private static final Path HERE = Path.of("/srv/postgres/data");
-  private static final Path ELSEWHERE = Path.of("/srv/other/data");
+  private static final Path OWN_DIR = Path.of("/srv/postgres/data");
+  private static final Path OTHER_DIR = Path.of("/srv/other/data");
 
   @TempDir Path directory;
 
   @Test
-  void recognisesOnlyAPostgresOfThisDirectory() {
-    assertThat(judged('S', "/srv/postgres/17/bin/postgres", HERE)).isEqualTo(Verdict.OURS);
-    assertThat(judged('S', "/srv/postgres/17/bin/postgres", ELSEWHERE)).isEqualTo(Verdict.NOT_OURS);
-    assertThat(judged('S', "/usr/bin/sleep", HERE)).isEqualTo(Verdict.NOT_OURS);
+  void matchesOnlyPostgresInSameDirectory() {
+    assertThat(classify('S', "/srv/postgres/17/bin/postgres", OWN_DIR)).isEqualTo(Ownership.OURS);
+    assertThat(classify('S', "/srv/postgres/17/bin/postgres", OTHER_DIR))
+        .isEqualTo(Ownership.NOT_OURS);
+    assertThat(classify('S', "/usr/bin/sleep", OWN_DIR)).isEqualTo(Ownership.NOT_OURS);
   }
 
   @Test
-  void theDeadAreNotOurs() {
-    assertThat(judged('Z', null, null)).isEqualTo(Verdict.NOT_OURS);
-    assertThat(judged('X', null, null)).isEqualTo(Verdict.NOT_OURS);
-    assertThat(PostmasterState.judge(new Facts(false, 'X', null, null), HERE))
-        .isEqualTo(Verdict.NOT_OURS);
+  void exitedProcessIsNotOurs() {
+    assertThat(classify('Z', null, null)).isEqualTo(Ownership.NOT_OURS);
+    assertThat(classify('X', null, null)).isEqualTo(Ownership.NOT_OURS);
+    assertThat(PostmasterState.classify(new ProcessInfo(false, 'X', null, null), OWN_DIR))
+        .isEqualTo(Ownership.NOT_OURS);
   }
 
   @Test
-  void oneReadableDifferenceIsProof() {
-    assertThat(judged('S', null, ELSEWHERE)).isEqualTo(Verdict.NOT_OURS);
-    assertThat(judged('S', "/usr/bin/sleep", null)).isEqualTo(Verdict.NOT_OURS);
+  void oneMismatchingAttributeRulesOutProcess() {
+    assertThat(classify('S', null, OTHER_DIR)).isEqualTo(Ownership.NOT_OURS);
+    assertThat(classify('S', "/usr/bin/sleep", null)).isEqualTo(Ownership.NOT_OURS);
   }
 
   @Test
-  void whatCannotBeReadIsUnknown() {
-    assertThat(judged('S', null, null)).isEqualTo(Verdict.UNKNOWN);
-    assertThat(judged('S', "/srv/postgres/17/bin/postgres", null)).isEqualTo(Verdict.UNKNOWN);
-    assertThat(judged('S', null, HERE)).isEqualTo(Verdict.UNKNOWN);
+  void unreadableAttributesYieldUnknown() {
+    assertThat(classify('S', null, null)).isEqualTo(Ownership.UNKNOWN);
+    assertThat(classify('S', "/srv/postgres/17/bin/postgres", null)).isEqualTo(Ownership.UNKNOWN);
+    assertThat(classify('S', null, OWN_DIR)).isEqualTo(Ownership.UNKNOWN);
   }
 
   @Test
-  void withoutAFileThereIsNoServer() throws IOException {
-    assertThat(PostmasterState.observe(directory)).isInstanceOf(PostmasterState.Absent.class);
+  void missingPidFileIsAbsent() throws IOException {
+    assertThat(PostmasterState.inspect(directory)).isInstanceOf(PostmasterState.Absent.class);
   }
 
   @Test
-  void aZombieIsDisownedThoughItsIdStillExists() throws IOException {
+  void zombiePidIsStale() throws IOException {
     // The parent execs sleep, which never reaps its child.
     var parent = new ProcessBuilder("sh", "-c", "sleep 60 & echo $!; exec sleep 60").start();
-    try (var words =
+    try (var output =
         new BufferedReader(
             new InputStreamReader(parent.getInputStream(), StandardCharsets.UTF_8))) {
-      var pid = Long.parseLong(words.readLine());
+      var pid = Long.parseLong(output.readLine());
       write(pid + "\n/x\n1\n5432\n\n127.0.0.1\n 12 34\nready   \n");
       awaitStat(parent.pid(), "(sleep) ");
       ProcessHandle.of(pid).orElseThrow().destroyForcibly();
       awaitStat(pid, ") Z ");
       assertThat(ProcessHandle.of(pid)).isPresent();
-      assertThat(PostmasterState.observe(directory)).isInstanceOf(PostmasterState.Stale.class);
+      assertThat(PostmasterState.inspect(directory)).isInstanceOf(PostmasterState.Stale.class);
     } finally {
       parent.destroyForcibly();
     }
   }
 
-  private static void awaitStat(long pid, String words) {
+  private static void awaitStat(long pid, String expected) {
     var stat = Path.of("/proc", Long.toString(pid), "stat");
-    await().atMost(1, MINUTES).until(() -> Files.readString(stat).contains(words));
+    await().atMost(1, MINUTES).until(() -> Files.readString(stat).contains(expected));
   }
 
   @Test
-  void disowningTouchesOnlyTheFirstLine() throws IOException {
+  void invalidatePidChangesOnlyFirstLine() throws IOException {
     write("4711\n/x\n1\n5432\n\n127.0.0.1\n 12 34\nready   \n");
-    PostmasterState.disown(directory);
-    assertThat(directory.resolve(PostmasterState.FILE))
+    PostmasterState.invalidatePid(directory);
+    assertThat(directory.resolve(PostmasterState.PID_FILE))
         .hasContent("2147483646\n/x\n1\n5432\n\n127.0.0.1\n 12 34\nready   \n");
-    PostmasterState.disown(directory);
-    assertThat(PostmasterState.observe(directory)).isInstanceOf(PostmasterState.Stale.class);
-    assertThat(directory.resolve(PostmasterState.FILE)).content().startsWith("2147483646\n/x\n");
+    PostmasterState.invalidatePid(directory);
+    assertThat(PostmasterState.inspect(directory)).isInstanceOf(PostmasterState.Stale.class);
+    assertThat(directory.resolve(PostmasterState.PID_FILE))
+        .content()
+        .startsWith("2147483646\n/x\n");
   }
 
   @Test
-  void anEmptyFileIsDisownedToo() throws IOException {
+  void emptyPidFileIsStale() throws IOException {
     write("");
-    assertThat(PostmasterState.observe(directory)).isInstanceOf(PostmasterState.Stale.class);
-    PostmasterState.disown(directory);
-    assertThat(directory.resolve(PostmasterState.FILE)).hasContent("2147483646\n");
+    assertThat(PostmasterState.inspect(directory)).isInstanceOf(PostmasterState.Stale.class);
+    PostmasterState.invalidatePid(directory);
+    assertThat(directory.resolve(PostmasterState.PID_FILE)).hasContent("2147483646\n");
   }
 
   private void write(String text) throws IOException {
-    Files.writeString(directory.resolve(PostmasterState.FILE), text);
+    Files.writeString(directory.resolve(PostmasterState.PID_FILE), text);
   }
 
-  private static Verdict judged(char state, @Nullable String program, @Nullable Path workDir) {
-    return PostmasterState.judge(new Facts(true, state, program, workDir), HERE);
+  private static Ownership classify(char state, @Nullable String program, @Nullable Path workDir) {
+    return PostmasterState.classify(new ProcessInfo(true, state, program, workDir), OWN_DIR);
   }
 }

@@ -9,12 +9,12 @@ import java.util.concurrent.TimeUnit;
 public final class BlockingFutures {
   private BlockingFutures() {}
 
-  public static <T> T on(Future<T> future, Duration limit) throws Exception {
+  public static <T> T await(Future<T> future, Duration timeout) throws Exception {
     try {
       return future
           .toCompletionStage()
           .toCompletableFuture()
-          .get(limit.toMillis(), TimeUnit.MILLISECONDS);
+          .get(timeout.toMillis(), TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {
       throw e.getCause() instanceof Exception cause ? cause : e;
     }

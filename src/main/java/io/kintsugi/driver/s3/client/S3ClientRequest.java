@@ -23,45 +23,45 @@ public record S3ClientRequest(
     SortedMap<String, String> query,
     SortedMap<String, String> headers,
     @Nullable Buffer body,
-    String payload) {
+    String payloadHash) {
   static final String UNSIGNED = "UNSIGNED-PAYLOAD";
-  private static final String NOTHING = sha256Hex(new byte[0]);
+  private static final String EMPTY_SHA256 = sha256Hex(new byte[0]);
 
   public static S3ClientRequest of(HttpMethod method, String key) {
-    return new S3ClientRequest(method, key, new TreeMap<>(), new TreeMap<>(), null, NOTHING);
+    return new S3ClientRequest(method, key, new TreeMap<>(), new TreeMap<>(), null, EMPTY_SHA256);
   }
 
-  public S3ClientRequest with(String param, String value) {
-    var all = new TreeMap<>(query);
-    all.put(param, value);
-    return new S3ClientRequest(method, key, all, headers, body, payload);
+  public S3ClientRequest withQuery(String param, String value) {
+    var copy = new TreeMap<>(query);
+    copy.put(param, value);
+    return new S3ClientRequest(method, key, copy, headers, body, payloadHash);
   }
 
-  public S3ClientRequest with(Map<String, String> params) {
-    var all = new TreeMap<>(query);
-    all.putAll(params);
-    return new S3ClientRequest(method, key, all, headers, body, payload);
+  public S3ClientRequest withQuery(Map<String, String> params) {
+    var copy = new TreeMap<>(query);
+    copy.putAll(params);
+    return new S3ClientRequest(method, key, copy, headers, body, payloadHash);
   }
 
-  public S3ClientRequest header(String name, String value) {
-    var all = new TreeMap<>(headers);
-    all.put(name, value);
-    return new S3ClientRequest(method, key, query, all, body, payload);
+  public S3ClientRequest withHeader(String name, String value) {
+    var copy = new TreeMap<>(headers);
+    copy.put(name, value);
+    return new S3ClientRequest(method, key, query, copy, body, payloadHash);
   }
 
   /// Attaches a body that is covered by the signature.
-  public S3ClientRequest body(byte[] bytes) {
+  public S3ClientRequest withBody(byte[] bytes) {
     return new S3ClientRequest(method, key, query, headers, Buffer.buffer(bytes), sha256Hex(bytes));
   }
 
   /// Declares an unsigned body that will be streamed.
-  public S3ClientRequest streamed(long lengthBytes) {
+  public S3ClientRequest withStreamedBody(long lengthBytes) {
     return new S3ClientRequest(method, key, query, headers, null, UNSIGNED)
-        .header("content-length", Long.toString(lengthBytes));
+        .withHeader("content-length", Long.toString(lengthBytes));
   }
 
   /// Returns whether the request can safely be sent again.
-  boolean isHarmless() {
+  boolean isRetryable() {
     return method.equals(HttpMethod.GET)
         || method.equals(HttpMethod.HEAD)
         || method.equals(HttpMethod.DELETE);

@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /// A fully buffered S3 response.
 public record S3ClientResponse(int status, MultiMap headers, Buffer body) {
   /// Also inspects the body, because long operations can fail after sending status 200.
-  public boolean isDone() {
+  public boolean isSuccess() {
     return status / 100 == 2 && !(isXml() && S3ResponseParser.isError(body));
   }
 
@@ -20,7 +20,7 @@ public record S3ClientResponse(int status, MultiMap headers, Buffer body) {
     return type != null && type.contains("xml");
   }
 
-  public boolean isMissing() {
+  public boolean isNotFound() {
     return status == 404;
   }
 
@@ -42,13 +42,13 @@ public record S3ClientResponse(int status, MultiMap headers, Buffer body) {
     }
   }
 
-  public Instant modified() {
-    var date = date("last-modified");
+  public Instant lastModified() {
+    var date = dateHeader("last-modified");
     return date == null ? Instant.EPOCH : date;
   }
 
   /// Returns null if the header is absent or malformed.
-  @Nullable Instant date(String name) {
+  @Nullable Instant dateHeader(String name) {
     try {
       return ZonedDateTime.parse(header(name), DateTimeFormatter.RFC_1123_DATE_TIME).toInstant();
     } catch (DateTimeException e) {

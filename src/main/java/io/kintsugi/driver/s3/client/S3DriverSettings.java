@@ -33,8 +33,8 @@ public record S3DriverSettings(
     @Nullable Secret sessionToken,
     boolean pathStyle,
     @Nullable Path certificates,
-    Payloads payloads,
-    Checksums checksums,
+    PayloadSigning payloads,
+    ChecksumMode checksums,
     long multipartBytes,
     int partBytes,
     long quotaBytes,
@@ -42,10 +42,10 @@ public record S3DriverSettings(
     Duration timeout,
     int connections) {
   /// The S3 minimum for every part except the last.
-  public static final int PART_BYTES_MIN = 5 << 20;
+  public static final int MIN_PART_BYTES = 5 << 20;
 
   /// Whether large bodies are covered by the signature when TLS does not protect them.
-  public enum Payloads {
+  public enum PayloadSigning {
     /// Bodies above 1 MiB are streamed unsigned.
     UNSIGNED,
     /// All bodies are signed, so large objects are uploaded as buffered parts.
@@ -53,7 +53,7 @@ public record S3DriverSettings(
   }
 
   /// When to send checksum headers, which some S3-compatible servers reject.
-  public enum Checksums {
+  public enum ChecksumMode {
     WHEN_REQUIRED,
     ALWAYS
   }
@@ -69,7 +69,7 @@ public record S3DriverSettings(
     require(bucket.matches("[A-Za-z0-9._-]{1,255}"), "bucket is not a valid bucket name");
     require(prefix.isEmpty() || prefix.endsWith("/"), "prefix must end in /");
     require(!("/" + prefix).contains("//"), "prefix must not begin with / or contain //");
-    require(partBytes >= PART_BYTES_MIN, "partBytes must be at least " + PART_BYTES_MIN);
+    require(partBytes >= MIN_PART_BYTES, "partBytes must be at least " + MIN_PART_BYTES);
     require(multipartBytes >= partBytes, "multipartBytes must be at least partBytes");
     require(quotaBytes >= 0, "quotaBytes must not be negative");
     require(timeout.isPositive(), "timeout must be positive");
@@ -89,8 +89,8 @@ public record S3DriverSettings(
         null,
         true,
         null,
-        Payloads.UNSIGNED,
-        Checksums.WHEN_REQUIRED,
+        PayloadSigning.UNSIGNED,
+        ChecksumMode.WHEN_REQUIRED,
         64L << 20,
         8 << 20,
         0,
@@ -99,7 +99,7 @@ public record S3DriverSettings(
         64);
   }
 
-  private static final class Draft {
+  private static final class Builder {
     private URI endpoint;
     private String region;
     private String bucket;
@@ -109,8 +109,8 @@ public record S3DriverSettings(
     private @Nullable Secret sessionToken;
     private boolean pathStyle;
     private @Nullable Path certificates;
-    private Payloads payloads;
-    private Checksums checksums;
+    private PayloadSigning payloads;
+    private ChecksumMode checksums;
     private long multipartBytes;
     private int partBytes;
     private long quotaBytes;
@@ -118,7 +118,7 @@ public record S3DriverSettings(
     private Duration timeout;
     private int connections;
 
-    private Draft(S3DriverSettings from) {
+    private Builder(S3DriverSettings from) {
       endpoint = from.endpoint;
       region = from.region;
       bucket = from.bucket;
@@ -139,82 +139,82 @@ public record S3DriverSettings(
     }
   }
 
-  private S3DriverSettings with(Consumer<Draft> change) {
-    var draft = new Draft(this);
-    change.accept(draft);
+  private S3DriverSettings with(Consumer<Builder> change) {
+    var builder = new Builder(this);
+    change.accept(builder);
     return new S3DriverSettings(
-        draft.endpoint,
-        draft.region,
-        draft.bucket,
-        draft.prefix,
-        draft.accessKey,
-        draft.secretKey,
-        draft.sessionToken,
-        draft.pathStyle,
-        draft.certificates,
-        draft.payloads,
-        draft.checksums,
-        draft.multipartBytes,
-        draft.partBytes,
-        draft.quotaBytes,
-        draft.readOnly,
-        draft.timeout,
-        draft.connections);
+        builder.endpoint,
+        builder.region,
+        builder.bucket,
+        builder.prefix,
+        builder.accessKey,
+        builder.secretKey,
+        builder.sessionToken,
+        builder.pathStyle,
+        builder.certificates,
+        builder.payloads,
+        builder.checksums,
+        builder.multipartBytes,
+        builder.partBytes,
+        builder.quotaBytes,
+        builder.readOnly,
+        builder.timeout,
+        builder.connections);
   }
 
-  public S3DriverSettings withRegion(String other) {
-    return with(draft -> draft.region = other);
+  public S3DriverSettings withRegion(String value) {
+    return with(builder -> builder.region = value);
   }
 
-  public S3DriverSettings withSessionToken(@Nullable Secret other) {
-    return with(draft -> draft.sessionToken = other);
+  public S3DriverSettings withSessionToken(@Nullable Secret value) {
+    return with(builder -> builder.sessionToken = value);
   }
 
-  public S3DriverSettings withPathStyle(boolean other) {
-    return with(draft -> draft.pathStyle = other);
+  public S3DriverSettings withPathStyle(boolean value) {
+    return with(builder -> builder.pathStyle = value);
   }
 
-  public S3DriverSettings withCertificates(@Nullable Path other) {
-    return with(draft -> draft.certificates = other);
+  public S3DriverSettings withCertificates(@Nullable Path value) {
+    return with(builder -> builder.certificates = value);
   }
 
-  public S3DriverSettings withPayloads(Payloads other) {
-    return with(draft -> draft.payloads = other);
+  public S3DriverSettings withPayloads(PayloadSigning value) {
+    return with(builder -> builder.payloads = value);
   }
 
-  public S3DriverSettings withChecksums(Checksums other) {
-    return with(draft -> draft.checksums = other);
+  public S3DriverSettings withChecksums(ChecksumMode value) {
+    return with(builder -> builder.checksums = value);
   }
 
-  public S3DriverSettings withQuotaBytes(long other) {
-    return with(draft -> draft.quotaBytes = other);
+  public S3DriverSettings withQuotaBytes(long value) {
+    return with(builder -> builder.quotaBytes = value);
   }
 
-  public S3DriverSettings withReadOnly(boolean other) {
-    return with(draft -> draft.readOnly = other);
+  public S3DriverSettings withReadOnly(boolean value) {
+    return with(builder -> builder.readOnly = value);
   }
 
-  public S3DriverSettings withTimeout(Duration other) {
-    return with(draft -> draft.timeout = other);
+  public S3DriverSettings withTimeout(Duration value) {
+    return with(builder -> builder.timeout = value);
   }
 
-  public S3DriverSettings withConnections(int other) {
-    return with(draft -> draft.connections = other);
+  public S3DriverSettings withConnections(int value) {
+    return with(builder -> builder.connections = value);
   }
 
-  public S3DriverSettings withParts(long fromBytes, int eachBytes) {
-    return with(draft -> {
-      draft.multipartBytes = fromBytes;
-      draft.partBytes = eachBytes;
+  public S3DriverSettings withParts(long thresholdBytes, int bytesPerPart) {
+    return with(builder -> {
+      builder.multipartBytes = thresholdBytes;
+      builder.partBytes = bytesPerPart;
     });
   }
 
-  S3DriverSettings withSecretKey(Secret other) {
-    return with(draft -> draft.secretKey = other);
+  S3DriverSettings withSecretKey(Secret value) {
+    return with(builder -> builder.secretKey = value);
   }
 
-  S3DriverSettings withBucket(String other) {
-    return with(draft -> draft.bucket = other);
+  S3DriverSettings withBucket(String value) {
+    return with(builder -> builder.bucket = value);
   }
 
   boolean isTls() {
@@ -222,23 +222,23 @@ public record S3DriverSettings(
   }
 
   /// Returns whether a body must be hashed, and therefore buffered, before it is sent.
-  public boolean keepsBodies() {
-    return checksums == Checksums.ALWAYS || (payloads == Payloads.SIGNED && !isTls());
+  public boolean requiresBuffering() {
+    return checksums == ChecksumMode.ALWAYS || (payloads == PayloadSigning.SIGNED && !isTls());
   }
 
-  String withoutSecrets(String text) {
-    var clean = text;
+  String redactSecrets(String text) {
+    var redacted = text;
     for (var secret : new Secret[] {accessKey, secretKey, sessionToken}) {
       if (secret != null && !secret.reveal().isEmpty()) {
-        clean = clean.replace(secret.reveal(), "***");
+        redacted = redacted.replace(secret.reveal(), "***");
       }
     }
-    return clean;
+    return redacted;
   }
 
-  private static void require(boolean holds, String otherwise) {
-    if (!holds) {
-      throw new IllegalArgumentException(otherwise);
+  private static void require(boolean condition, String message) {
+    if (!condition) {
+      throw new IllegalArgumentException(message);
     }
   }
 }

@@ -7,18 +7,18 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param bucketPath `/<bucket>` in path style; empty in virtual-hosted style
 record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
-  private static final int HTTPS = 443;
-  private static final int HTTP = 80;
+  private static final int HTTPS_PORT = 443;
+  private static final int HTTP_PORT = 80;
 
   static S3Endpoint of(S3DriverSettings settings) {
-    var at = settings.endpoint();
+    var uri = settings.endpoint();
     return settings.pathStyle()
-        ? of(settings.isTls(), at.getHost(), at.getPort(), "/" + settings.bucket())
-        : of(settings.isTls(), settings.bucket() + "." + at.getHost(), at.getPort(), "");
+        ? of(settings.isTls(), uri.getHost(), uri.getPort(), "/" + settings.bucket())
+        : of(settings.isTls(), settings.bucket() + "." + uri.getHost(), uri.getPort(), "");
   }
 
   private static S3Endpoint of(boolean tls, String host, int port, String bucketPath) {
-    return new S3Endpoint(tls, host, port >= 0 ? port : tls ? HTTPS : HTTP, bucketPath);
+    return new S3Endpoint(tls, host, port >= 0 ? port : tls ? HTTPS_PORT : HTTP_PORT, bucketPath);
   }
 
   /// Returns the encoded request path. An empty key addresses the bucket.
@@ -30,11 +30,12 @@ record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
 
   /// Returns the value of the `Host` header.
   String authority() {
-    return port == (tls ? HTTPS : HTTP) ? host : host + ":" + port;
+    return port == (tls ? HTTPS_PORT : HTTP_PORT) ? host : host + ":" + port;
   }
 
   /// Returns the target of a redirect, or null if it is missing, malformed or a downgrade from TLS.
-  @Nullable S3Endpoint redirected(S3DriverSettings settings, String location, String endpoint) {
+  @Nullable S3Endpoint resolveRedirect(
+      S3DriverSettings settings, String location, String endpoint) {
     try {
       if (!location.isEmpty()) {
         var uri = URI.create(location);
@@ -42,13 +43,15 @@ record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
           return null;
         }
         boolean secure = "https".equalsIgnoreCase(uri.getScheme());
-        return tls && !secure ? null : at(secure, uri.getHost(), uri.getPort(), settings.bucket());
+        return tls && !secure
+            ? null
+            : forRedirect(secure, uri.getHost(), uri.getPort(), settings.bucket());
       }
       if (!endpoint.isEmpty()) {
         var uri = URI.create("//" + endpoint);
         return uri.getHost() == null
             ? null
-            : at(tls, uri.getHost(), uri.getPort(), settings.bucket());
+            : forRedirect(tls, uri.getHost(), uri.getPort(), settings.bucket());
       }
       return null;
     } catch (IllegalArgumentException e) {
@@ -56,7 +59,7 @@ record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
     }
   }
 
-  private static S3Endpoint at(boolean tls, String host, int port, String bucket) {
+  private static S3Endpoint forRedirect(boolean tls, String host, int port, String bucket) {
     return of(tls, host, port, host.startsWith(bucket + ".") ? "" : "/" + bucket);
   }
 }

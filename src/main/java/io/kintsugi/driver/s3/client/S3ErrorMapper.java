@@ -2,7 +2,7 @@ package io.kintsugi.driver.s3.client;
 
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.s3.client.S3ResponseParser.Problem;
+import io.kintsugi.driver.s3.client.S3ResponseParser.ErrorDocument;
 import io.vertx.core.VertxException;
 import java.io.IOException;
 import java.net.ConnectException;
@@ -28,7 +28,7 @@ public final class S3ErrorMapper {
           "PermanentRedirect",
           "TemporaryRedirect",
           "IllegalLocationConstraintException");
-  private static final Set<String> FULL =
+  private static final Set<String> NO_SPACE =
       Set.of(
           "QuotaExceeded",
           "InsufficientStorage",
@@ -51,52 +51,54 @@ public final class S3ErrorMapper {
     this.settings = settings;
   }
 
-  public DriverException refusal(String name, S3ClientResponse response) {
+  public DriverException fromResponse(String name, S3ClientResponse response) {
     return new DriverException(
-        fault(name, response.status(), S3ResponseParser.problem(response.body())));
+        classify(name, response.status(), S3ResponseParser.parseError(response.body())));
   }
 
-  DriverError fault(String name, int status, Problem problem) {
-    var code = problem.code();
+  DriverError classify(String name, int status, ErrorDocument errorBody) {
+    var code = errorBody.code();
     if (MISCONFIGURED.contains(code)) {
-      return new DriverError.Misconfigured(name, text(status, problem));
+      return new DriverError.Misconfigured(name, describe(status, errorBody));
     }
-    if (FULL.contains(code) || status == 507) {
-      return new DriverError.Full(name);
+    if (NO_SPACE.contains(code) || status == 507) {
+      return new DriverError.NoSpace(name);
     }
     if (THROTTLED.contains(code) || status == 429) {
       return new DriverError.Throttled(name);
     }
     return switch (status) {
-      case 301, 302, 307, 308, 401 -> new DriverError.Misconfigured(name, text(status, problem));
-      case 403 -> new DriverError.Denied(name);
+      case 301, 302, 307, 308, 401 ->
+          new DriverError.Misconfigured(name, describe(status, errorBody));
+      case 403 -> new DriverError.AccessDenied(name);
       case 404 -> new DriverError.NotFound(name);
       case 405 -> new DriverError.ReadOnly(name);
-      case 412 -> new DriverError.Exists(name);
+      case 412 -> new DriverError.AlreadyExists(name);
       case 408, 504 -> new DriverError.Timeout(name);
-      case 502 -> new DriverError.Disconnected(name, text(status, problem));
+      case 502 -> new DriverError.Disconnected(name, describe(status, errorBody));
       // A response to HEAD has no body and therefore no SlowDown code.
       case 503 -> new DriverError.Throttled(name);
-      default -> new DriverError.Io(name, text(status, problem));
+      default -> new DriverError.Io(name, describe(status, errorBody));
     };
   }
 
-  private String text(int status, Problem problem) {
-    var code = problem.code().isEmpty() ? "" : ", " + problem.code();
-    var message = problem.message().isEmpty() ? "" : ": " + problem.message();
+  private String describe(int status, ErrorDocument errorBody) {
+    var code = errorBody.code().isEmpty() ? "" : ", " + errorBody.code();
+    var message = errorBody.message().isEmpty() ? "" : ": " + errorBody.message();
     var text = "the server returned HTTP " + status + code + message;
-    return settings.withoutSecrets(text.length() > 500 ? text.substring(0, 500) : text);
+    return settings.redactSecrets(text.length() > 500 ? text.substring(0, 500) : text);
   }
 
-  public DriverException silence(String name, Throwable cause) {
-    return cause instanceof DriverException told
-        ? told
-        : new DriverException(fault(name, cause), cause);
+  public DriverException fromTransportFailure(String name, Throwable cause) {
+    return cause instanceof DriverException mapped
+        ? mapped
+        : new DriverException(classify(name, cause), cause);
   }
 
-  private DriverError fault(String name, Throwable cause) {
-    var words = cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
-    var text = settings.withoutSecrets(words);
+  private DriverError classify(String name, Throwable cause) {
+    var message =
+        cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
+    var text = settings.redactSecrets(message);
     return switch (cause) {
       case TimeoutException _ -> new DriverError.Timeout(name);
       case ConnectException _ when text.contains("timed out") -> new DriverError.Timeout(name);

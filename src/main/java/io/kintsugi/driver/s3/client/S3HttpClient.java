@@ -33,18 +33,18 @@ import org.slf4j.LoggerFactory;
 /// closed connection or an unreachable redirect target. All other failures are left to the caller.
 public final class S3HttpClient {
   private static final Logger LOG = LoggerFactory.getLogger(S3HttpClient.class);
-  private static final Duration SKEW_TOLERATED = Duration.ofMinutes(2);
-  private static final Duration CONNECT = Duration.ofSeconds(10);
+  private static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(2);
+  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(10);
   private static final Duration KEEP_ALIVE = Duration.ofSeconds(15);
 
   /// The first attempt plus one retry each for a redirect, clock skew and a closed connection.
-  private static final int ATTEMPTS = 4;
+  private static final int MAX_ATTEMPTS = 4;
 
   /// The maximum size of a received body chunk.
   private static final int CHUNK_BYTES = 64 << 10;
 
   /// The default limit for a buffered response body.
-  public static final int RESPONSE_BYTES_MAX = 8 << 20;
+  public static final int MAX_RESPONSE_BYTES = 8 << 20;
 
   private final Vertx vertx;
   private final S3DriverSettings settings;
@@ -55,7 +55,7 @@ public final class S3HttpClient {
   /// All network callbacks run on this context, in order.
   private final Context context;
 
-  private final Set<Promise<?>> underWay = ConcurrentHashMap.newKeySet();
+  private final Set<Promise<?>> inFlight = ConcurrentHashMap.newKeySet();
   private volatile S3Endpoint target;
   private volatile String region;
   private volatile Duration skew = Duration.ZERO;
@@ -69,25 +69,26 @@ public final class S3HttpClient {
         new S3RequestSigner(settings.accessKey(), settings.secretKey(), settings.sessionToken());
     target = S3Endpoint.of(settings);
     region = settings.region();
-    http = vertx.createHttpClient(options(settings), pool(settings));
-    context = contextOf(vertx);
+    http = vertx.createHttpClient(options(settings), poolOptions(settings));
+    context = createContext(vertx);
   }
 
   /// Uses a new thread to obtain a separate context, keeping S3 traffic off the calling verticle's.
-  private static Context contextOf(Vertx vertx) {
-    var made = new CompletableFuture<Context>();
+  private static Context createContext(Vertx vertx) {
+    var created = new CompletableFuture<Context>();
     Thread.ofPlatform()
         .daemon()
         .name("s3-context")
-        .start(() -> made.complete(vertx.getOrCreateContext()));
-    return made.join();
+        .start(() -> created.complete(vertx.getOrCreateContext()));
+    return created.join();
   }
 
   private static HttpClientOptions options(S3DriverSettings settings) {
-    var connect = CONNECT.compareTo(settings.timeout()) < 0 ? CONNECT : settings.timeout();
+    var connectTimeout =
+        CONNECT_TIMEOUT.compareTo(settings.timeout()) < 0 ? CONNECT_TIMEOUT : settings.timeout();
     var options =
         new HttpClientOptions()
-            .setConnectTimeout((int) connect.toMillis())
+            .setConnectTimeout((int) connectTimeout.toMillis())
             .setKeepAliveTimeout((int) KEEP_ALIVE.toSeconds())
             .setMaxChunkSize(CHUNK_BYTES)
             .setDecompressionSupported(false);
@@ -98,7 +99,7 @@ public final class S3HttpClient {
     return options;
   }
 
-  private static PoolOptions pool(S3DriverSettings settings) {
+  private static PoolOptions poolOptions(S3DriverSettings settings) {
     return new PoolOptions().setHttp1MaxSize(settings.connections());
   }
 
@@ -112,94 +113,100 @@ public final class S3HttpClient {
 
   /// Sends a buffered request and reads the complete response.
   public Future<S3ClientResponse> send(S3ClientRequest request) {
-    return send(request, RESPONSE_BYTES_MAX, settings.timeout());
+    return send(request, MAX_RESPONSE_BYTES, settings.timeout());
   }
 
   /// @param maxBytes a longer response body fails the request
   public Future<S3ClientResponse> send(S3ClientRequest request, int maxBytes, Duration timeout) {
-    return attempt(
+    return sendWithRetry(
         request,
-        response -> collect(response, maxBytes, false),
+        response -> readBody(response, maxBytes, false),
         response -> response,
         timeout,
-        ATTEMPTS);
+        MAX_ATTEMPTS);
   }
 
   /// Sends a range request and truncates the body to `bytes`, since some servers send more.
-  public Future<S3ClientResponse> range(S3ClientRequest request, int bytes) {
-    return attempt(
+  public Future<S3ClientResponse> sendRange(S3ClientRequest request, int bytes) {
+    return sendWithRetry(
         request,
-        response -> collect(response, bytes, true),
+        response -> readBody(response, bytes, true),
         response -> response,
         settings.timeout(),
-        ATTEMPTS);
+        MAX_ATTEMPTS);
   }
 
   /// A response whose body is streamed.
   ///
   /// @param download null for an error response
-  public record Opened(S3ClientResponse response, @Nullable S3ResponseBody download) {}
+  public record StreamingResponse(S3ClientResponse response, @Nullable S3ResponseBody download) {}
 
-  public Future<Opened> open(S3ClientRequest request) {
-    return attempt(request, this::open, Opened::response, settings.timeout(), ATTEMPTS);
+  public Future<StreamingResponse> open(S3ClientRequest request) {
+    return sendWithRetry(
+        request, this::open, StreamingResponse::response, settings.timeout(), MAX_ATTEMPTS);
   }
 
-  private Future<Opened> open(HttpClientResponse response) {
+  private Future<StreamingResponse> open(HttpClientResponse response) {
     if (response.statusCode() / 100 != 2) {
-      return collect(response, RESPONSE_BYTES_MAX, false).map(answer -> new Opened(answer, null));
+      return readBody(response, MAX_RESPONSE_BYTES, false)
+          .map(s3Response -> new StreamingResponse(s3Response, null));
     }
-    var answer = new S3ClientResponse(response.statusCode(), response.headers(), Buffer.buffer());
+    var s3Response =
+        new S3ClientResponse(response.statusCode(), response.headers(), Buffer.buffer());
     return Future.succeededFuture(
-        new Opened(answer, S3ResponseBody.of(context, response, settings.timeout())));
+        new StreamingResponse(
+            s3Response, S3ResponseBody.of(context, response, settings.timeout())));
   }
 
-  private <T> Future<T> attempt(
+  private <T> Future<T> sendWithRetry(
       S3ClientRequest request,
-      Function<HttpClientResponse, Future<T>> reading,
-      Function<T, S3ClientResponse> response,
+      Function<HttpClientResponse, Future<T>> bodyReader,
+      Function<T, S3ClientResponse> toResponse,
       Duration timeout,
-      int left) {
-    return exchange(request, reading, timeout)
-        .transform(done -> {
-          boolean understood = done.succeeded();
-          boolean returned = !understood && returned();
-          boolean again =
-              left > 1
+      int attemptsLeft) {
+    return exchange(request, bodyReader, timeout)
+        .transform(result -> {
+          boolean responded = result.succeeded();
+          boolean endpointReset = !responded && resetEndpoint();
+          boolean retry =
+              attemptsLeft > 1
                   && !closed
-                  && (understood
-                      ? learn(response.apply(done.result()))
-                      : request.isHarmless()
-                          && (returned || done.cause() instanceof HttpClosedException));
-          if (again) {
-            return attempt(request, reading, response, timeout, left - 1);
+                  && (responded
+                      ? applyCorrections(toResponse.apply(result.result()))
+                      : request.isRetryable()
+                          && (endpointReset || result.cause() instanceof HttpClosedException));
+          if (retry) {
+            return sendWithRetry(request, bodyReader, toResponse, timeout, attemptsLeft - 1);
           }
-          return understood
-              ? Future.succeededFuture(done.result())
-              : Future.failedFuture(done.cause());
+          return responded
+              ? Future.succeededFuture(result.result())
+              : Future.failedFuture(result.cause());
         });
   }
 
   private <T> Future<T> exchange(
-      S3ClientRequest request, Function<HttpClientResponse, Future<T>> reading, Duration timeout) {
+      S3ClientRequest request,
+      Function<HttpClientResponse, Future<T>> bodyReader,
+      Duration timeout) {
     Promise<T> promise = Promise.promise();
-    var sent = new AtomicReference<@Nullable HttpClientRequest>();
-    underWay.add(promise);
+    var activeRequest = new AtomicReference<@Nullable HttpClientRequest>();
+    inFlight.add(promise);
     long timer =
         vertx.setTimer(
             timeout.toMillis(), _ -> promise.tryFail(new TimeoutException("request timed out")));
     var options = options(request);
-    context.runOnContext(_ -> exchange(request, options, reading, promise, sent));
+    context.runOnContext(_ -> exchange(request, options, bodyReader, promise, activeRequest));
     if (closed) {
       promise.tryFail(new HttpClosedException("the driver is closed"));
     }
     return promise
         .future()
-        .onComplete(done -> {
-          underWay.remove(promise);
+        .onComplete(result -> {
+          inFlight.remove(promise);
           vertx.cancelTimer(timer);
-          var opened = sent.get();
-          if (done.failed() && opened != null) {
-            context.runOnContext(_ -> opened.reset());
+          var httpRequest = activeRequest.get();
+          if (result.failed() && httpRequest != null) {
+            context.runOnContext(_ -> httpRequest.reset());
           }
         });
   }
@@ -207,23 +214,26 @@ public final class S3HttpClient {
   private <T> void exchange(
       S3ClientRequest request,
       RequestOptions options,
-      Function<HttpClientResponse, Future<T>> reading,
+      Function<HttpClientResponse, Future<T>> bodyReader,
       Promise<T> promise,
-      AtomicReference<@Nullable HttpClientRequest> sent) {
+      AtomicReference<@Nullable HttpClientRequest> activeRequest) {
     http.request(options)
-        .compose(opened -> {
+        .compose(httpRequest -> {
           if (promise.future().isComplete()) {
-            opened.reset();
-            return Future.<HttpClientResponse>failedFuture(new TimeoutException("request timed out waiting for a connection"));
+            httpRequest.reset();
+            return Future.<HttpClientResponse>failedFuture(
+                new TimeoutException("request timed out waiting for a connection"));
           }
-          sent.set(opened);
-          told(opened);
+          activeRequest.set(httpRequest);
+          logExceptions(httpRequest);
           var body = request.body();
           // Servers require `Content-Length: 0` on a PUT or POST without a body.
-          boolean silent = body == null && request.isHarmless();
-          return silent ? opened.send() : opened.send(body == null ? Buffer.buffer() : body);
+          boolean omitBody = body == null && request.isRetryable();
+          return omitBody
+              ? httpRequest.send()
+              : httpRequest.send(body == null ? Buffer.buffer() : body);
         })
-        .compose(reading)
+        .compose(bodyReader)
         .onComplete(promise::tryComplete, promise::tryFail);
   }
 
@@ -242,39 +252,39 @@ public final class S3HttpClient {
   }
 
   /// Only logs, because the response future reports the same failure.
-  private static void told(HttpClientRequest opened) {
-    opened.exceptionHandler(cause -> LOG.trace("S3 request failed", cause));
+  private static void logExceptions(HttpClientRequest httpRequest) {
+    httpRequest.exceptionHandler(cause -> LOG.trace("S3 request failed", cause));
   }
 
-  private S3RequestBody upload(HttpClientRequest opened) {
-    told(opened);
-    var answer =
-        opened
+  private S3RequestBody upload(HttpClientRequest httpRequest) {
+    logExceptions(httpRequest);
+    var s3Response =
+        httpRequest
             .response()
-            .compose(response -> collect(response, RESPONSE_BYTES_MAX, false))
-            .onSuccess(this::learn);
-    return new S3RequestBody(context, opened, answer, settings.timeout());
+            .compose(response -> readBody(response, MAX_RESPONSE_BYTES, false))
+            .onSuccess(this::applyCorrections);
+    return new S3RequestBody(context, httpRequest, s3Response, settings.timeout());
   }
 
   private RequestOptions options(S3ClientRequest request) {
-    var at = target;
-    var path = at.path(request.key());
-    var query = S3RequestSigner.query(request.query());
+    var endpoint = target;
+    var path = endpoint.path(request.key());
+    var query = S3RequestSigner.canonicalQuery(request.query());
     var signed =
         signer.sign(
             request.method().name(),
             path,
             query,
-            request.header("host", at.authority()).headers(),
-            request.payload(),
+            request.withHeader("host", endpoint.authority()).headers(),
+            request.payloadHash(),
             region,
             clock.instant().plus(skew));
     var options =
         new RequestOptions()
             .setMethod(request.method())
-            .setHost(at.host())
-            .setPort(at.port())
-            .setSsl(at.tls())
+            .setHost(endpoint.host())
+            .setPort(endpoint.port())
+            .setSsl(endpoint.tls())
             .setURI(query.isEmpty() ? path : path + "?" + query)
             .setFollowRedirects(false)
             .setConnectTimeout(settings.timeout().toMillis());
@@ -283,18 +293,18 @@ public final class S3HttpClient {
   }
 
   /// @param truncate true to truncate an oversized body instead of failing
-  private static Future<S3ClientResponse> collect(
-      HttpClientResponse response, int maxBytes, boolean cut) {
+  private static Future<S3ClientResponse> readBody(
+      HttpClientResponse response, int maxBytes, boolean truncate) {
     Promise<S3ClientResponse> promise = Promise.promise();
     var body = Buffer.buffer();
     response.handler(bytes -> {
-      boolean good = response.statusCode() / 100 == 2;
-      boolean more = body.length() + bytes.length() > (good ? maxBytes : RESPONSE_BYTES_MAX);
-      if (more && cut && good) {
+      boolean success = response.statusCode() / 100 == 2;
+      boolean tooLong = body.length() + bytes.length() > (success ? maxBytes : MAX_RESPONSE_BYTES);
+      if (tooLong && truncate && success) {
         body.appendBuffer(bytes, 0, maxBytes - body.length());
         promise.tryComplete(new S3ClientResponse(response.statusCode(), response.headers(), body));
         response.request().reset();
-      } else if (more) {
+      } else if (tooLong) {
         promise.tryFail(new IllegalStateException("the response exceeds the size limit"));
       } else {
         body.appendBuffer(bytes);
@@ -307,81 +317,87 @@ public final class S3HttpClient {
   }
 
   /// Adopts the endpoint, region or time from an error response. Returns whether any changed.
-  private boolean learn(S3ClientResponse response) {
+  private boolean applyCorrections(S3ClientResponse response) {
     return switch (response.status()) {
-      case 301, 302, 307, 308 -> moved(response);
-      case 400 -> relocated(response);
-      case 403 -> refused(response);
+      case 301, 302, 307, 308 -> followRedirect(response);
+      case 400 -> updateRegion(response);
+      case 403 -> updateRegionAndClock(response);
       default -> false;
     };
   }
 
   /// Reverts to the configured endpoint after a transport failure, so that it can redirect again.
   /// Returns false if it was already in use.
-  private boolean returned() {
-    var home = S3Endpoint.of(settings);
-    boolean away = !target.equals(home);
-    target = home;
-    return away;
+  private boolean resetEndpoint() {
+    var configured = S3Endpoint.of(settings);
+    boolean redirected = !target.equals(configured);
+    target = configured;
+    return redirected;
   }
 
   /// Ignores redirects that do not come from an S3 server, such as a captive portal's.
-  private boolean moved(S3ClientResponse response) {
-    var before = target;
-    var problem = S3ResponseParser.problem(response.body());
-    boolean known =
-        !problem.code().isEmpty()
+  private boolean followRedirect(S3ClientResponse response) {
+    var current = target;
+    var errorBody = S3ResponseParser.parseError(response.body());
+    boolean fromS3 =
+        !errorBody.code().isEmpty()
             || response.headers().names().stream()
                 .anyMatch(name -> name.toLowerCase(Locale.ROOT).startsWith("x-amz-"));
-    if (!known) {
+    if (!fromS3) {
       return false;
     }
-    var next = before.redirected(settings, response.header("location"), problem.endpoint());
-    boolean elsewhere = next != null && !next.equals(before);
-    if (elsewhere) {
+    var next = current.resolveRedirect(settings, response.header("location"), errorBody.endpoint());
+    boolean changed = next != null && !next.equals(current);
+    if (changed) {
       target = Objects.requireNonNull(next);
       LOG.info("Following S3 redirect bucket={} host={}", settings.bucket(), next.host());
     }
-    boolean otherRegion = relocated(response);
-    return otherRegion || elsewhere;
+    boolean regionChanged = updateRegion(response);
+    return regionChanged || changed;
   }
 
-  private boolean relocated(S3ClientResponse response) {
-    var said = response.header("x-amz-bucket-region");
-    var found = said.isEmpty() ? S3ResponseParser.problem(response.body()).region() : said;
-    boolean elsewhere = !found.isEmpty() && !found.equals(region);
-    if (elsewhere) {
-      region = found;
-      LOG.info("Switching S3 signing region bucket={} region={}", settings.bucket(), found);
+  private boolean updateRegion(S3ClientResponse response) {
+    var header = response.header("x-amz-bucket-region");
+    var reportedRegion =
+        header.isEmpty() ? S3ResponseParser.parseError(response.body()).region() : header;
+    boolean changed = !reportedRegion.isEmpty() && !reportedRegion.equals(region);
+    if (changed) {
+      region = reportedRegion;
+      LOG.info(
+          "Switching S3 signing region bucket={} region={}", settings.bucket(), reportedRegion);
     }
-    return elsewhere;
+    return changed;
   }
 
-  private boolean refused(S3ClientResponse response) {
-    boolean otherRegion = relocated(response);
-    boolean otherTime = retimed(response);
-    return otherRegion || otherTime;
+  private boolean updateRegionAndClock(S3ClientResponse response) {
+    boolean regionChanged = updateRegion(response);
+    boolean skewChanged = updateClockSkew(response);
+    return regionChanged || skewChanged;
   }
 
-  private boolean retimed(S3ClientResponse response) {
-    var there = response.date("date");
-    if (there == null) {
+  private boolean updateClockSkew(S3ClientResponse response) {
+    var serverTime = response.dateHeader("date");
+    if (serverTime == null) {
       return false;
     }
-    var found = Duration.between(clock.instant(), there);
-    boolean off = found.minus(skew).abs().compareTo(SKEW_TOLERATED) > 0;
-    if (off) {
-      skew = found;
+    var measuredSkew = Duration.between(clock.instant(), serverTime);
+    boolean changed = measuredSkew.minus(skew).abs().compareTo(MAX_CLOCK_SKEW) > 0;
+    if (changed) {
+      skew = measuredSkew;
       LOG.warn(
-          "Compensating for S3 server clock skew bucket={} skewSeconds={}", settings.bucket(), found.toSeconds());
+          "Compensating for S3 server clock skew bucket={} skewSeconds={}",
+          settings.bucket(),
+          measuredSkew.toSeconds());
     }
-    return off;
+    return changed;
   }
 
   /// Closes all connections and fails the requests in flight.
   public void close() {
     closed = true;
-    http.close().onFailure(cause -> LOG.debug("Failed to close S3 client bucket={}", settings.bucket(), cause));
-    underWay.forEach(promise -> promise.tryFail(new HttpClosedException("the driver is closed")));
+    http.close()
+        .onFailure(
+            cause -> LOG.debug("Failed to close S3 client bucket={}", settings.bucket(), cause));
+    inFlight.forEach(promise -> promise.tryFail(new HttpClosedException("the driver is closed")));
   }
 }

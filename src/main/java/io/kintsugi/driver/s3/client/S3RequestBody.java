@@ -16,16 +16,16 @@ import org.jspecify.annotations.Nullable;
 /// which bounds memory use.
 public final class S3RequestBody {
   private static final int WINDOW_BYTES = 1 << 20;
-  private static final int PIECE_BYTES = 256 << 10;
+  private static final int CHUNK_BYTES = 256 << 10;
 
   private final Context context;
   private final HttpClientRequest request;
   private final Future<S3ClientResponse> response;
   private final Duration timeout;
   private final ReentrantLock lock = new ReentrantLock();
-  private final Condition moved = lock.newCondition();
-  private int waitingBytes;
-  private @Nullable Throwable broken;
+  private final Condition progress = lock.newCondition();
+  private int inFlightBytes;
+  private @Nullable Throwable failure;
 
   S3RequestBody(
       Context context,
@@ -36,52 +36,54 @@ public final class S3RequestBody {
     this.request = request;
     this.response = response;
     this.timeout = timeout;
-    response.onComplete(done -> report(0, done.cause()));
+    response.onComplete(result -> onProgress(0, result.cause()));
   }
 
   /// Sends the buffer's remaining bytes. If the server responds early with an error, they are
   /// discarded and [#finish] returns that response.
   public void write(ByteBuffer bytes) throws Exception {
     while (bytes.hasRemaining() && !response.isComplete()) {
-      int length = Math.min(PIECE_BYTES, bytes.remaining());
-      var piece = new byte[length];
-      bytes.get(piece);
-      awaitRoom(length);
+      int length = Math.min(CHUNK_BYTES, bytes.remaining());
+      var chunk = new byte[length];
+      bytes.get(chunk);
+      awaitCapacity(length);
       context.runOnContext(_ ->
-          request.write(Buffer.buffer(piece)).onComplete(done -> report(length, done.cause())));
+          request
+              .write(Buffer.buffer(chunk))
+              .onComplete(result -> onProgress(length, result.cause())));
     }
     bytes.position(bytes.limit());
   }
 
-  private void report(int bytes, @Nullable Throwable cause) {
+  private void onProgress(int bytes, @Nullable Throwable cause) {
     lock.lock();
     try {
-      waitingBytes -= bytes;
-      if (cause != null && broken == null) {
-        broken = cause;
+      inFlightBytes -= bytes;
+      if (cause != null && failure == null) {
+        failure = cause;
       }
-      moved.signalAll();
+      progress.signalAll();
     } finally {
       lock.unlock();
     }
   }
 
-  private void awaitRoom(int bytes) throws Exception {
+  private void awaitCapacity(int bytes) throws Exception {
     lock.lock();
     try {
-      long left = timeout.toNanos();
-      while (waitingBytes + bytes > WINDOW_BYTES && broken == null && !response.isComplete()) {
-        if (left <= 0) {
+      long remainingNanos = timeout.toNanos();
+      while (inFlightBytes + bytes > WINDOW_BYTES && failure == null && !response.isComplete()) {
+        if (remainingNanos <= 0) {
           throw new TimeoutException("timed out sending the request body");
         }
-        left = moved.awaitNanos(left);
+        remainingNanos = progress.awaitNanos(remainingNanos);
       }
-      if (broken != null && !response.succeeded()) {
-        throw broken instanceof Exception cause
+      if (failure != null && !response.succeeded()) {
+        throw failure instanceof Exception cause
             ? cause
-            : new HttpClosedException(broken.toString());
+            : new HttpClosedException(failure.toString());
       }
-      waitingBytes += bytes;
+      inFlightBytes += bytes;
     } finally {
       lock.unlock();
     }
@@ -89,19 +91,19 @@ public final class S3RequestBody {
 
   /// Ends the body and waits for the response.
   public S3ClientResponse finish() throws Exception {
-    boolean early = response.isComplete();
-    if (early) {
+    boolean respondedEarly = response.isComplete();
+    if (respondedEarly) {
       // The server does not want the remainder of the body.
       abort();
     } else {
       context.runOnContext(_ -> request.end());
     }
-    return BlockingFutures.on(response, timeout);
+    return BlockingFutures.await(response, timeout);
   }
 
   /// Runs the action when the request succeeds, fails or is aborted.
-  public void whenOver(Runnable deed) {
-    response.onComplete(_ -> deed.run());
+  public void onComplete(Runnable action) {
+    response.onComplete(_ -> action.run());
   }
 
   /// Resets the request so that the server discards the partial body.
@@ -112,7 +114,7 @@ public final class S3RequestBody {
   public static S3RequestBody await(Future<S3RequestBody> opening, Duration timeout)
       throws Exception {
     try {
-      return BlockingFutures.on(opening, timeout);
+      return BlockingFutures.await(opening, timeout);
     } catch (TimeoutException e) {
       opening.onSuccess(S3RequestBody::abort);
       throw e;

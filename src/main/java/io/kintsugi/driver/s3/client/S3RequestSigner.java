@@ -24,7 +24,7 @@ public final class S3RequestSigner {
   private static final String ALGORITHM = "AWS4-HMAC-SHA256";
   private static final HexFormat HEX = HexFormat.of();
   private static final HexFormat PERCENT = HexFormat.of().withUpperCase();
-  private static final DateTimeFormatter STAMP =
+  private static final DateTimeFormatter TIMESTAMP_FORMAT =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT).withZone(ZoneOffset.UTC);
 
   private final Secret accessKey;
@@ -47,27 +47,31 @@ public final class S3RequestSigner {
       String path,
       String query,
       SortedMap<String, String> headers,
-      String payload,
+      String payloadHash,
       String region,
-      Instant at) {
-    var stamp = STAMP.format(at);
+      Instant time) {
+    var timestamp = TIMESTAMP_FORMAT.format(time);
     var signed = new TreeMap<>(headers);
-    signed.put("x-amz-date", stamp);
-    signed.put("x-amz-content-sha256", payload);
+    signed.put("x-amz-date", timestamp);
+    signed.put("x-amz-content-sha256", payloadHash);
     if (sessionToken != null) {
       signed.put("x-amz-security-token", sessionToken.reveal());
     }
     var names = String.join(";", signed.keySet());
     var lines =
         signed.entrySet().stream()
-            .map(header -> header.getKey() + ":" + collapsed(header.getValue()) + "\n")
+            .map(header -> header.getKey() + ":" + collapseSpaces(header.getValue()) + "\n")
             .collect(Collectors.joining());
-    var canonical = String.join("\n", method, path, query, lines, names, payload);
-    var date = stamp.substring(0, 8);
+    var canonical = String.join("\n", method, path, query, lines, names, payloadHash);
+    var date = timestamp.substring(0, 8);
     var scope = date + "/" + region + "/s3/aws4_request";
     var toSign =
         String.join(
-            "\n", ALGORITHM, stamp, scope, S3ClientRequest.sha256Hex(canonical.getBytes(UTF_8)));
+            "\n",
+            ALGORITHM,
+            timestamp,
+            scope,
+            S3ClientRequest.sha256Hex(canonical.getBytes(UTF_8)));
     var signature = HEX.formatHex(hmac(signingKey(date, region), toSign));
     signed.put(
         "authorization",
@@ -101,12 +105,12 @@ public final class S3RequestSigner {
     }
   }
 
-  private static String collapsed(String value) {
+  private static String collapseSpaces(String value) {
     return value.strip().replaceAll(" {2,}", " ");
   }
 
   /// Returns the query string in the form that is both sent and signed.
-  static String query(Map<String, String> params) {
+  static String canonicalQuery(Map<String, String> params) {
     return params.entrySet().stream()
         .map(param -> encode(param.getKey(), false) + "=" + encode(param.getValue(), false))
         .sorted()
@@ -118,12 +122,12 @@ public final class S3RequestSigner {
     var out = new StringBuilder(text.length() + 16);
     for (byte b : text.getBytes(UTF_8)) {
       char c = (char) (b & 0xff);
-      boolean plain =
+      boolean unreserved =
           (c >= 'a' && c <= 'z')
               || (c >= 'A' && c <= 'Z')
               || (c >= '0' && c <= '9')
               || "-._~".indexOf(c) >= 0;
-      if (plain || (keepSlash && c == '/')) {
+      if (unreserved || (keepSlash && c == '/')) {
         out.append(c);
       } else {
         out.append('%').append(PERCENT.toHighHexDigit(b)).append(PERCENT.toLowHexDigit(b));

@@ -18,11 +18,11 @@ import org.jspecify.annotations.Nullable;
 public final class S3ResponseBody {
   private sealed interface Event {}
 
-  private record Piece(ByteBuffer bytes) implements Event {}
+  private record Chunk(ByteBuffer bytes) implements Event {}
 
   private record End() implements Event {}
 
-  private record Broken(Throwable cause) implements Event {}
+  private record Failed(Throwable cause) implements Event {}
 
   private final Context context;
   private final HttpClientResponse response;
@@ -32,7 +32,7 @@ public final class S3ResponseBody {
   private boolean ended;
 
   /// Accessed only on the context.
-  private boolean arrived;
+  private boolean fullyReceived;
 
   private S3ResponseBody(Context context, HttpClientResponse response, Duration timeout) {
     this.context = context;
@@ -43,38 +43,38 @@ public final class S3ResponseBody {
   /// Must be called on the response's context before any body data is delivered.
   static S3ResponseBody of(Context context, HttpClientResponse response, Duration timeout) {
     var download = new S3ResponseBody(context, response, timeout);
-    response.handler(bytes -> download.events.add(new Piece(ByteBuffer.wrap(bytes.getBytes()))));
+    response.handler(bytes -> download.events.add(new Chunk(ByteBuffer.wrap(bytes.getBytes()))));
     response.endHandler(_ -> {
-      download.arrived = true;
+      download.fullyReceived = true;
       download.events.add(new End());
     });
-    response.exceptionHandler(cause -> download.events.add(new Broken(cause)));
+    response.exceptionHandler(cause -> download.events.add(new Failed(cause)));
     return download;
   }
 
   /// Fills the buffer, stopping early only at the end of the body.
   public void read(ByteBuffer target) throws Exception {
-    long end = System.nanoTime() + timeout.toNanos();
+    long deadlineNanos = System.nanoTime() + timeout.toNanos();
     while (target.hasRemaining() && !ended) {
-      var piece = current;
-      if (piece == null || !piece.hasRemaining()) {
-        current = next(end - System.nanoTime());
+      var chunk = current;
+      if (chunk == null || !chunk.hasRemaining()) {
+        current = nextChunk(deadlineNanos - System.nanoTime());
         continue;
       }
-      int length = Math.min(piece.remaining(), target.remaining());
-      target.put(piece.slice().limit(length));
-      piece.position(piece.position() + length);
+      int length = Math.min(chunk.remaining(), target.remaining());
+      target.put(chunk.slice().limit(length));
+      chunk.position(chunk.position() + length);
     }
   }
 
-  private @Nullable ByteBuffer next(long nanos) throws Exception {
+  private @Nullable ByteBuffer nextChunk(long nanos) throws Exception {
     return switch (events.poll(nanos, TimeUnit.NANOSECONDS)) {
-      case Piece(var bytes) -> bytes;
+      case Chunk(var bytes) -> bytes;
       case End() -> {
         ended = true;
         yield null;
       }
-      case Broken(var cause) ->
+      case Failed(var cause) ->
           throw cause instanceof Exception e ? e : new HttpClosedException(cause.toString());
       case null -> throw new TimeoutException("timed out reading the response body");
     };
@@ -83,7 +83,7 @@ public final class S3ResponseBody {
   /// Resets the connection if the body has not been fully received.
   public void close() {
     context.runOnContext(_ -> {
-      if (!arrived) {
+      if (!fullyReceived) {
         response.handler(_ -> {});
         response.request().reset();
       }

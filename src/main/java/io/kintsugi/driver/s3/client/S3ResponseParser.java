@@ -21,38 +21,38 @@ import org.jspecify.annotations.Nullable;
 
 /// Parses the XML bodies of S3 responses. DTDs and external entities are rejected.
 public final class S3ResponseParser {
-  private static final int DEPTH_MAX = 16;
-  private static final XMLInputFactory FACTORY = factory();
+  private static final int MAX_DEPTH = 16;
+  private static final XMLInputFactory FACTORY = newFactory();
 
-  public record Item(String key, long sizeBytes, Instant modified, String etag) {}
+  public record ObjectSummary(String key, long sizeBytes, Instant modified, String etag) {}
 
   /// One page of ListObjectsV2.
   ///
   /// @param token the continuation token; null on the last page
-  public record Listing(List<Item> items, List<String> prefixes, @Nullable String token) {}
+  public record Listing(List<ObjectSummary> items, List<String> prefixes, @Nullable String token) {}
 
   /// An incomplete multipart upload.
-  public record Begun(String key, String uploadId, Instant initiated) {}
+  public record PendingUpload(String key, String uploadId, Instant initiated) {}
 
   /// One page of ListMultipartUploads.
   ///
   /// @param nextKey the key marker for the next page; empty on the last
-  public record Uploads(
-      List<Begun> begun, boolean isTruncated, String nextKey, String nextUploadId) {}
+  public record UploadListing(
+      List<PendingUpload> uploads, boolean isTruncated, String nextKey, String nextUploadId) {}
 
   /// An S3 error body. Absent fields are empty.
-  record Problem(String code, String message, String region, String endpoint) {
-    static final Problem NONE = new Problem("", "", "", "");
+  record ErrorDocument(String code, String message, String region, String endpoint) {
+    static final ErrorDocument NONE = new ErrorDocument("", "", "", "");
   }
 
-  private interface Reader {
+  private interface ElementHandler {
     /// @param path the `/`-separated element names below the root
-    void element(String path, String text);
+    void onElement(String path, String text);
   }
 
   private S3ResponseParser() {}
 
-  private static XMLInputFactory factory() {
+  private static XMLInputFactory newFactory() {
     var factory = XMLInputFactory.newDefaultFactory();
     factory.setProperty(XMLInputFactory.SUPPORT_DTD, false);
     factory.setProperty(XMLInputFactory.IS_SUPPORTING_EXTERNAL_ENTITIES, false);
@@ -61,17 +61,17 @@ public final class S3ResponseParser {
   }
 
   /// Returns [ErrorDocument#NONE] if the body is not a valid error document.
-  static Problem problem(Buffer body) {
+  static ErrorDocument parseError(Buffer body) {
     try {
-      return isError(body) ? read(body) : Problem.NONE;
+      return isError(body) ? readError(body) : ErrorDocument.NONE;
     } catch (IOException e) {
-      return Problem.NONE;
+      return ErrorDocument.NONE;
     }
   }
 
-  private static Problem read(Buffer body) throws IOException {
-    var values = values(body);
-    return new Problem(
+  private static ErrorDocument readError(Buffer body) throws IOException {
+    var values = parseValues(body);
+    return new ErrorDocument(
         values.getOrDefault("Code", ""),
         values.getOrDefault("Message", ""),
         values.getOrDefault("Region", ""),
@@ -81,27 +81,27 @@ public final class S3ResponseParser {
   /// Returns whether the root element is `Error`.
   static boolean isError(Buffer body) {
     try {
-      return root(body).equals("Error");
+      return rootName(body).equals("Error");
     } catch (IOException e) {
       return false;
     }
   }
 
-  public static String text(Buffer body, String element) throws IOException {
-    var text = values(body).get(element);
+  public static String parseElement(Buffer body, String element) throws IOException {
+    var text = parseValues(body).get(element);
     if (text == null || text.isEmpty()) {
       throw new IOException("the response has no element " + element);
     }
     return text;
   }
 
-  private static Map<String, String> values(Buffer body) throws IOException {
+  private static Map<String, String> parseValues(Buffer body) throws IOException {
     var values = new HashMap<String, String>();
     parse(body, values::putIfAbsent, new ArrayList<>());
     return values;
   }
 
-  public static Listing listing(Buffer body) throws IOException {
+  public static Listing parseListing(Buffer body) throws IOException {
     var roots = new ArrayList<String>();
     var values = new HashMap<String, String>();
     var prefixes = new ArrayList<String>();
@@ -125,10 +125,12 @@ public final class S3ResponseParser {
     boolean encoded = values.getOrDefault("EncodingType", "").equals("url");
     boolean truncated = values.getOrDefault("IsTruncated", "false").equals("true");
     var token = values.get("NextContinuationToken");
-    require(!truncated || (token != null && !token.isEmpty()), "truncated listing without a continuation token");
+    require(
+        !truncated || (token != null && !token.isEmpty()),
+        "truncated listing without a continuation token");
     try {
       return new Listing(
-          items.stream().map(item -> item(item, encoded)).toList(),
+          items.stream().map(item -> toSummary(item, encoded)).toList(),
           prefixes.stream().map(prefix -> decode(prefix, encoded)).toList(),
           truncated ? token : null);
     } catch (IllegalArgumentException e) {
@@ -136,41 +138,43 @@ public final class S3ResponseParser {
     }
   }
 
-  private static Item item(Map<String, String> values, boolean encoded) {
-    return new Item(
+  private static ObjectSummary toSummary(Map<String, String> values, boolean encoded) {
+    return new ObjectSummary(
         decode(values.getOrDefault("Contents/Key", ""), encoded),
         Long.parseLong(values.getOrDefault("Contents/Size", "0")),
-        instant(values.getOrDefault("Contents/LastModified", "")),
+        parseInstant(values.getOrDefault("Contents/LastModified", "")),
         values.getOrDefault("Contents/ETag", ""));
   }
 
-  public static Uploads uploads(Buffer body) throws IOException {
+  public static UploadListing parseUploads(Buffer body) throws IOException {
     var roots = new ArrayList<String>();
     var values = new HashMap<String, String>();
-    var begun = new ArrayList<Begun>();
+    var uploads = new ArrayList<PendingUpload>();
     parse(
         body,
         (path, text) -> {
           values.put(path, text);
           if (path.equals("Upload")) {
-            begun.add(
-                new Begun(
+            uploads.add(
+                new PendingUpload(
                     values.getOrDefault("Upload/Key", ""),
                     values.getOrDefault("Upload/UploadId", ""),
-                    instant(values.getOrDefault("Upload/Initiated", ""))));
+                    parseInstant(values.getOrDefault("Upload/Initiated", ""))));
             values.keySet().removeIf(name -> name.startsWith("Upload/"));
           }
         },
         roots);
-    require(roots.getFirst().equals("ListMultipartUploadsResult"), "expected ListMultipartUploadsResult");
-    return new Uploads(
-        begun,
+    require(
+        roots.getFirst().equals("ListMultipartUploadsResult"),
+        "expected ListMultipartUploadsResult");
+    return new UploadListing(
+        uploads,
         values.getOrDefault("IsTruncated", "false").equals("true"),
         values.getOrDefault("NextKeyMarker", ""),
         values.getOrDefault("NextUploadIdMarker", ""));
   }
 
-  private static Instant instant(String text) {
+  private static Instant parseInstant(String text) {
     try {
       // Match the one-second precision of Last-Modified, so that listings and HEAD agree.
       return Instant.parse(text).truncatedTo(ChronoUnit.SECONDS);
@@ -183,23 +187,25 @@ public final class S3ResponseParser {
     return encoded ? URLDecoder.decode(text, UTF_8) : text;
   }
 
-  private static String root(Buffer body) throws IOException {
-    var first = new ArrayList<String>();
-    parse(body, (path, _) -> {}, first);
-    return first.getFirst();
+  private static String rootName(Buffer body) throws IOException {
+    var roots = new ArrayList<String>();
+    parse(body, (path, _) -> {}, roots);
+    return roots.getFirst();
   }
 
   /// Servers send whitespace during long operations to keep the connection alive.
-  private static byte[] stripped(Buffer body) {
+  private static byte[] stripWhitespace(Buffer body) {
     return body.toString(UTF_8)
         .strip()
         .replaceFirst("^(<\\?xml[^>]*\\?>)?\\s+", "$1")
         .getBytes(UTF_8);
   }
 
-  private static void parse(Buffer body, Reader reader, List<String> roots) throws IOException {
+  private static void parse(Buffer body, ElementHandler handler, List<String> roots)
+      throws IOException {
     try {
-      var xml = FACTORY.createXMLStreamReader(new ByteArrayInputStream(stripped(body)), "UTF-8");
+      var xml =
+          FACTORY.createXMLStreamReader(new ByteArrayInputStream(stripWhitespace(body)), "UTF-8");
       var path = new ArrayDeque<String>();
       var text = new StringBuilder();
       while (xml.hasNext()) {
@@ -209,13 +215,13 @@ public final class S3ResponseParser {
               roots.add(xml.getLocalName());
             }
             path.addLast(xml.getLocalName());
-            require(path.size() <= DEPTH_MAX, "nesting is too deep");
+            require(path.size() <= MAX_DEPTH, "nesting is too deep");
             text.setLength(0);
           }
           case XMLStreamConstants.CHARACTERS, XMLStreamConstants.CDATA ->
               text.append(xml.getText());
           case XMLStreamConstants.END_ELEMENT -> {
-            reader.element(String.join("/", path.stream().skip(1).toList()), text.toString());
+            handler.onElement(String.join("/", path.stream().skip(1).toList()), text.toString());
             path.removeLast();
             text.setLength(0);
           }
@@ -232,16 +238,16 @@ public final class S3ResponseParser {
     }
   }
 
-  private static void require(boolean holds, String otherwise) throws IOException {
-    if (!holds) {
-      throw new IOException("invalid XML response: " + otherwise);
+  private static void require(boolean condition, String message) throws IOException {
+    if (!condition) {
+      throw new IOException("invalid XML response: " + message);
     }
   }
 
   /// Builds the body of a CompleteMultipartUpload request.
   ///
   /// @param etags the parts' ETags in order
-  public static byte[] parts(List<String> etags) {
+  public static byte[] completeUploadXml(List<String> etags) {
     var xml =
         new StringBuilder(
             "<CompleteMultipartUpload xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");

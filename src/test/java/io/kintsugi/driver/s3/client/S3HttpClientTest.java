@@ -43,11 +43,11 @@ import org.slf4j.LoggerFactory;
 /// Tests the S3 driver against unusual server responses (B1, B9).
 class S3HttpClientTest {
   private static final byte[] SMALL = "content".getBytes(UTF_8);
-  private static final DateTimeFormatter STAMP =
+  private static final DateTimeFormatter TIMESTAMP_FORMAT =
       DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT);
 
   /// Below the default timeout.
-  private static final Duration SOON = Duration.ofSeconds(20);
+  private static final Duration MAX_ELAPSED = Duration.ofSeconds(20);
 
   private static Vertx vertx;
 
@@ -55,12 +55,12 @@ class S3HttpClientTest {
   private S3Driver driver;
 
   @BeforeAll
-  static void begin() {
+  static void startVertx() {
     vertx = Vertx.vertx();
   }
 
   @AfterAll
-  static void end() {
+  static void stopVertx() {
     FakeS3.await(vertx.close());
   }
 
@@ -76,8 +76,8 @@ class S3HttpClientTest {
     server.close();
   }
 
-  private static DriverError faultOf(ThrowingCallable work) {
-    return catchThrowableOfType(DriverException.class, work).fault();
+  private static DriverError errorOf(ThrowingCallable action) {
+    return catchThrowableOfType(DriverException.class, action).error();
   }
 
   private void write(String name, byte[] content) throws DriverException {
@@ -88,34 +88,34 @@ class S3HttpClientTest {
   }
 
   @Test
-  void aNewNameCostsOneRequestOnceTheServerIsKnown() throws Exception {
+  void createNeedsOneRequestAfterProbe() throws Exception {
     write("objects/0a1/x", SMALL);
-    server.asked.clear();
+    server.requests.clear();
     write("objects/0a1/y", SMALL);
-    assertThat(server.asked).containsExactly("PUT /b/p/objects/0a1/y");
+    assertThat(server.requests).containsExactly("PUT /b/p/objects/0a1/y");
     assertThat(server.objects).containsEntry("p/objects/0a1/y", Buffer.buffer(SMALL));
   }
 
   @Test
-  void aServerThatWritesANameTwiceIsFoundOutAndEachNameIsAskedForFirst() throws Exception {
-    server.first =
+  void checksExistenceWithoutConditionalWrites() throws Exception {
+    server.interceptor =
         request -> {
           // Simulate a server that ignores the condition.
           request.headers().remove("if-none-match");
           return false;
         };
     write("objects/0a1/x", SMALL);
-    assertThat(driver.limits()).singleElement().asString().contains("twice");
-    server.asked.clear();
-    assertThat(faultOf(() -> driver.createNew("objects/0a1/x", 1)))
-        .isEqualTo(new DriverError.Exists("objects/0a1/x"));
-    assertThat(server.asked).containsExactly("HEAD /b/p/objects/0a1/x");
+    assertThat(driver.detectedLimitations()).singleElement().asString().contains("twice");
+    server.requests.clear();
+    assertThat(errorOf(() -> driver.createNew("objects/0a1/x", 1)))
+        .isEqualTo(new DriverError.AlreadyExists("objects/0a1/x"));
+    assertThat(server.requests).containsExactly("HEAD /b/p/objects/0a1/x");
     assertThat(server.objects.keySet()).noneMatch(key -> key.contains(".part"));
   }
 
   @Test
-  void theRegionThatAServerNamesIsUsedFromThenOn() throws Exception {
-    server.first =
+  void adoptsRegionFromServer() throws Exception {
+    server.interceptor =
         request -> {
           if (String.valueOf(request.getHeader("authorization")).contains("/us-east-1/")) {
             request.response().putHeader("x-amz-bucket-region", "eu-west-9");
@@ -125,63 +125,64 @@ class S3HttpClientTest {
           return false;
         };
     driver.identity();
-    assertThat(server.asked).hasSize(3);
+    assertThat(server.requests).hasSize(3);
     write("objects/0a1/x", SMALL);
   }
 
   @Test
-  void aBucketThatIsElsewhereIsFollowedAndAskedThereFromThenOn() throws Exception {
-    try (var there = new FakeS3(vertx)) {
-      server.first =
+  void remembersRedirect() throws Exception {
+    try (var redirectTarget = new FakeS3(vertx)) {
+      server.interceptor =
           request -> {
-            request.response().putHeader("location", there.endpoint() + request.uri());
+            request.response().putHeader("location", redirectTarget.endpoint() + request.uri());
             FakeS3.error(request, 307, "TemporaryRedirect");
             return true;
           };
       write("objects/0a1/x", new byte[3_000_000]);
-      assertThat(server.asked).hasSize(1);
-      assertThat(there.objects).containsKey("p/objects/0a1/x");
+      assertThat(server.requests).hasSize(1);
+      assertThat(redirectTarget.objects).containsKey("p/objects/0a1/x");
     }
   }
 
   @Test
-  void aRedirectionNeverLeadsOutOfTls() {
+  void rejectsRedirectFromTlsToPlaintext() {
     var settings =
         S3DriverSettings.of(
             URI.create("https://s3.test"), "b", "", new Secret("a"), new Secret("s"));
     var target = S3Endpoint.of(settings);
-    assertThat(target.redirected(settings, "http://evil.test/b", "")).isNull();
-    assertThat(target.redirected(settings, "/b", "")).isNull();
-    assertThat(target.redirected(settings, "", "b.s3.eu.test"))
+    assertThat(target.resolveRedirect(settings, "http://evil.test/b", "")).isNull();
+    assertThat(target.resolveRedirect(settings, "/b", "")).isNull();
+    assertThat(target.resolveRedirect(settings, "", "b.s3.eu.test"))
         .isEqualTo(new S3Endpoint(true, "b.s3.eu.test", 443, ""));
     assertThat(target.path("")).isEqualTo("/b");
     assertThat(target.path("a b")).isEqualTo("/b/a%20b");
   }
 
   @Test
-  void anotherClockIsLearntFromTheServer() throws Exception {
-    var there = Instant.now().plus(Duration.ofHours(5));
-    server.first =
+  void adoptsClockFromServer() throws Exception {
+    var serverTime = Instant.now().plus(Duration.ofHours(5));
+    server.interceptor =
         request -> {
-          var date = DateTimeFormatter.RFC_1123_DATE_TIME.format(there.atOffset(ZoneOffset.UTC));
+          var date =
+              DateTimeFormatter.RFC_1123_DATE_TIME.format(serverTime.atOffset(ZoneOffset.UTC));
           request.response().putHeader("date", date);
-          var stamp = LocalDateTime.parse(request.getHeader("x-amz-date"), STAMP);
-          var off = Duration.between(stamp.toInstant(ZoneOffset.UTC), there).abs();
-          if (off.compareTo(Duration.ofMinutes(15)) > 0) {
+          var timestamp = LocalDateTime.parse(request.getHeader("x-amz-date"), TIMESTAMP_FORMAT);
+          var skew = Duration.between(timestamp.toInstant(ZoneOffset.UTC), serverTime).abs();
+          if (skew.compareTo(Duration.ofMinutes(15)) > 0) {
             FakeS3.error(request, 403, "RequestTimeTooSkewed");
             return true;
           }
           return false;
         };
     driver.identity();
-    assertThat(server.asked).as("one request twice, then the next").hasSize(3);
+    assertThat(server.requests).as("one request twice, then the next").hasSize(3);
     write("objects/0a1/x", SMALL);
   }
 
   @Test
-  void aCopyThatFailedBehindItsStatusTakesNothingAway() throws Exception {
+  void copyErrorWithStatus200KeepsSource() throws Exception {
     write("objects/0a1/x", SMALL);
-    server.first =
+    server.interceptor =
         request -> {
           if (request.getHeader("x-amz-copy-source") != null) {
             FakeS3.error(request, 200, "InternalError");
@@ -189,14 +190,14 @@ class S3HttpClientTest {
           }
           return false;
         };
-    assertThat(faultOf(() -> driver.move("objects/0a1/x", "quarantine/x")))
+    assertThat(errorOf(() -> driver.move("objects/0a1/x", "quarantine/x")))
         .isInstanceOf(DriverError.Io.class);
     assertThat(server.objects).containsKey("p/objects/0a1/x");
   }
 
   @Test
-  void partsThatWereNotJoinedBehindTheirStatusAreNoObjectAndAreGivenUp() throws Exception {
-    server.first =
+  void completeErrorWithStatus200AbortsUpload() throws Exception {
+    server.interceptor =
         request -> {
           if (request.method().name().equals("POST") && request.getParam("uploadId") != null) {
             FakeS3.error(request, 200, "InternalError");
@@ -207,11 +208,11 @@ class S3HttpClientTest {
     var content = new byte[20 << 20];
     try (var file = driver.createNew("objects/0a1/x", -1)) {
       file.write(ByteBuffer.wrap(content));
-      assertThat(faultOf(file::flush)).isInstanceOf(DriverError.Io.class);
+      assertThat(errorOf(file::flush)).isInstanceOf(DriverError.Io.class);
     }
-    assertThat(server.asked)
-        .anyMatch(asked -> asked.equals("DELETE /b/p/objects/0a1/x?uploadId=u1"));
-    assertThat(server.asked).filteredOn(asked -> asked.contains("partNumber")).hasSize(3);
+    assertThat(server.requests)
+        .anyMatch(line -> line.equals("DELETE /b/p/objects/0a1/x?uploadId=u1"));
+    assertThat(server.requests).filteredOn(line -> line.contains("partNumber")).hasSize(3);
   }
 
   @ParameterizedTest
@@ -229,55 +230,56 @@ class S3HttpClientTest {
     "405,MethodNotAllowed,ReadOnly",
     "500,InternalError,Io"
   })
-  void refusalsMeanWhatTheySay(int status, String code, String fault) throws Exception {
+  void mapsErrorResponses(int status, String code, String error) throws Exception {
     write("objects/0a1/x", SMALL);
-    server.first =
+    server.interceptor =
         request -> {
           FakeS3.error(request, status, code);
           return true;
         };
     for (int size : new int[] {10, 3_000_000}) {
-      var found = faultOf(() -> write("objects/0a1/y", new byte[size]));
-      assertThat(found.getClass().getSimpleName()).as("%d bytes", size).isEqualTo(fault);
+      var actual = errorOf(() -> write("objects/0a1/y", new byte[size]));
+      assertThat(actual.getClass().getSimpleName()).as("%d bytes", size).isEqualTo(error);
     }
   }
 
   @Test
-  void aBucketThatIsNotThereOrNotOursIsNoAbsence() {
+  void missingOrForbiddenBucketIsMisconfiguration() {
     for (int status : new int[] {404, 403}) {
-      server.first =
+      server.interceptor =
           request -> {
             FakeS3.error(request, status, "");
             return true;
           };
-      assertThat(faultOf(() -> driver.identity())).isInstanceOf(DriverError.Misconfigured.class);
+      assertThat(errorOf(() -> driver.identity())).isInstanceOf(DriverError.Misconfigured.class);
     }
   }
 
   @Test
-  void otherBytesThanWereSentAreNotAcknowledged() {
-    server.first =
+  void rejectsEtagMismatch() {
+    server.interceptor =
         request -> {
           if (request.uri().endsWith("/x") && request.method().name().equals("PUT")) {
             request
                 .body()
                 .onSuccess(_ -> {
                   request.response().putHeader("etag", FakeS3.etag(Buffer.buffer("others")));
-                  FakeS3.answer(request, 200, "");
+                  FakeS3.respond(request, 200, "");
                 });
             return true;
           }
           return false;
         };
-    assertThat(faultOf(() -> write("objects/0a1/x", SMALL)).text()).contains("ETag does not match");
-    assertThat(faultOf(() -> write("objects/0a1/x", new byte[2_000_000])).text())
+    assertThat(errorOf(() -> write("objects/0a1/x", SMALL)).describe())
+        .contains("ETag does not match");
+    assertThat(errorOf(() -> write("objects/0a1/x", new byte[2_000_000])).describe())
         .contains("ETag does not match");
   }
 
   @Test
-  void anObjectThatChangesWhileItIsReadIsNoticed() throws Exception {
+  void detectsReplacementDuringRead() throws Exception {
     write("objects/0a1/x", SMALL);
-    server.first =
+    server.interceptor =
         request -> {
           if (request.getHeader("range") != null) {
             assertThat(request.getHeader("if-match")).isEqualTo(FakeS3.etag(Buffer.buffer(SMALL)));
@@ -287,33 +289,34 @@ class S3HttpClientTest {
           return false;
         };
     try (var file = driver.openRead("objects/0a1/x")) {
-      assertThat(faultOf(() -> file.read(ByteBuffer.allocate(3), 0)).text()).contains("replaced");
+      assertThat(errorOf(() -> file.read(ByteBuffer.allocate(3), 0)).describe())
+          .contains("replaced");
     }
   }
 
   @Test
-  void whoReadsOnAndOnAsksOnlyNowAndThen() throws Exception {
+  void sequentialReadsUseFewRequests() throws Exception {
     var content = new byte[10_000_000];
     new Random(1).nextBytes(content);
     server.objects.put("p/objects/big", Buffer.buffer(content));
     try (var file = driver.openRead("objects/big")) {
-      server.asked.clear();
+      server.requests.clear();
       var all = ByteBuffer.allocate(content.length);
-      for (int at = 0; at < content.length; at += 100_000) {
-        file.read(all.slice(at, 100_000), at);
+      for (int pos = 0; pos < content.length; pos += 100_000) {
+        file.read(all.slice(pos, 100_000), pos);
       }
       assertThat(all.array()).isEqualTo(content);
-      assertThat(server.asked).hasSizeBetween(2, 7);
+      assertThat(server.requests).hasSizeBetween(2, 7);
     }
   }
 
   @Test
-  void aStreamThatTheServerGaveUpIsTakenUpByAQuestionOfItsOwn() throws Exception {
+  void brokenPrefetchFallsBackToRangeRequest() throws Exception {
     var content = new byte[8_000_000];
     new Random(2).nextBytes(content);
     server.objects.put("p/objects/big", Buffer.buffer(content));
     var connections = new AtomicInteger();
-    server.first =
+    server.interceptor =
         request -> {
           // Truncate the second range response.
           if (request.getHeader("range") != null && connections.incrementAndGet() == 2) {
@@ -331,16 +334,16 @@ class S3HttpClientTest {
         };
     try (var file = driver.openRead("objects/big")) {
       var all = ByteBuffer.allocate(content.length);
-      for (int at = 0; at < content.length; at += 100_000) {
-        file.read(all.slice(at, 100_000), at);
+      for (int pos = 0; pos < content.length; pos += 100_000) {
+        file.read(all.slice(pos, 100_000), pos);
       }
       assertThat(all.array()).isEqualTo(content);
     }
   }
 
   @Test
-  void aConnectionThatWasClosedWhileNobodyUsedItIsNoFault() throws Exception {
-    server.first =
+  void retriesOnClosedIdleConnection() throws Exception {
+    server.interceptor =
         request -> {
           request.response().endHandler(_ -> request.connection().close());
           return false;
@@ -351,11 +354,11 @@ class S3HttpClientTest {
   }
 
   @Test
-  void aServerThatSaysNothingIsATimeoutWithinItsLimit() throws Exception {
+  void unresponsiveServerTimesOut() throws Exception {
     write("objects/0a1/x", SMALL);
-    var hasty = new S3Driver(vertx, server.settings().withTimeout(Duration.ofSeconds(2)));
-    hasty.identity();
-    server.first =
+    var shortTimeout = new S3Driver(vertx, server.settings().withTimeout(Duration.ofSeconds(2)));
+    shortTimeout.identity();
+    server.interceptor =
         request -> {
           request.pause();
           // Only the existence checks for the root and the directory get a response.
@@ -363,36 +366,36 @@ class S3HttpClientTest {
           boolean root = uri.equals("/b") || uri.equals("/b/p/.kintsugi");
           return !root && !uri.contains("prefix=p%2Fobjects");
         };
-    long begin = System.nanoTime();
-    assertThat(faultOf(() -> hasty.sizeOf("objects/0a1/x")))
+    long startNanos = System.nanoTime();
+    assertThat(errorOf(() -> shortTimeout.sizeOf("objects/0a1/x")))
         .isInstanceOf(DriverError.Timeout.class);
-    assertThat(faultOf(() -> hasty.list(""))).isInstanceOf(DriverError.Timeout.class);
+    assertThat(errorOf(() -> shortTimeout.list(""))).isInstanceOf(DriverError.Timeout.class);
     // The server reads nothing, so the write blocks once the socket buffers are full.
-    try (var file = hasty.createReplacing("objects/0a1/z", 60 << 20)) {
-      assertThat(faultOf(() -> file.write(ByteBuffer.allocate(60 << 20))))
+    try (var file = shortTimeout.createReplacing("objects/0a1/z", 60 << 20)) {
+      assertThat(errorOf(() -> file.write(ByteBuffer.allocate(60 << 20))))
           .isInstanceOf(DriverError.Timeout.class);
     }
-    assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(SOON);
-    hasty.close();
+    assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(MAX_ELAPSED);
+    shortTimeout.close();
   }
 
   @Test
-  void whatIsUnderWayFailsWhenItIsClosedAndSoDoesAllThatComes() throws Exception {
-    server.first =
+  void closeFailsPendingAndLaterRequests() throws Exception {
+    server.interceptor =
         request -> {
           vertx.setTimer(100, _ -> driver.close());
           return true;
         };
-    long begin = System.nanoTime();
-    assertThat(faultOf(() -> driver.list(""))).isInstanceOf(DriverError.Disconnected.class);
-    assertThat(Duration.ofNanos(System.nanoTime() - begin)).isLessThan(SOON);
-    assertThat(faultOf(() -> driver.identity())).isInstanceOf(DriverError.Disconnected.class);
+    long startNanos = System.nanoTime();
+    assertThat(errorOf(() -> driver.list(""))).isInstanceOf(DriverError.Disconnected.class);
+    assertThat(Duration.ofNanos(System.nanoTime() - startNanos)).isLessThan(MAX_ELAPSED);
+    assertThat(errorOf(() -> driver.identity())).isInstanceOf(DriverError.Disconnected.class);
   }
 
   @Test
   @DisplayName("B9: a failed multipart abort is retried later")
-  void partsThatWereLeftAreGivenUpLater() throws Exception {
-    server.first =
+  void retriesFailedMultipartAbort() throws Exception {
+    server.interceptor =
         request -> {
           boolean abort = request.method().name().equals("DELETE");
           if (abort) {
@@ -403,44 +406,45 @@ class S3HttpClientTest {
     try (var file = driver.createReplacing("holiday.mov", -1)) {
       file.write(ByteBuffer.allocate(20 << 20));
     }
-    server.first =
+    server.interceptor =
         request -> {
           boolean listing = request.method().name().equals("GET") && request.query() != null;
           if (listing) {
-            FakeS3.answer(request, 200, "<ListMultipartUploadsResult/>");
+            FakeS3.respond(request, 200, "<ListMultipartUploadsResult/>");
           }
           return listing;
         };
-    server.asked.clear();
-    assertThat(driver.giveUp(Instant.EPOCH, _ -> false)).isEqualTo(1);
-    assertThat(server.asked).contains("DELETE /b/p/holiday.mov?uploadId=u1");
-    assertThat(driver.giveUp(Instant.EPOCH, _ -> false)).isZero();
+    server.requests.clear();
+    assertThat(driver.abortStaleUploads(Instant.EPOCH, _ -> false)).isEqualTo(1);
+    assertThat(server.requests).contains("DELETE /b/p/holiday.mov?uploadId=u1");
+    assertThat(driver.abortStaleUploads(Instant.EPOCH, _ -> false)).isZero();
   }
 
   @Test
-  void aWritingThatIsClosedBeforeItIsFlushedLeavesNothing() throws Exception {
+  void closeWithoutFlushLeavesNoObject() throws Exception {
     for (int size : new int[] {10, 3_000_000, -1}) {
       try (var file = driver.createNew("objects/0a1/never", size)) {
         file.write(ByteBuffer.allocate(size < 0 ? 20 << 20 : size / 2));
       }
     }
     assertThat(server.objects).doesNotContainKey("p/objects/0a1/never");
-    assertThat(server.asked).anyMatch(asked -> asked.startsWith("DELETE") && asked.endsWith("=u1"));
+    assertThat(server.requests).anyMatch(line -> line.startsWith("DELETE") && line.endsWith("=u1"));
   }
 
   @Test
-  void aLengthThatWasSaidIsKept() throws Exception {
+  void enforcesDeclaredSize() throws Exception {
     try (var file = driver.createNew("objects/0a1/x", 5)) {
-      assertThat(faultOf(() -> file.write(ByteBuffer.allocate(6))).text()).contains("more bytes");
+      assertThat(errorOf(() -> file.write(ByteBuffer.allocate(6))).describe())
+          .contains("more bytes");
     }
     try (var file = driver.createNew("objects/0a1/x", 5)) {
       file.write(ByteBuffer.allocate(4));
-      assertThat(faultOf(file::flush).text()).contains("fewer bytes");
+      assertThat(errorOf(file::flush).describe()).contains("fewer bytes");
     }
   }
 
   @Test
-  void aQuotaIsCountedAndWhatIsWrittenCountsAtOnce() throws Exception {
+  void tracksQuotaUsage() throws Exception {
     server.objects.put("p/objects/old", Buffer.buffer(new byte[1000]));
     var counting = new S3Driver(vertx, server.settings().withQuotaBytes(10_000));
     try {
@@ -460,7 +464,7 @@ class S3HttpClientTest {
 
   /// B9: neither errors nor trace logs may contain credentials.
   @Test
-  void noSecretIsTold() throws Exception {
+  void neverLeaksCredentials() throws Exception {
     var settings = server.settings();
     assertThat(settings.toString()).doesNotContain(FakeS3.ACCESS_KEY, FakeS3.SECRET_KEY);
     var root = (Logger) LoggerFactory.getLogger("io.kintsugi");
@@ -469,32 +473,32 @@ class S3HttpClientTest {
     lines.start();
     root.setLevel(Level.TRACE);
     root.addAppender(lines);
-    var told = new StringWriter();
+    var output = new StringWriter();
     try {
       for (var code : List.of("SignatureDoesNotMatch", "InternalError", "AccessDenied")) {
-        server.first =
+        server.interceptor =
             request -> {
               FakeS3.error(request, code.equals("InternalError") ? 500 : 403, code);
               return true;
             };
         var failure =
             catchThrowableOfType(DriverException.class, () -> driver.readSmall("objects/x", 9));
-        failure.printStackTrace(new PrintWriter(told, true));
-        told.append(failure.fault().toString());
-        told.append(faultOf(() -> driver.list("")).toString());
+        failure.printStackTrace(new PrintWriter(output, true));
+        output.append(failure.error().toString());
+        output.append(errorOf(() -> driver.list("")).toString());
       }
     } finally {
       root.detachAppender(lines);
       root.setLevel(level);
     }
-    lines.list.forEach(line -> told.append(line.getFormattedMessage()));
-    assertThat(told.toString())
+    lines.list.forEach(line -> output.append(line.getFormattedMessage()));
+    assertThat(output.toString())
         .contains("SignatureDoesNotMatch")
         .doesNotContain(FakeS3.ACCESS_KEY, FakeS3.SECRET_KEY, "Signature=");
   }
 
   @Test
-  void settingsThatCannotBeMeantAreRefused() {
+  void rejectsInvalidSettings() {
     var key = new Secret("k");
     for (var endpoint : new String[] {"ftp://h", "http://h/path", "http://u:p@h", "h"}) {
       assertThatThrownBy(() -> S3DriverSettings.of(URI.create(endpoint), "b", "", key, key))
@@ -512,12 +516,12 @@ class S3HttpClientTest {
   }
 
   @Test
-  void aPlaceThatIsOnlyReadTakesNoWrites() {
+  void readOnlyDriverRejectsWrites() {
     var reader = new S3Driver(vertx, server.settings().withReadOnly(true));
     try {
-      assertThat(faultOf(() -> reader.createNew("objects/0a1/x", 1)))
+      assertThat(errorOf(() -> reader.createNew("objects/0a1/x", 1)))
           .isInstanceOf(DriverError.ReadOnly.class);
-      assertThat(faultOf(() -> reader.remove("objects/0a1/x")))
+      assertThat(errorOf(() -> reader.remove("objects/0a1/x")))
           .isInstanceOf(DriverError.ReadOnly.class);
     } finally {
       reader.close();

@@ -23,7 +23,7 @@ import software.amazon.awssdk.identity.spi.AwsCredentialsIdentity;
 class S3RequestSignerTest {
   private static final String ACCESS_KEY = "AKIAIOSFODNN7EXAMPLE";
   private static final String SECRET_KEY = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
-  private static final Instant AT = Instant.parse("2013-05-24T00:00:00Z");
+  private static final Instant TIME = Instant.parse("2013-05-24T00:00:00Z");
   private static final String EMPTY =
       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
@@ -37,13 +37,13 @@ class S3RequestSignerTest {
     "GET,/,lifecycle=,'',fea454ca298b7da1c68078a5d1bdbfbbe0d65c699e0f91ac7a200a0136783543",
     "GET,/,max-keys=2&prefix=J,'',34b48302e7b5fa45bde8084f4b7868a86f0a534bc59db6670ed5711ef69dc6f7"
   })
-  void itSignsAsTheDocumentationDoes(
+  void matchesDocumentedExamples(
       String method, String path, String query, String header, String signature) {
     var headers = new TreeMap<>(Map.of("host", "examplebucket.s3.amazonaws.com"));
     if (!header.isEmpty()) {
       headers.put(header.split(":", -1)[0], header.split(":", -1)[1]);
     }
-    var signed = signer.sign(method, path, query, headers, EMPTY, "us-east-1", AT);
+    var signed = signer.sign(method, path, query, headers, EMPTY, "us-east-1", TIME);
     assertThat(signed.get("authorization"))
         .startsWith(
             "AWS4-HMAC-SHA256 Credential=" + ACCESS_KEY + "/20130524/us-east-1/s3/aws4_request, ")
@@ -51,7 +51,7 @@ class S3RequestSignerTest {
   }
 
   @Test
-  void itSignsABodyAsTheDocumentationDoes() {
+  void matchesDocumentedExampleWithBody() {
     var payload =
         S3ClientRequest.sha256Hex("Welcome to Amazon S3.".getBytes(StandardCharsets.UTF_8));
     var headers =
@@ -64,7 +64,7 @@ class S3RequestSignerTest {
                 "x-amz-storage-class",
                 "REDUCED_REDUNDANCY"));
     var path = "/" + S3RequestSigner.encode("test$file.text", true);
-    var signed = signer.sign("PUT", path, "", headers, payload, "us-east-1", AT);
+    var signed = signer.sign("PUT", path, "", headers, payload, "us-east-1", TIME);
     assertThat(signed.get("authorization"))
         .endsWith("Signature=98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd");
   }
@@ -79,16 +79,16 @@ class S3RequestSignerTest {
         "control\u0001\n\t",
         "quote\"<>&#?"
       })
-  void itSignsEveryKeyAsTheSdkDoes(String key) {
+  void matchesAwsSdkForSpecialKeys(String key) {
     var path = "/bucket/" + S3RequestSigner.encode(key, true);
     var params = new TreeMap<>(Map.of("prefix", key, "list-type", "2", "uploads", ""));
-    var query = S3RequestSigner.query(params);
+    var query = S3RequestSigner.canonicalQuery(params);
     var request =
         SdkHttpRequest.builder()
             .method(SdkHttpMethod.GET)
             .uri(URI.create("http://127.0.0.1:9000" + path + "?" + query))
             .build();
-    var theirs =
+    var expected =
         AwsV4HttpSigner.create()
             .sign(sign ->
                 sign.identity(AwsCredentialsIdentity.create(ACCESS_KEY, SECRET_KEY))
@@ -97,19 +97,19 @@ class S3RequestSignerTest {
                     .putProperty(AwsV4HttpSigner.REGION_NAME, "eu-west-1")
                     .putProperty(AwsV4HttpSigner.DOUBLE_URL_ENCODE, false)
                     .putProperty(AwsV4HttpSigner.NORMALIZE_PATH, false)
-                    .putProperty(HttpSigner.SIGNING_CLOCK, Clock.fixed(AT, ZoneOffset.UTC)));
+                    .putProperty(HttpSigner.SIGNING_CLOCK, Clock.fixed(TIME, ZoneOffset.UTC)));
     var headers = new TreeMap<>(Map.of("host", "127.0.0.1:9000"));
-    var ours = signer.sign("GET", path, query, headers, EMPTY, "eu-west-1", AT);
-    assertThat(ours.get("authorization"))
-        .isEqualTo(theirs.request().firstMatchingHeader("Authorization").orElseThrow());
+    var actual = signer.sign("GET", path, query, headers, EMPTY, "eu-west-1", TIME);
+    assertThat(actual.get("authorization"))
+        .isEqualTo(expected.request().firstMatchingHeader("Authorization").orElseThrow());
   }
 
   @Test
-  void aSessionsTokenIsSigned() {
-    var with =
+  void signsSessionToken() {
+    var tokenSigner =
         new S3RequestSigner(new Secret(ACCESS_KEY), new Secret(SECRET_KEY), new Secret("token"));
     var headers = new TreeMap<>(Map.of("host", "h"));
-    var signed = with.sign("GET", "/", "", headers, EMPTY, "us-east-1", AT);
+    var signed = tokenSigner.sign("GET", "/", "", headers, EMPTY, "us-east-1", TIME);
     assertThat(signed).containsEntry("x-amz-security-token", "token");
     assertThat(signed.get("authorization")).contains(";x-amz-security-token,");
   }

@@ -15,9 +15,9 @@ import org.junit.jupiter.api.io.TempDir;
 
 class S3ResponseParserTest {
   @Test
-  void aListingIsReadWithItsEncodedNames() throws Exception {
+  void parsesUrlEncodedListing() throws Exception {
     var listing =
-        S3ResponseParser.listing(
+        S3ResponseParser.parseListing(
             Buffer.buffer(
                 """
                 <?xml version="1.0" encoding="UTF-8"?>
@@ -33,15 +33,15 @@ class S3ResponseParserTest {
                 """));
     assertThat(listing.items())
         .containsExactly(
-            new S3ResponseParser.Item(
+            new S3ResponseParser.ObjectSummary(
                 "a/x y+\u0001", 5_000_000_000L, Instant.parse("2026-01-02T03:04:05Z"), "\"e\""),
-            new S3ResponseParser.Item("a/z", 0, Instant.EPOCH, ""));
+            new S3ResponseParser.ObjectSummary("a/z", 0, Instant.EPOCH, ""));
     assertThat(listing.prefixes()).containsExactly("a/ü/");
     assertThat(listing.token()).isEqualTo("t&1");
   }
 
   @Test
-  void aListingThatBreaksOffIsNoListing() {
+  void rejectsMalformedListing() {
     for (var text :
         List.of(
             "",
@@ -50,44 +50,46 @@ class S3ResponseParserTest {
             "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>",
             "<ListBucketResult><Contents><Size>many</Size></Contents></ListBucketResult>",
             "<ListBucketResult><Contents><Key>a</Key>")) {
-      assertThatThrownBy(() -> S3ResponseParser.listing(Buffer.buffer(text)))
+      assertThatThrownBy(() -> S3ResponseParser.parseListing(Buffer.buffer(text)))
           .as(text)
           .isInstanceOf(IOException.class);
     }
   }
 
   @Test
-  void nothingOutsideOfADocumentIsLookedAt(@TempDir Path directory) throws Exception {
+  void rejectsEntitiesAndDeepNesting(@TempDir Path directory) throws Exception {
     var file = Files.writeString(directory.resolve("secret"), "TOP");
-    var outside =
+    var externalEntity =
         "<!DOCTYPE Error [<!ENTITY e SYSTEM \""
             + file.toUri()
             + "\">]>"
             + "<Error><Code>&e;</Code></Error>";
-    assertThat(S3ResponseParser.problem(Buffer.buffer(outside)).toString()).doesNotContain("TOP");
-    var laughs =
+    assertThat(S3ResponseParser.parseError(Buffer.buffer(externalEntity)).toString())
+        .doesNotContain("TOP");
+    var entityExpansion =
         "<!DOCTYPE l [<!ENTITY a \"ha\"><!ENTITY b \"&a;&a;&a;\">]><Error><Code>&b;</Code></Error>";
-    assertThat(S3ResponseParser.problem(Buffer.buffer(laughs)))
-        .isEqualTo(S3ResponseParser.Problem.NONE);
-    assertThatThrownBy(() -> S3ResponseParser.text(Buffer.buffer("<a>".repeat(100)), "Code"))
+    assertThat(S3ResponseParser.parseError(Buffer.buffer(entityExpansion)))
+        .isEqualTo(S3ResponseParser.ErrorDocument.NONE);
+    assertThatThrownBy(
+            () -> S3ResponseParser.parseElement(Buffer.buffer("<a>".repeat(100)), "Code"))
         .isInstanceOf(IOException.class);
   }
 
   @Test
-  void anErrorIsOneBehindBlanksToo() throws Exception {
-    var late =
+  void toleratesKeepAliveWhitespace() throws Exception {
+    var error =
         Buffer.buffer(
             "  \n <?xml version=\"1.0\"?>\n\n  <Error><Code>InternalError</Code></Error>");
-    assertThat(S3ResponseParser.isError(late)).isTrue();
-    assertThat(S3ResponseParser.problem(late).code()).isEqualTo("InternalError");
-    var begun = Buffer.buffer("<?xml version=\"1.0\"?>   <R><ETag>\"a\"</ETag></R>");
-    assertThat(S3ResponseParser.isError(begun)).isFalse();
-    assertThat(S3ResponseParser.text(begun, "ETag")).isEqualTo("\"a\"");
+    assertThat(S3ResponseParser.isError(error)).isTrue();
+    assertThat(S3ResponseParser.parseError(error).code()).isEqualTo("InternalError");
+    var success = Buffer.buffer("<?xml version=\"1.0\"?>   <R><ETag>\"a\"</ETag></R>");
+    assertThat(S3ResponseParser.isError(success)).isFalse();
+    assertThat(S3ResponseParser.parseElement(success, "ETag")).isEqualTo("\"a\"");
   }
 
   @Test
-  void partsAreNamedWithTheirTags() {
-    assertThat(new String(S3ResponseParser.parts(List.of("\"a\"", "b<&")), UTF_8))
+  void buildsCompleteUploadXml() {
+    assertThat(new String(S3ResponseParser.completeUploadXml(List.of("\"a\"", "b<&")), UTF_8))
         .endsWith(
             "<Part><PartNumber>1</PartNumber><ETag>&quot;a&quot;</ETag></Part>"
                 + "<Part><PartNumber>2</PartNumber><ETag>b&lt;&amp;</ETag></Part>"

@@ -1,0 +1,156 @@
+package io.kintsugi.bench;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.security.GeneralSecurityException;
+import java.security.MessageDigest;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.HexFormat;
+import java.util.Map;
+import java.util.function.IntFunction;
+import javax.crypto.Mac;
+import javax.crypto.spec.SecretKeySpec;
+
+/// Minimal path-style S3 client for benchmarks, using SigV4 with unsigned payloads.
+final class BenchS3Client {
+  private static final String REGION = "us-east-1";
+  private static final DateTimeFormatter TIMESTAMP_FORMAT =
+      DateTimeFormatter.ofPattern("yyyyMMdd'T'HHmmss'Z'").withZone(ZoneOffset.UTC);
+
+  private final HttpClient http =
+      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+  private final URI base;
+  private final String accessKey;
+  private final String secretKey;
+
+  BenchS3Client(URI base, String accessKey, String secretKey) {
+    this.base = base;
+    this.accessKey = accessKey;
+    this.secretKey = secretKey;
+  }
+
+  void put(String path, byte[] body) throws Exception {
+    put(path, HttpRequest.BodyPublishers.ofByteArray(body));
+  }
+
+  void put(String path, HttpRequest.BodyPublisher body) throws Exception {
+    var request = signed("PUT", path).PUT(body).build();
+    var response = http.send(request, HttpResponse.BodyHandlers.ofString());
+    if (response.statusCode() != 200) {
+      throw new IllegalStateException(
+          "PUT " + path + ": " + response.statusCode() + response.body());
+    }
+  }
+
+  byte[] get(String path) throws Exception {
+    var request = signed("GET", path).GET().build();
+    var response = http.send(request, HttpResponse.BodyHandlers.ofByteArray());
+    if (response.statusCode() != 200) {
+      throw new IllegalStateException("GET " + path + ": " + response.statusCode());
+    }
+    return response.body();
+  }
+
+  /// Uploads the parts of a multipart upload sequentially.
+  void putParts(String path, int parts, IntFunction<HttpRequest.BodyPublisher> body)
+      throws Exception {
+    var initiated =
+        send(signed("POST", path, "uploads=").POST(HttpRequest.BodyPublishers.noBody()));
+    var upload = between(initiated.body(), "<UploadId>", "</UploadId>");
+    var list = new StringBuilder("<CompleteMultipartUpload>");
+    for (int part = 1; part <= parts; part++) {
+      var query = "partNumber=" + part + "&uploadId=" + upload;
+      var response = send(signed("PUT", path, query).PUT(body.apply(part)));
+      list.append("<Part><PartNumber>").append(part).append("</PartNumber><ETag>");
+      list.append(response.headers().firstValue("etag").orElseThrow()).append("</ETag></Part>");
+    }
+    list.append("</CompleteMultipartUpload>");
+    send(
+        signed("POST", path, "uploadId=" + upload)
+            .POST(HttpRequest.BodyPublishers.ofString(list.toString())));
+  }
+
+  private static String between(String text, String from, String to) {
+    int begin = text.indexOf(from) + from.length();
+    return text.substring(begin, text.indexOf(to, begin));
+  }
+
+  private HttpResponse<String> send(HttpRequest.Builder request) throws Exception {
+    var response = http.send(request.build(), HttpResponse.BodyHandlers.ofString());
+    if (response.statusCode() != 200) {
+      throw new IllegalStateException(response.request() + ": " + response.body());
+    }
+    return response;
+  }
+
+  /// Returns the object's content as a stream.
+  InputStream open(String path) throws Exception {
+    var request = signed("GET", path).GET().build();
+    var response = http.send(request, HttpResponse.BodyHandlers.ofInputStream());
+    if (response.statusCode() != 200) {
+      throw new IllegalStateException("GET " + path + ": " + response.statusCode());
+    }
+    return response.body();
+  }
+
+  /// @param path must not need escaping
+  private HttpRequest.Builder signed(String method, String path) throws GeneralSecurityException {
+    return signed(method, path, "");
+  }
+
+  /// @param query must be sorted by name and not need escaping
+  private HttpRequest.Builder signed(String method, String path, String query)
+      throws GeneralSecurityException {
+    var request = HttpRequest.newBuilder(base.resolve(query.isEmpty() ? path : path + "?" + query));
+    headers(method, path, query).forEach(request::header);
+    return request;
+  }
+
+  /// Opens a connection for use by one thread.
+  S3Connection connect() throws IOException {
+    return new S3Connection(this, base);
+  }
+
+  /// Returns the signature headers for a request.
+  Map<String, String> headers(String method, String path, String query)
+      throws GeneralSecurityException {
+    var timestamp = TIMESTAMP_FORMAT.format(Instant.now());
+    var day = timestamp.substring(0, 8);
+    var signedHeaders = "host;x-amz-content-sha256;x-amz-date";
+    var canonical =
+        "%s\n%s\n%s\nhost:%s\nx-amz-content-sha256:UNSIGNED-PAYLOAD\nx-amz-date:%s\n\n%s\nUNSIGNED-PAYLOAD"
+            .formatted(method, path, query, base.getAuthority(), timestamp, signedHeaders);
+    var scope = day + "/" + REGION + "/s3/aws4_request";
+    var digest = MessageDigest.getInstance("SHA-256").digest(canonical.getBytes(UTF_8));
+    var text =
+        "AWS4-HMAC-SHA256\n%s\n%s\n%s"
+            .formatted(timestamp, scope, HexFormat.of().formatHex(digest));
+    var key = mac(("AWS4" + secretKey).getBytes(UTF_8), day);
+    for (var step : new String[] {REGION, "s3", "aws4_request"}) {
+      key = mac(key, step);
+    }
+    var signature = HexFormat.of().formatHex(mac(key, text));
+    return Map.of(
+        "x-amz-content-sha256",
+        "UNSIGNED-PAYLOAD",
+        "x-amz-date",
+        timestamp,
+        "authorization",
+        "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s"
+            .formatted(accessKey, scope, signedHeaders, signature));
+  }
+
+  private static byte[] mac(byte[] key, String text) throws GeneralSecurityException {
+    var mac = Mac.getInstance("HmacSHA256");
+    mac.init(new SecretKeySpec(key, "HmacSHA256"));
+    return mac.doFinal(text.getBytes(UTF_8));
+  }
+}

@@ -1,0 +1,228 @@
+package io.kintsugi.heal;
+
+import static java.util.concurrent.TimeUnit.MILLISECONDS;
+import static java.util.concurrent.TimeUnit.SECONDS;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.ObjectContract.LoadReported;
+import io.kintsugi.contract.PolicyContract.HealPolicy;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.core.SimulatedTime;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.testing.FakeServicesVerticle;
+import io.kintsugi.testing.StoredSegment;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.VerticleBase;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import java.time.Duration;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+
+/// Tests lease renewal, prefetching and throttling in simulated time.
+class HealSchedulerTimingTest {
+  private static final int SIZE = 3_000_000;
+  private static final int MAX_STEPS = 4_000;
+
+  private final Vertx vertx = Vertx.vertx();
+  private final FakeServicesVerticle services = new FakeServicesVerticle(10);
+  private final SimulatedHealVerticle verticle = new SimulatedHealVerticle();
+
+  private static final class SimulatedHealVerticle extends VerticleBase {
+    private @Nullable SimulatedTime time;
+    private @Nullable HealScheduler scheduler;
+
+    @Override
+    public Future<?> start() {
+      var real = VertxEnvironment.of(vertx, new JsonObject());
+      var simulated = new SimulatedTime(real);
+      time = simulated;
+      var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), "life-1");
+      scheduler = newScheduler;
+      newScheduler.start();
+      return real.bus().registered();
+    }
+
+    /// Advances the clock and returns the number of running heals.
+    Future<Integer> advance(Duration duration) {
+      var passed = Promise.<Integer>promise();
+      context.runOnContext(_ -> {
+        Objects.requireNonNull(time).advance(duration);
+        passed.complete(Objects.requireNonNull(scheduler).runningCount());
+      });
+      return passed.future();
+    }
+  }
+
+  @BeforeEach
+  void deployFakes() throws Exception {
+    await(vertx.deployVerticle(services));
+  }
+
+  @AfterEach
+  void close() throws Exception {
+    await(vertx.close());
+  }
+
+  private static <T> T await(Future<T> future) throws Exception {
+    return future.toCompletionStage().toCompletableFuture().get(20, SECONDS);
+  }
+
+  private int advance(Duration time) throws Exception {
+    return await(verticle.advance(time));
+  }
+
+  private StoredSegment storeDamaged(int counter, String mode) {
+    var stored = services.store(HealFixture.segment(new ErasureLayout(4, 2), SIZE, counter));
+    services.origins.disk("disk-a").files.remove(stored.name(0));
+    services.catalog.queueHeal(stored, mode, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    return stored;
+  }
+
+  private void startOnHangingHeal() throws Exception {
+    var stored = storeDamaged(1, "Background");
+    services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
+    await(vertx.deployVerticle(verticle));
+    int running = 0;
+    for (int step = 0; step < MAX_STEPS && running == 0; step++) {
+      services.catalog.healResults.poll(5, MILLISECONDS);
+      running = advance(Duration.ZERO);
+    }
+    assertThat(running).isEqualTo(1);
+  }
+
+  @Test
+  void longHealRenewsLease() throws Exception {
+    startOnHangingHeal();
+    var claim = services.catalog.activeClaims.values().iterator().next();
+    for (int renewal = 1; renewal <= 30; renewal++) {
+      assertThat(advance(Duration.ofSeconds(20))).as("running heals").isEqualTo(1);
+      var renewed = services.catalog.renewals.poll(10, SECONDS);
+      assertThat(renewed)
+          .as("renewal %s", renewal)
+          .isEqualTo(new RenewHeal(claim.task().taskId(), 1, claim.owner(), 60_000));
+    }
+    assertThat(services.catalog.renewals).isEmpty();
+    assertThat(services.catalog.healResults).isEmpty();
+  }
+
+  /// A batch search reads thousands of rows and costs as much as a heal.
+  @Test
+  void skipsBatchSearchWhileOnlyLargeSegmentsAreQueued() throws Exception {
+    services.policy.heal = new HealPolicy(1, 1, 300_000, true, true, Map.of(), 1, 100);
+    for (int i = 1; i <= 6; i++) {
+      storeDamaged(i, "Background");
+    }
+    await(vertx.deployVerticle(verticle));
+    for (int i = 1; i <= 6; i++) {
+      assertThat(advanceUntilResult(Duration.ofMillis(1), MAX_STEPS)).isNotNull();
+    }
+    var batchSizes = services.catalog.claims.stream().map(ClaimHeals::maxPacked).toList();
+    assertThat(batchSizes).hasSizeGreaterThan(3).startsWith(512);
+    assertThat(batchSizes.subList(1, batchSizes.size())).containsOnlyNulls();
+  }
+
+  @Test
+  void abortsHealWhenRenewalFindsClaimLost() throws Exception {
+    startOnHangingHeal();
+    services.catalog.claimsLost = true;
+    assertThat(advance(Duration.ofSeconds(20))).isEqualTo(1);
+    Objects.requireNonNull(services.catalog.renewals.poll(10, SECONDS));
+    int running = 1;
+    for (int step = 0; step < MAX_STEPS && running > 0; step++) {
+      running = advance(Duration.ofMillis(1));
+      services.catalog.healResults.poll(5, MILLISECONDS);
+    }
+    assertThat(running).isZero();
+    assertThat(services.catalog.healResults).isEmpty();
+    assertThat(services.catalog.moves).isEmpty();
+  }
+
+  private @Nullable CompleteHeal advanceUntilResult(Duration step, int steps) throws Exception {
+    for (int i = 0; i < steps; i++) {
+      advance(step);
+      var result = services.catalog.healResults.poll(10, MILLISECONDS);
+      if (result != null) {
+        return result;
+      }
+    }
+    return null;
+  }
+
+  /// Reports one second of load, so that heals run at the minimum rate while the baseline is
+  /// learned.
+  private void startUnderLoad() throws Exception {
+    await(vertx.deployVerticle(verticle));
+    Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
+    services
+        .env()
+        .bus()
+        .publish(ObjectContract.LOAD_REPORTED, new LoadReported("node-1/1", 4, 200, 2, 9));
+    // The load report is delivered asynchronously.
+    assertThat(services.catalog.healResults.poll(200, MILLISECONDS)).isNull();
+    advance(Duration.ofSeconds(1));
+  }
+
+  @Test
+  @DisplayName("A9: under load a heal is throttled but still progresses")
+  void throttlesHealUnderLoad() throws Exception {
+    startUnderLoad();
+    var stored = storeDamaged(1, "Background");
+    advance(Duration.ofSeconds(2));
+    assertThat(services.catalog.healResults.poll(500, MILLISECONDS))
+        .as("no progress while the clock is stopped")
+        .isNull();
+    var result = advanceUntilResult(Duration.ofMillis(50), MAX_STEPS);
+    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo("healed");
+    assertThat(services.catalog.segment(stored).locations().getFirst().attemptId())
+        .isNotEqualTo(stored.segment().locations().getFirst().attemptId());
+  }
+
+  @Test
+  @DisplayName("an emergency heal ignores the rate limit")
+  void emergencyHealIsNotThrottled() throws Exception {
+    startUnderLoad();
+    storeDamaged(1, "Emergency");
+    advance(Duration.ofSeconds(2));
+    var result = services.catalog.healResults.poll(10, SECONDS);
+    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo("healed");
+  }
+
+  @Test
+  void releasesPrefetchedTaskWithoutWorker() throws Exception {
+    services.policy.heal = new HealPolicy(1, 4, 300_000, true, true, Map.of(), 4, 100);
+    for (int i = 1; i <= 30; i++) {
+      var stored = services.store(HealFixture.segment(new ErasureLayout(4, 2), 400_000, i));
+      services.origins.disk("disk-a").files.remove(stored.name(0));
+      if (i > 6) {
+        services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
+      }
+      services.catalog.queueHeal(
+          stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    }
+    await(vertx.deployVerticle(verticle));
+    for (int step = 0; step < MAX_STEPS && services.catalog.dueTasks.size() >= 30 - 6 - 4; step++) {
+      services.catalog.healResults.poll(5, MILLISECONDS);
+    }
+
+    var result = advanceUntilResult(Duration.ofMillis(50), 200);
+    while (result != null && result.outcome().equals("healed")) {
+      result = advanceUntilResult(Duration.ofMillis(50), 200);
+    }
+
+    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo("interrupted");
+    assertThat(result.reason()).isEqualTo("no worker became available");
+  }
+}

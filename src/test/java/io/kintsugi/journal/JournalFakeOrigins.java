@@ -1,0 +1,187 @@
+package io.kintsugi.journal;
+
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginContract.Packs;
+import io.kintsugi.contract.origin.OriginContract.Partitions;
+import io.kintsugi.contract.origin.OriginJournalContract;
+import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalAppended;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalBytes;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
+import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
+import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.InlineBytes;
+import io.kintsugi.core.bus.MessageBus;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.stream.IntStream;
+
+/// Fake origins that keep their journal directories in memory.
+final class JournalFakeOrigins {
+  static final String INCARNATION = "00000000000000aa";
+
+  final Set<String> full = ConcurrentHashMap.newKeySet();
+  final Set<String> hung = ConcurrentHashMap.newKeySet();
+  final Set<String> down = ConcurrentHashMap.newKeySet();
+
+  /// Origins removed from the pool.
+  final Set<String> removed = ConcurrentHashMap.newKeySet();
+
+  /// Origins whose files are shorter than their listed size.
+  final Set<String> shrunk = ConcurrentHashMap.newKeySet();
+
+  final Set<String> nonAppendable = ConcurrentHashMap.newKeySet();
+
+  private final Map<String, Map<String, byte[]>> directories = new ConcurrentSkipListMap<>();
+  private final String clusterId;
+
+  JournalFakeOrigins(MessageBus bus, String clusterId, int count) {
+    this.clusterId = clusterId;
+    for (var id : IntStream.rangeClosed(1, count).mapToObj(i -> "disk-" + i).toList()) {
+      directories.put(id, new ConcurrentSkipListMap<>());
+      register(bus, id);
+    }
+    bus.handle(
+        OriginContract.CHECK_ORIGIN, request -> Future.succeededFuture(state(request.originId())));
+    bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(states())));
+  }
+
+  private void register(MessageBus bus, String id) {
+    bus.handle(OriginJournalContract.LIST_JOURNAL.at(id), _ -> respond(id, list(id)));
+    bus.handle(
+        OriginJournalContract.READ_JOURNAL.at(id), request -> respond(id, read(id, request)));
+    bus.handle(OriginJournalContract.APPEND_JOURNAL.at(id), request -> append(id, request));
+    bus.handle(OriginJournalContract.REMOVE_JOURNAL.at(id), request -> remove(id, request));
+    bus.handle(OriginContract.LIST_PARTITIONS.at(id), _ -> respond(id, new Partitions(List.of())));
+    bus.handle(OriginContract.LIST_PACKS.at(id), _ -> respond(id, new Packs(List.of())));
+  }
+
+  private List<OriginState> states() {
+    return directories.keySet().stream()
+        .filter(id -> !removed.contains(id))
+        .map(this::state)
+        .toList();
+  }
+
+  private OriginState state(String id) {
+    var health = down.contains(id) ? "unhealthy" : "healthy";
+    boolean writable = !down.contains(id) && !full.contains(id);
+    return new OriginState(
+        id,
+        nonAppendable.contains(id) ? "s3" : "local",
+        "/" + id,
+        id,
+        100,
+        health,
+        down.contains(id) ? "unreadable" : "ours",
+        down.contains(id) ? null : INCARNATION,
+        writable,
+        1,
+        1,
+        1,
+        1,
+        1,
+        0,
+        Instant.EPOCH,
+        null,
+        null,
+        List.of());
+  }
+
+  private <T> Future<T> respond(String id, T response) {
+    if (hung.contains(id)) {
+      return Promise.<T>promise().future();
+    }
+    return down.contains(id)
+        ? Future.failedFuture(
+            KintsugiException.of(FailureCode.UNAVAILABLE, "origin " + id + " is gone"))
+        : Future.succeededFuture(response);
+  }
+
+  Map<String, byte[]> files(String id) {
+    var files = directories.get(id);
+    if (files == null) {
+      throw new IllegalArgumentException("no origin " + id);
+    }
+    return files;
+  }
+
+  long sizeBytes(String id) {
+    return files(id).values().stream().mapToLong(bytes -> bytes.length).sum();
+  }
+
+  List<String> withJournal() {
+    return directories.keySet().stream().filter(id -> !files(id).isEmpty()).toList();
+  }
+
+  /// Returns a copy of all files, by origin id.
+  Map<String, Map<String, byte[]>> copy() {
+    var copy = new TreeMap<String, Map<String, byte[]>>();
+    directories.forEach((id, files) -> copy.put(id, new TreeMap<>(files)));
+    return copy;
+  }
+
+  private JournalFiles list(String id) {
+    var files = files(id);
+    return new JournalFiles(
+        files.isEmpty() ? null : clusterId,
+        id,
+        INCARNATION,
+        files.entrySet().stream()
+            .map(file -> new JournalFile(file.getKey(), listedBytes(id, file.getValue())))
+            .toList());
+  }
+
+  private int listedBytes(String id, byte[] bytes) {
+    return shrunk.contains(id) ? bytes.length + 100 : bytes.length;
+  }
+
+  private JournalBytes read(String id, ReadJournal request) {
+    var bytes = files(id).getOrDefault(request.name(), new byte[0]);
+    int from = (int) Math.min(bytes.length, request.offset());
+    int to = Math.min(bytes.length, from + request.lengthBytes());
+    return new JournalBytes(InlineBytes.of(Arrays.copyOfRange(bytes, from, to)));
+  }
+
+  /// Like a real origin, a full one keeps a partial write.
+  private Future<JournalAppended> append(String id, AppendJournal request) {
+    var files = files(id);
+    var before = files.getOrDefault(request.name(), new byte[0]);
+    boolean exists = request.offset() == 0 && files.containsKey(request.name());
+    if (exists || before.length != request.offset()) {
+      return Future.failedFuture(
+          KintsugiException.of(FailureCode.CONFLICT, request.name() + " is taken"));
+    }
+    var appended = new byte[request.bytes().sizeBytes()];
+    request.bytes().view().get(appended);
+    int fits = full.contains(id) ? appended.length / 2 : appended.length;
+    var after = Arrays.copyOf(before, before.length + fits);
+    System.arraycopy(appended, 0, after, before.length, fits);
+    if (!down.contains(id)) {
+      files.put(request.name(), after);
+    }
+    return full.contains(id)
+        ? Future.failedFuture(
+            KintsugiException.of(FailureCode.STORAGE_ERROR, "origin " + id + " is full"))
+        : respond(id, new JournalAppended(after.length, nonAppendable.contains(id) ? true : null));
+  }
+
+  private Future<EmptyResponse> remove(String id, RemoveJournal request) {
+    request.names().forEach(files(id)::remove);
+    return respond(id, new EmptyResponse());
+  }
+}

@@ -1,0 +1,221 @@
+package io.kintsugi.origin;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
+import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
+import io.kintsugi.contract.origin.OriginFileSyncContract.ExpectedTarget;
+import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.driver.local.LocalDriver;
+import io.vertx.core.Vertx;
+import io.vertx.junit5.VertxExtension;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.FileTime;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.function.Function;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.extension.ExtendWith;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests the preconditions and the quarantine that protect user data during a file sync (B10).
+@ExtendWith(VertxExtension.class)
+class FileSyncSafetyTest {
+  private static final int BYTES = 4 << 20;
+  private static final String NAME = "films/one";
+
+  @TempDir Path directory;
+  private OriginFixture fixture;
+  private FileSyncTestClient syncClient;
+
+  @BeforeEach
+  void setUp(Vertx vertx) throws Exception {
+    fixture = new OriginFixture(vertx, directory).origin("disk-1");
+    syncClient = new FileSyncTestClient(fixture);
+  }
+
+  private void start() throws Exception {
+    start(LocalDriver::new);
+  }
+
+  private void start(Function<Path, StorageDriver> drivers) throws Exception {
+    fixture.start(drivers);
+    for (var id : new String[] {"right", "old"}) {
+      fixture.createFileOrigin(id);
+      Files.createDirectories(fixture.root(id).resolve("films"));
+    }
+  }
+
+  private Path path(String id) {
+    return fixture.root(id).resolve(NAME);
+  }
+
+  private void assertFilesEqual() throws Exception {
+    assertThat(Files.mismatch(path("right"), path("old"))).isEqualTo(-1);
+  }
+
+  private Fingerprint fingerprint(String id) throws Exception {
+    return fixture
+        .request(OriginFileReadContract.FIND_FILE.at(id), new FindFile(NAME))
+        .fingerprint();
+  }
+
+  @Test
+  @DisplayName("B10: a target that differs from the expected version is not replaced")
+  void unexpectedTargetIsNotReplaced() throws Exception {
+    start();
+    Files.write(path("right"), FileSyncTest.random(1, BYTES));
+    Files.write(path("old"), FileSyncTest.random(2, BYTES));
+    syncClient.expectedTarget = new ExpectedTarget(null, "", false);
+    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("old", "right", NAME));
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("old"), "", false);
+    Files.write(path("old"), FileSyncTest.random(3, BYTES));
+    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("old", "right", NAME));
+    assertThat(Files.readAllBytes(path("old"))).isEqualTo(FileSyncTest.random(3, BYTES));
+  }
+
+  @Test
+  @DisplayName("B10: a target that is open for writing is not replaced")
+  void targetOpenForWritingIsNotReplaced() throws Exception {
+    start();
+    Files.write(path("right"), FileSyncTest.random(1, BYTES));
+    Files.write(path("old"), FileSyncTest.random(2, BYTES));
+    try (var writer = FileChannel.open(path("old"), StandardOpenOption.APPEND)) {
+      FileSyncTest.assertFails(
+          FailureCode.UNAVAILABLE, () -> syncClient.sync("old", "right", NAME));
+      writer.write(ByteBuffer.allocate(10));
+    }
+    assertThat(path("old")).hasSize(BYTES + 10);
+    try (var _ = FileChannel.open(path("old"), StandardOpenOption.READ)) {
+      syncClient.sync("old", "right", NAME);
+    }
+    assertFilesEqual();
+  }
+
+  @Test
+  @DisplayName("B10: replaced content is quarantined and hidden from listings")
+  void replacedContentIsQuarantinedAndHidden() throws Exception {
+    start(path ->
+        path.endsWith("old") ? FileSyncTest.driverWithoutTags(path) : new LocalDriver(path));
+    for (var trust : List.of(IndexTrust.SOURCE_ONLY, IndexTrust.BOTH)) {
+      var source = FileSyncTest.random(1, BYTES);
+      var corrupt = source.clone();
+      corrupt[BYTES / 2] ^= 1;
+      Files.write(path("right"), source);
+      Files.write(path("old"), corrupt);
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("old"), "", true);
+      var result = syncClient.sync("old", "right", NAME, trust);
+      assertFilesEqual();
+      var quarantined =
+          fixture.root("old").resolve(Objects.requireNonNull(result.quarantinePath()));
+      assertThat(Files.readAllBytes(quarantined)).isEqualTo(corrupt);
+      assertThat(result.fingerprint()).isEqualTo(fingerprint("old"));
+    }
+    var page =
+        fixture.request(
+            OriginFileReadContract.LIST_FILES.at("old"), new ListFiles("", "", 100, true));
+    assertThat(page.files()).extracting(ListedFile::path).containsExactly(NAME);
+    assertThat(page.next()).isNull();
+    var flat =
+        fixture.request(
+            OriginFileReadContract.LIST_FILES.at("old"), new ListFiles("", "", 100, false));
+    assertThat(flat.files()).extracting(ListedFile::path).containsExactly("films/");
+    for (var directory : new String[] {".kintsugi-recipes", ".kintsugi-quarantine"}) {
+      try (var names = Files.list(fixture.root("old").resolve(directory))) {
+        var name = directory + "/" + names.findFirst().orElseThrow().getFileName();
+        FileSyncTest.assertFails(
+            FailureCode.NOT_FOUND,
+            () -> fixture.request(OriginFileReadContract.FIND_FILE.at("old"), new FindFile(name)));
+      }
+      assertThat(
+              fixture
+                  .request(
+                      OriginFileReadContract.LIST_FILES.at("old"),
+                      new ListFiles(directory, "", 9, true))
+                  .files())
+          .isEmpty();
+    }
+  }
+
+  @Test
+  @DisplayName("B10: equal size and time do not overwrite a quarantined file")
+  void fingerprintCollisionKeepsBothQuarantinedFiles() throws Exception {
+    start(FileSyncTest::driverWithoutTags);
+    Files.write(path("right"), FileSyncTest.random(1, BYTES));
+    for (int seed : new int[] {2, 3, 2}) {
+      Files.write(path("old"), FileSyncTest.random(seed, BYTES));
+      Files.setLastModifiedTime(path("old"), FileTime.fromMillis(1_000_000_000_000L));
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("old"), "", true);
+      syncClient.sync("old", "right", NAME, IndexTrust.SOURCE_ONLY);
+      assertFilesEqual();
+    }
+    try (var quarantined = Files.list(fixture.root("old").resolve(".kintsugi-quarantine"))) {
+      assertThat(quarantined.map(FileSyncSafetyTest::bytes))
+          .containsExactlyInAnyOrder(FileSyncTest.random(2, BYTES), FileSyncTest.random(3, BYTES));
+    }
+  }
+
+  private static byte[] bytes(Path file) {
+    try {
+      return Files.readAllBytes(file);
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
+    }
+  }
+
+  @Test
+  @DisplayName("B10: the quarantine copy is durable before the target is replaced")
+  void quarantineIsSyncedBeforeReplacement() throws Exception {
+    var flushed = new ConcurrentLinkedQueue<String>();
+    start(path ->
+        new ForwardingDriver(new LocalDriver(path)) {
+          @Override
+          public void flushDirectory(String directory) throws DriverException {
+            super.flushDirectory(directory);
+            flushed.add(path.getFileName() + "/" + directory);
+          }
+        });
+    for (boolean quarantine : new boolean[] {false, true}) {
+      Files.write(path("right"), FileSyncTest.random(quarantine ? 1 : 2, BYTES));
+      Files.write(path("old"), FileSyncTest.random(3, BYTES));
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("old"), "", quarantine);
+      flushed.clear();
+      syncClient.sync("old", "right", NAME);
+    }
+    assertThat(flushed).containsSubsequence("old/", "old/.kintsugi-quarantine", "old/films");
+  }
+
+  @Test
+  @DisplayName("B10: missing directories are created only below the required one")
+  void missingTargetIsCreatedWithParents() throws Exception {
+    start();
+    Files.write(path("right"), FileSyncTest.random(1, BYTES));
+    Files.delete(path("old").getParent());
+    syncClient.expectedTarget = new ExpectedTarget(null, "films", false);
+    FileSyncTest.assertFails(FailureCode.NOT_FOUND, () -> syncClient.sync("old", "right", NAME));
+    assertThat(path("old").getParent()).doesNotExist();
+    syncClient.expectedTarget = new ExpectedTarget(null, "", false);
+    syncClient.sync("old", "right", NAME);
+    assertFilesEqual();
+    Files.delete(path("old"));
+    Files.delete(path("old").getParent());
+    Files.createSymbolicLink(path("old").getParent(), fixture.root("right").resolve("films"));
+    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("old", "right", NAME));
+    assertThat(Files.readAllBytes(path("right"))).isEqualTo(FileSyncTest.random(1, BYTES));
+  }
+}

@@ -1,0 +1,577 @@
+package io.kintsugi.rest;
+
+import io.kintsugi.contract.CacheContract;
+import io.kintsugi.contract.GcContract;
+import io.kintsugi.contract.GcContract.CompactionStats;
+import io.kintsugi.contract.GcContract.GcReport;
+import io.kintsugi.contract.GcContract.OriginGcReport;
+import io.kintsugi.contract.GcContract.SafeModeState;
+import io.kintsugi.contract.HealContract;
+import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.JournalContract.JournalView;
+import io.kintsugi.contract.JournalContract.RebuildView;
+import io.kintsugi.contract.MemberContract;
+import io.kintsugi.contract.MemberContract.LogLevels;
+import io.kintsugi.contract.MemberContract.NodeInfo;
+import io.kintsugi.contract.MemberContract.VerticleState;
+import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.MetricsContract.MetricValue;
+import io.kintsugi.contract.MetricsContract.MetricValues;
+import io.kintsugi.contract.MetricsContract.ScrapeResult;
+import io.kintsugi.contract.OutageContract;
+import io.kintsugi.contract.OutageContract.OriginOutage;
+import io.kintsugi.contract.OutageContract.OutageReport;
+import io.kintsugi.contract.PolicyContract;
+import io.kintsugi.contract.PolicyContract.HealPolicy;
+import io.kintsugi.contract.PolicyContract.Policies;
+import io.kintsugi.contract.PolicyContract.ScanPolicy;
+import io.kintsugi.contract.PolicyContract.SystemState;
+import io.kintsugi.contract.ScanContract;
+import io.kintsugi.contract.ScanContract.Progress;
+import io.kintsugi.contract.ScanContract.ScanList;
+import io.kintsugi.contract.ScanContract.ScanStarted;
+import io.kintsugi.contract.ScanContract.ScanStatus;
+import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.TreeContract.Copy;
+import io.kintsugi.contract.TreeContract.Entry;
+import io.kintsugi.contract.TreeContract.EntryPage;
+import io.kintsugi.contract.TreeContract.FoundEntry;
+import io.kintsugi.contract.TreeContract.Source;
+import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.TreeContract.Trees;
+import io.kintsugi.contract.TreeContract.UnreachableOrigin;
+import io.kintsugi.contract.TreeMaintenanceContract;
+import io.kintsugi.contract.TreeWriteContract;
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
+import io.kintsugi.contract.catalog.CatalogHealContract.Validation;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.Severity;
+import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.origin.OriginHealthContract;
+import io.kintsugi.contract.origin.OriginHealthContract.BreakerStats;
+import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
+import io.kintsugi.contract.origin.OriginHealthContract.HealthTransition;
+import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
+import io.kintsugi.contract.origin.OriginHealthContract.ProbeStats;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.CandidateExplanation;
+import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
+import io.kintsugi.contract.origin.OriginRegistryContract.IoCounters;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginRemoved;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
+import io.kintsugi.contract.origin.OriginRegistryContract.OriginViews;
+import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
+import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
+import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
+import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.PoolConfig;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.RpcMethod;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// Stubs the bus calls of the REST gateway with canned responses. Tests can inspect requests,
+/// override responses and make calls fail or hang.
+public final class RestBusStubs {
+  static final Instant AT = Instant.parse("2024-01-15T10:30:00.250Z");
+  public static final OriginState DISK = origin("disk-1", "healthy", "ours");
+  private static final DrainView DRAIN = new DrainView("disk-1", "running", AT, 12, 3_400, 5, 600);
+  private static final RebalanceView REBALANCE =
+      new RebalanceView("running", null, AT, 3, 900, Map.of("disk-1", 0.25));
+  private static final OriginView VIEW =
+      new OriginView(
+          OriginDefinition.of("disk-1", "local", Map.of("path", "/data/disk-1")),
+          DISK,
+          "file",
+          List.of("password"),
+          new IoCounters(7, 3, 700, 300, 1),
+          new SpaceUsage(250, 50, 4),
+          DRAIN);
+  static final Tree TREE =
+      new Tree("photos", List.of(new Source("nas", "photos", 10)), "priority", AT, 2);
+  private static final Instant LATER = Instant.parse("2024-01-15T11:46:00Z");
+
+  private final MessageBus bus;
+  private final Map<String, Record> lastRequests = new ConcurrentHashMap<>();
+  private final Map<String, KintsugiException> failures = new ConcurrentHashMap<>();
+  private final Map<String, Record> overrides = new ConcurrentHashMap<>();
+  private final Set<String> hanging = ConcurrentHashMap.newKeySet();
+
+  RestBusStubs(MessageBus bus) {
+    this.bus = bus;
+    stubSystem();
+    stubScans();
+    stubHeals();
+    stubStorage();
+  }
+
+  void reset() {
+    lastRequests.clear();
+    failures.clear();
+    overrides.clear();
+    hanging.clear();
+  }
+
+  public void fail(RpcMethod<?, ?> call, KintsugiException failure) {
+    failures.put(call.address(), failure);
+  }
+
+  public <A extends Record> void respondWith(RpcMethod<?, A> call, A response) {
+    overrides.put(call.address(), response);
+  }
+
+  public void hang(RpcMethod<?, ?> call) {
+    hanging.add(call.address());
+  }
+
+  public <Q extends Record> Q lastRequest(RpcMethod<Q, ?> call) {
+    return call.requestType()
+        .cast(
+            Objects.requireNonNull(
+                lastRequests.get(call.address()), call.address() + " was not called"));
+  }
+
+  public boolean wasCalled(RpcMethod<?, ?> call) {
+    return lastRequests.containsKey(call.address());
+  }
+
+  private <Q extends Record, A extends Record> void stub(
+      RpcMethod<Q, A> call, Function<Q, A> response) {
+    bus.handle(
+        call,
+        request -> {
+          lastRequests.put(call.address(), request);
+          if (hanging.contains(call.address())) {
+            return Promise.<A>promise().future();
+          }
+          var failure = failures.get(call.address());
+          if (failure != null) {
+            return Future.failedFuture(failure);
+          }
+          var other = overrides.get(call.address());
+          return Future.succeededFuture(
+              other == null ? response.apply(request) : call.responseType().cast(other));
+        });
+  }
+
+  private void stubSystem() {
+    stub(PolicyContract.GET_POLICIES, _ -> policies("Running"));
+    stub(PolicyContract.CHANGE_SCAN_POLICY, _ -> policies("Running"));
+    stub(PolicyContract.CHANGE_HEAL_POLICY, _ -> policies("Running"));
+    stub(PolicyContract.START_SYSTEM, _ -> policies("Running"));
+    stub(PolicyContract.STOP_SYSTEM, _ -> policies("Stopped"));
+    stub(ScanContract.STATUS, _ -> new SubsystemStatus("scanner", "Scanning", AT, null));
+    stub(HealContract.STATUS, _ -> new SubsystemStatus("heal", "Idle", AT, null));
+    stub(TreeMaintenanceContract.STATUS, _ -> new SubsystemStatus("trees", "Idle", AT, null));
+    stub(TreeMaintenanceContract.GET_MAINTENANCE_STATUS, _ -> TreeMaintenanceSamples.ALL);
+    stub(TreeMaintenanceContract.VERIFY_TREE, _ -> TreeMaintenanceSamples.ALL);
+    stub(GcContract.STATUS, _ -> new SubsystemStatus("collect", "Idle", AT, null));
+    stub(MetricsContract.STATUS, _ -> new SubsystemStatus("metrics", "Running", AT, null));
+    stub(JournalContract.STATUS, _ -> new SubsystemStatus("journal", "Running", AT, null));
+    stub(JournalContract.GET_JOURNAL, _ -> journal());
+    stub(JournalContract.START_REBUILD, _ -> journal());
+    stub(CatalogOriginContract.GET_CLUSTER, _ -> new Cluster("ab".repeat(16), AT, false));
+    var rest =
+        new VerticleState(
+            "rest", "io.kintsugi.rest.RestVerticle", 1, "EVENT_LOOP", true, "deployed");
+    var ports = Map.of("rest", 9000, "s3", 9001);
+    stub(
+        MemberContract.GET_NODE,
+        _ -> new NodeInfo("node-1", "0.1.0", AT, true, List.of(rest), ports));
+    stub(
+        CacheContract.GET_CACHE,
+        _ -> new CacheContract.CacheView("remote", 10, 9, 8, 7, 6, 5, 4, 3));
+    stub(MemberContract.GET_LOG_LEVELS, _ -> new LogLevels(Map.of("root", "info")));
+    stub(MemberContract.SET_LOG_LEVEL, _ -> new LogLevels(Map.of("root", "info")));
+  }
+
+  private static JournalView journal() {
+    var rebuild =
+        new RebuildView(
+            false,
+            "done",
+            0,
+            42,
+            42,
+            0,
+            List.of("disk-1"),
+            List.of(),
+            List.of(),
+            List.of("photos/late"),
+            List.of(),
+            Map.of("objects", 7L),
+            AT,
+            LATER,
+            null);
+    return new JournalView("free", null, 42, 3, List.of("disk-1"), null, rebuild);
+  }
+
+  private static final OutageReport OUTAGES =
+      new OutageReport(
+          List.of(new OriginOutage("disk-2", "absent", AT)),
+          "NO_SPARE_DOMAIN",
+          12,
+          "NO_SPARE_DOMAIN: 12 segments wait",
+          LATER);
+
+  public static Policies policies(String status) {
+    return new Policies(
+        new ScanPolicy(3, "Normal", 43_200_000, 0.1, 100, 4, true, List.of("critical-data")),
+        new HealPolicy(
+            5,
+            8,
+            300_000,
+            true,
+            true,
+            Map.of(
+                "critical_buckets", Priority.EMERGENCY,
+                "important_buckets", Priority.HIGH,
+                "standard_buckets", Priority.NORMAL),
+            16,
+            50_000),
+        new SystemState(2, "ahm-001", status, AT, 10_000, 1_000));
+  }
+
+  private void stubScans() {
+    stub(
+        ScanContract.START_SCAN, _ -> new ScanStarted("scan-12345", "Started", 9_000_000, 850_000));
+    stub(ScanContract.GET_SCAN, _ -> scan());
+    stub(ScanContract.LIST_SCANS, _ -> new ScanList(List.of(scan()), "scan-12345"));
+    stub(ScanContract.PAUSE_SCAN, _ -> scan());
+    stub(ScanContract.RESUME_SCAN, _ -> scan());
+    stub(ScanContract.CANCEL_SCAN, _ -> scan());
+    var issue =
+        new Issue(
+            IssueType.MISSING_SHARDS,
+            Severity.HIGH,
+            "user-uploads",
+            "photos/IMG_001.jpg",
+            null,
+            "ab".repeat(16),
+            "Missing 1 data shard",
+            AT);
+    stub(
+        CatalogScanContract.LIST_ISSUES,
+        _ -> new IssuePage(List.of(issue), 1_000L, List.of(4L, 3L, 2L, 1L)));
+  }
+
+  private static ScanStatus scan() {
+    var progress =
+        new Progress(
+            425_000,
+            850_000,
+            1_073_741_824_000L,
+            1_500_000_000_000L,
+            23,
+            50.0,
+            117.5,
+            268_435_456,
+            4_500_000,
+            4_500_000L,
+            0);
+    return new ScanStatus(
+        "scan-12345",
+        "Full",
+        "Normal",
+        Priority.HIGH,
+        "Scanning",
+        progress,
+        AT,
+        null,
+        null,
+        List.of());
+  }
+
+  static ScanStatus incompleteScan() {
+    var progress = new Progress(9, 9, 900, 0, 0, 100, 1, 1, 1_000, 0L, 12);
+    return new ScanStatus(
+        "scan-9",
+        "Full",
+        "Deep",
+        Priority.NORMAL,
+        "Completed",
+        progress,
+        AT,
+        LATER,
+        null,
+        List.of("disk-3", "disk-4"));
+  }
+
+  private void stubHeals() {
+    stub(HealContract.REQUEST_HEAL, _ -> queued());
+    stub(HealContract.GET_HEAL, _ -> healed());
+    stub(HealContract.LIST_HEALS, _ -> new HealRequestPage(List.of(healed(), queued()), null));
+    stub(HealContract.CANCEL_HEAL, _ -> queued());
+    stub(HealContract.LIST_ACTIVE, _ -> new ActiveHeals(List.of(active())));
+  }
+
+  static ActiveHeal active() {
+    return new ActiveHeal(
+        17,
+        2,
+        "user-uploads",
+        "photos/IMG_002.jpg",
+        null,
+        Priority.NORMAL,
+        "Background",
+        "scan",
+        AT);
+  }
+
+  static HealRequest queued() {
+    return new HealRequest(
+        "heal-67890",
+        "user-uploads",
+        "photos/IMG_001.jpg",
+        null,
+        Priority.HIGH,
+        "OnDemand",
+        "Queued",
+        5,
+        0,
+        3,
+        AT,
+        LATER,
+        null,
+        null,
+        null);
+  }
+
+  private static HealRequest healed() {
+    var result =
+        new HealResult(
+            true,
+            1,
+            8,
+            45_200,
+            "ParityShardRepair",
+            List.of(
+                new Validation("Checksum", true, "Object checksum verified", 2_000),
+                new Validation("ShardCount", true, "All 8 shards present", 1_000)));
+    return new HealRequest(
+        "heal-67890",
+        "user-uploads",
+        "photos/IMG_001.jpg",
+        null,
+        Priority.HIGH,
+        "OnDemand",
+        "Completed",
+        null,
+        1,
+        3,
+        AT,
+        null,
+        LATER,
+        result,
+        null);
+  }
+
+  private void stubStorage() {
+    stub(MetricsContract.SCRAPE, _ -> new ScrapeResult("kintsugi_objects_total 2500000\n"));
+    stub(
+        MetricsContract.QUERY_METRICS,
+        _ ->
+            new MetricValues(
+                AT,
+                LATER,
+                List.of(
+                    new MetricValue("objects_total", 2_500_000, "count", Map.of()),
+                    new MetricValue("scan_rate_objects_per_second", 117.5, "ops", Map.of()),
+                    new MetricValue("heal_success_rate", 0.98, "ratio", Map.of()),
+                    new MetricValue(
+                        "health_issues_total", 3, "count", Map.of("severity", "high")))));
+    stub(CatalogContract.LIST_BUCKETS, _ -> new BucketList(List.of(bucket())));
+    stub(CatalogContract.GET_BUCKET, _ -> bucket());
+    stub(CatalogContract.UPDATE_BUCKET, _ -> bucket());
+    stub(CatalogContract.CREATE_BUCKET, _ -> bucket());
+    stub(CatalogContract.DELETE_BUCKET, _ -> new EmptyResponse());
+    var durability =
+        new BucketDurability(
+            "user-uploads",
+            new ErasureLayout(6, 2),
+            10,
+            1_000,
+            1,
+            Map.of("1", 1L, "2", 9L),
+            null,
+            null);
+    stub(
+        CatalogContract.GET_DURABILITY,
+        _ -> new DurabilityReport(List.of(durability), 10, 1_000, AT));
+    stub(OutageContract.GET_OUTAGES, _ -> OUTAGES);
+    stub(OutageContract.SET_LOST, _ -> OUTAGES);
+    stub(OriginContract.LIST_ORIGINS, _ -> new Origins(List.of(DISK)));
+    stub(
+        OriginFileReadContract.LIST_FILE_ORIGINS,
+        _ -> new Origins(List.of(origin("nas", "healthy", "ours"))));
+    stubTrees();
+    stubRegistry();
+    stub(OriginContract.CHECK_ORIGIN, _ -> DISK);
+    var collection =
+        new GcReport(
+            false,
+            AT,
+            86_400_000,
+            7,
+            List.of(
+                new OriginGcReport(
+                    "disk-1",
+                    "done",
+                    1,
+                    2,
+                    3,
+                    4,
+                    5,
+                    6,
+                    7,
+                    8,
+                    null,
+                    new CompactionStats(9, 10, "packs/0000000000000001-1", 11, 12))));
+    stub(GcContract.GET_GC_REPORT, _ -> collection);
+    stub(GcContract.RUN_GC, _ -> collection);
+    stub(GcContract.LEAVE_SAFE_MODE, request -> new SafeModeState(request.originId(), null));
+    stub(OriginContract.REPLACE_ORIGIN, _ -> DISK);
+    stub(OriginHealthContract.GET_ORIGIN_HEALTH, _ -> health(null));
+    stub(OriginHealthContract.FORCE_HEALTH, request -> health(request.until()));
+  }
+
+  public static Bucket bucket() {
+    return new Bucket(
+        "user-uploads", new ErasureLayout(6, 2), "critical", "RoundRobin", "degrade", null, AT, 7);
+  }
+
+  private void stubTrees() {
+    stub(TreeContract.LIST_TREES, _ -> new Trees(List.of(TREE)));
+    stub(TreeContract.GET_TREE, _ -> TREE);
+    stub(TreeContract.PUT_TREE, _ -> TREE);
+    stub(TreeContract.DELETE_TREE, _ -> new EmptyResponse());
+    var stamp = new Fingerprint(9, AT, "1-2");
+    var copies =
+        List.of(
+            new Copy("nas", "photos/a.jpg", stamp, Copy.CHOSEN, "ab".repeat(32), AT),
+            new Copy("box", "a.jpg", stamp, Copy.UNVERIFIED, null, null));
+    var entry = new Entry("a.jpg", stamp, "9-1-2", "nas", null, copies);
+    var unreachable = List.of(new UnreachableOrigin("box", "no answer"));
+    stub(
+        TreeContract.LIST_ENTRIES,
+        _ -> new EntryPage(List.of(entry), List.of("b/"), "b/", false, unreachable));
+    stub(TreeContract.FIND_ENTRY, _ -> new FoundEntry(entry, true, List.of()));
+    var location =
+        new CatalogWriteIntentContract.PendingReplica("box", "a.jpg", false, null, false);
+    stub(
+        TreeWriteContract.LIST_PENDING,
+        _ ->
+            new CatalogWriteIntentContract.WriteIntentList(
+                List.of(
+                    new CatalogWriteIntentContract.WriteIntent(
+                        "0".repeat(32),
+                        "photos",
+                        "a.jpg",
+                        "deleted",
+                        null,
+                        0,
+                        AT,
+                        false,
+                        List.of(location),
+                        List.of(),
+                        null))));
+  }
+
+  private void stubRegistry() {
+    stub(OriginRegistryContract.LIST_VIEWS, _ -> new OriginViews(List.of(VIEW)));
+    stub(OriginRegistryContract.CREATE_ORIGIN, _ -> VIEW);
+    stub(OriginRegistryContract.CHANGE_ORIGIN, _ -> VIEW);
+    stub(OriginRegistryContract.REMOVE_ORIGIN, q -> new OriginRemoved(q.originId(), 0));
+    stub(OriginRegistryContract.DRAIN_ORIGIN, _ -> DRAIN);
+    stub(OriginRegistryContract.REBALANCE, _ -> REBALANCE);
+    stub(
+        OriginRegistryContract.GET_POOL,
+        _ -> new PoolView(PoolConfig.DEFAULT, List.of(VIEW), REBALANCE));
+    stub(OriginRegistryContract.CHANGE_POOL, _ -> PoolConfig.DEFAULT);
+    stub(
+        OriginRegistryContract.EXPLAIN_PLACEMENT,
+        _ ->
+            new PlacementExplanation(
+                "CostAware",
+                List.of(new CandidateExplanation("disk-1", 0, "chosen", "cost_per_gb 0.5")),
+                null));
+  }
+
+  private static OriginHealth health(@Nullable Instant forcedUntil) {
+    return new OriginHealth(
+        "disk-1",
+        forcedUntil == null ? "degraded" : "healthy",
+        "degraded",
+        forcedUntil,
+        List.of("full"),
+        "it is full",
+        1,
+        2,
+        3,
+        4,
+        5,
+        AT,
+        null,
+        new ProbeStats(6, 7, AT, 8.5),
+        new OriginHealthContract.OperationStats(9, 10, 11, 12, 13.5, 14.5, 15.5, 4, 1),
+        List.of(new HealthError(AT, "read", "UNAVAILABLE", "Input/output error")),
+        List.of(new HealthTransition(AT, "unknown", "healthy", "probe succeeded")),
+        List.of(new BreakerStats("read", "open", 16, 17, 18, 19, 20, AT)));
+  }
+
+  public static OriginState origin(String id, String health, String marker) {
+    return new OriginState(
+        id,
+        "local",
+        "/data/" + id,
+        id,
+        100,
+        health,
+        marker,
+        "0123456789abcdef",
+        true,
+        1_000_000,
+        500_000,
+        1_000,
+        1.5,
+        9.25,
+        0,
+        AT,
+        null,
+        null,
+        List.of());
+  }
+}

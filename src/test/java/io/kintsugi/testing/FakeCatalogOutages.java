@@ -1,0 +1,129 @@
+package io.kintsugi.testing;
+
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
+import io.kintsugi.contract.catalog.CatalogOutageContract;
+import io.kintsugi.contract.catalog.CatalogOutageContract.BackfillsEnqueued;
+import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueBackfills;
+import io.kintsugi.contract.catalog.CatalogOutageContract.FindNeededOrigins;
+import io.kintsugi.contract.catalog.CatalogOutageContract.NeededOrigins;
+import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
+import io.kintsugi.contract.catalog.CatalogOutageContract.OutageList;
+import io.kintsugi.contract.catalog.CatalogOutageContract.RecordOutages;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
+import io.kintsugi.contract.catalog.CatalogOutageContract.ShardsTrimmed;
+import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
+import io.kintsugi.contract.catalog.CatalogOutageContract.TrimsEnqueued;
+import io.kintsugi.contract.catalog.CatalogRestripeContract;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.RestripesEnqueued;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.core.bus.MessageBus;
+import io.vertx.core.Future;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+
+/// The outage, trim and restripe calls of the in-memory catalog.
+public final class FakeCatalogOutages {
+  public final Map<String, Outage> stored = new ConcurrentSkipListMap<>();
+  public final LinkedBlockingQueue<EnqueueBackfills> rebuilds = new LinkedBlockingQueue<>();
+  public final List<EnqueueRestripes> restripes = new CopyOnWriteArrayList<>();
+  public final List<TrimShards> trims = new CopyOnWriteArrayList<>();
+  public final List<OriginRows> originRows = new CopyOnWriteArrayList<>();
+
+  /// The response to every rebuild sweep.
+  public volatile BackfillsEnqueued rebuildResult = new BackfillsEnqueued(0, 0, 0, null);
+
+  /// Out origins whose shards all exist elsewhere.
+  public final List<String> notNeeded = new CopyOnWriteArrayList<>();
+
+  public volatile boolean refusesTrims;
+
+  private final InMemoryCatalog catalog;
+
+  FakeCatalogOutages(InMemoryCatalog catalog) {
+    this.catalog = catalog;
+  }
+
+  void register(MessageBus bus) {
+    bus.handle(CatalogOutageContract.LIST_OUTAGES, _ -> listOutages());
+    bus.handle(
+        CatalogOriginContract.LIST_ORIGIN_ROWS,
+        _ ->
+            Future.succeededFuture(
+                originRows.isEmpty() ? new OriginRows(List.of()) : originRows.getLast()));
+    bus.handle(CatalogOutageContract.RECORD_OUTAGES, this::recordOutages);
+    bus.handle(
+        CatalogOutageContract.MARK_LOST,
+        request -> {
+          stored.compute(
+              request.originId(),
+              (id, old) ->
+                  new Outage(
+                      id,
+                      old == null ? request.at() : old.since(),
+                      request.lost(),
+                      old != null && old.out()));
+          return listOutages();
+        });
+    bus.handle(CatalogOutageContract.FIND_NEEDED_ORIGINS, this::findNeeded);
+    bus.handle(
+        CatalogOutageContract.ENQUEUE_BACKFILLS,
+        request -> {
+          rebuilds.add(request);
+          return Future.succeededFuture(rebuildResult);
+        });
+    bus.handle(
+        CatalogOutageContract.ENQUEUE_TRIMS,
+        _ -> Future.succeededFuture(new TrimsEnqueued(0, 0, null)));
+    bus.handle(CatalogOutageContract.TRIM_SHARDS, this::trim);
+    bus.handle(
+        CatalogRestripeContract.ENQUEUE_RESTRIPES,
+        request -> {
+          restripes.add(request);
+          return Future.succeededFuture(new RestripesEnqueued(0, null));
+        });
+  }
+
+  private Future<OutageList> listOutages() {
+    return Future.succeededFuture(new OutageList(List.copyOf(stored.values())));
+  }
+
+  private Future<OutageList> recordOutages(RecordOutages request) {
+    for (var outage : request.down()) {
+      stored.merge(
+          outage.originId(),
+          outage,
+          (old, updated) ->
+              new Outage(old.originId(), old.since(), old.markedLost(), updated.out()));
+    }
+    request.recovered().forEach(stored::remove);
+    return listOutages();
+  }
+
+  private Future<NeededOrigins> findNeeded(FindNeededOrigins request) {
+    return Future.succeededFuture(
+        new NeededOrigins(
+            request.originIds().stream().filter(id -> !notNeeded.contains(id)).toList()));
+  }
+
+  private Future<ShardsTrimmed> trim(TrimShards request) {
+    trims.add(request);
+    var row = catalog.rows.get(request.writeId());
+    if (row == null || refusesTrims) {
+      return Future.succeededFuture(new ShardsTrimmed(List.of()));
+    }
+    var remaining = new ArrayList<ShardLocation>(row.segment().locations());
+    var dropped = request.trims().stream().map(ShardTrim::attemptId).toList();
+    for (var trim : request.trims()) {
+      remaining.removeIf(location ->
+          location.index() == trim.shardIndex() && location.attemptId().equals(trim.attemptId()));
+    }
+    catalog.rows.put(request.writeId(), InMemoryCatalog.withLocations(row, remaining));
+    return Future.succeededFuture(new ShardsTrimmed(dropped));
+  }
+}

@@ -1,0 +1,552 @@
+package io.kintsugi.testing;
+
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
+import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
+import io.kintsugi.contract.catalog.CatalogContract.Session;
+import io.kintsugi.contract.catalog.CatalogGcContract;
+import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
+import io.kintsugi.contract.catalog.CatalogHealContract;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
+import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealBackoffReset;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealsCompleted;
+import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
+import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
+import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
+import io.kintsugi.contract.catalog.CatalogHealContract.ShardsMoved;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
+import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.ConfirmedOrphans;
+import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListScans;
+import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
+import io.kintsugi.contract.catalog.CatalogScanContract.PartitionList;
+import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
+import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.ScanRows;
+import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
+import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.format.WriteId;
+import io.vertx.core.Future;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentSkipListMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// An in-memory fake of the catalog calls used by scans and heals.
+public final class InMemoryCatalog {
+  private static final int PAGE_ROWS = 3;
+  private static final long LEASE_MILLIS = 3_000;
+
+  public final Map<String, SegmentRow> rows = new ConcurrentSkipListMap<>();
+  public final Map<String, ScanRow> scans = new ConcurrentHashMap<>();
+  public final List<Issue> issues = new CopyOnWriteArrayList<>();
+  public final List<ReportDamage> reports = new CopyOnWriteArrayList<>();
+  public final List<RecordVerified> coverage = new CopyOnWriteArrayList<>();
+  public final List<VerifySample> verifyStats = new java.util.concurrent.CopyOnWriteArrayList<>();
+  public final List<String> unreferenced = new CopyOnWriteArrayList<>();
+  public final Set<String> orphans = ConcurrentHashMap.newKeySet();
+  public final ConcurrentLinkedQueue<HealTask> dueTasks = new ConcurrentLinkedQueue<>();
+  public final LinkedBlockingQueue<CompleteHeal> healResults = new LinkedBlockingQueue<>();
+  public final LinkedBlockingQueue<ClaimHeals> claims = new LinkedBlockingQueue<>();
+  public final List<MoveShards> moves = new CopyOnWriteArrayList<>();
+  public final List<RemapPriorities> remaps = new CopyOnWriteArrayList<>();
+  public final List<CreateHealRequest> requests = new CopyOnWriteArrayList<>();
+
+  public final FakeCatalogPacks packs = new FakeCatalogPacks(rows);
+
+  public final FakeCatalogOutages outages = new FakeCatalogOutages(this);
+
+  private final AtomicLong taskIds = new AtomicLong();
+
+  public volatile Instant created = Instant.EPOCH;
+
+  public final Map<String, OpenSession> sessions = new ConcurrentHashMap<>();
+
+  public final Set<String> closedSessions = ConcurrentHashMap.newKeySet();
+
+  public volatile boolean diskFull;
+
+  public final LinkedBlockingQueue<OpenSession> sessionsRefused = new LinkedBlockingQueue<>();
+
+  public final Map<Long, ActiveClaim> activeClaims = new ConcurrentHashMap<>();
+  public final LinkedBlockingQueue<RenewHeal> renewals = new LinkedBlockingQueue<>();
+  public final LinkedBlockingQueue<ResetHealBackoff> backoffResets = new LinkedBlockingQueue<>();
+
+  /// Called before shards are moved.
+  public volatile Consumer<MoveShards> beforeMove = _ -> {};
+
+  public record ActiveClaim(String owner, HealTask task) {}
+
+  /// Whether claims honor the requested batch size.
+  public volatile boolean claimsBatches;
+
+  public final LinkedBlockingQueue<CompleteHeals> batchCommits = new LinkedBlockingQueue<>();
+
+  public volatile boolean batchCommitsFail;
+
+  /// Rejects every renewal and commit as if another node held the claim.
+  public volatile boolean claimsLost;
+
+  /// Delays each scan save until the returned future completes.
+  public volatile Function<SaveScan, Future<Void>> beforeScanSave = _ -> Future.succeededFuture();
+
+  public void store(StoredSegment stored) {
+    rows.put(stored.writeId(), stored.row());
+  }
+
+  public Segment segment(StoredSegment stored) {
+    var row = rows.get(stored.writeId());
+    if (row == null) {
+      throw new AssertionError("no row of " + stored.writeId());
+    }
+    return row.segment();
+  }
+
+  public void queueHeal(StoredSegment stored, String mode, List<Damage> damages) {
+    queueHeal(stored, mode, damages, 1, 0);
+  }
+
+  public void queueHeal(
+      StoredSegment stored, String mode, List<Damage> damages, int attempt, int failures) {
+    var row = rows.getOrDefault(stored.writeId(), stored.row());
+    dueTasks.add(
+        new HealTask(
+            taskIds.incrementAndGet(),
+            attempt,
+            failures,
+            row.bucket(),
+            row.key(),
+            row.versionId(),
+            row.segment(),
+            damages,
+            Priority.NORMAL,
+            mode,
+            "scan",
+            null));
+  }
+
+  public void register(RuntimeEnvironment env) {
+    var bus = env.bus();
+    bus.handle(
+        CatalogOriginContract.GET_CLUSTER,
+        _ -> Future.succeededFuture(new Cluster("c".repeat(32), created, false)));
+    bus.handle(
+        CatalogContract.GET_DURABILITY,
+        _ -> Future.succeededFuture(new DurabilityReport(List.of(), 0, 0, Instant.EPOCH)));
+    bus.handle(
+        CatalogContract.GET_BUCKET,
+        request ->
+            rows.values().stream().anyMatch(row -> row.bucket().equals(request.name()))
+                ? Future.succeededFuture(bucket(request.name()))
+                : Future.failedFuture(
+                    KintsugiException.of(
+                        FailureCode.NOT_FOUND, "no bucket " + request.name(), "what", "bucket")));
+    registerSessions(env, bus);
+    registerScans(bus);
+    packs.register(bus);
+    outages.register(bus);
+    registerHeals(bus);
+  }
+
+  private static Bucket bucket(String name) {
+    return new Bucket(
+        name, new ErasureLayout(4, 2), "standard", "RoundRobin", "degrade", null, Instant.EPOCH, 1);
+  }
+
+  private void registerSessions(RuntimeEnvironment env, MessageBus bus) {
+    bus.handle(
+        CatalogContract.OPEN_SESSION,
+        request -> {
+          if (diskFull) {
+            sessionsRefused.add(request);
+            return Future.failedFuture(
+                KintsugiException.of(
+                    FailureCode.STORAGE_ERROR, "the disk of the database is full"));
+          }
+          sessions.forEach((id, other) -> {
+            if (other.holder().equals(request.holder())
+                && !Objects.equals(other.processInstanceId(), request.processInstanceId())) {
+              closeSession(id);
+            }
+          });
+          var id = "%016x".formatted(env.random().nextLong() >>> 1);
+          sessions.put(id, request);
+          return Future.succeededFuture(new Session(id, LEASE_MILLIS));
+        });
+    bus.handle(
+        CatalogContract.RENEW_SESSION,
+        request ->
+            closedSessions.contains(request.sessionId())
+                ? Future.failedFuture(sessionClosed())
+                : Future.succeededFuture(new Session(request.sessionId(), LEASE_MILLIS)));
+    bus.handle(
+        CatalogContract.CLOSE_SESSION,
+        request -> {
+          closeSession(request.sessionId());
+          return Future.succeededFuture(new EmptyResponse());
+        });
+  }
+
+  /// Closes a session and requeues its claimed tasks.
+  public void closeSession(String id) {
+    closedSessions.add(id);
+    activeClaims.values().stream()
+        .filter(claim -> claim.owner().equals(id))
+        .forEach(claim -> {
+          activeClaims.remove(claim.task().taskId());
+          dueTasks.add(claim.task());
+        });
+  }
+
+  private static KintsugiException claimLost() {
+    return KintsugiException.of(
+        FailureCode.CONFLICT, "the claim is held by another session", "what", "claim");
+  }
+
+  private static KintsugiException sessionClosed() {
+    return KintsugiException.of(FailureCode.CONFLICT, "the session is closed", "what", "session");
+  }
+
+  private void registerScans(MessageBus bus) {
+    bus.handle(CatalogScanContract.LIST_PARTITIONS, _ -> Future.succeededFuture(scanUnits()));
+    bus.handle(
+        CatalogScanContract.GET_HORIZON,
+        _ -> Future.succeededFuture(new CatalogScanContract.Horizon(Instant.now())));
+    bus.handle(
+        CatalogScanContract.LIST_SHARDS, request -> Future.succeededFuture(listShards(request)));
+    bus.handle(
+        CatalogScanContract.CREATE_SCAN, request -> Future.succeededFuture(createScan(request)));
+    bus.handle(CatalogScanContract.SAVE_SCAN, this::saveScan);
+    bus.handle(
+        CatalogScanContract.FIND_SCAN,
+        request -> {
+          var row = scans.get(request.scanId());
+          return row == null
+              ? Future.failedFuture(
+                  KintsugiException.of(FailureCode.NOT_FOUND, "no such scan", "what", "scan"))
+              : Future.succeededFuture(row);
+        });
+    bus.handle(
+        CatalogScanContract.LIST_SCANS, request -> Future.succeededFuture(listScans(request)));
+    bus.handle(
+        CatalogScanContract.RECORD_VERIFIED,
+        request -> {
+          for (var origin : request.originIds()) {
+            coverage.add(
+                new RecordVerified(
+                    request.partition(), List.of(origin), request.depth(), request.at()));
+          }
+          return Future.succeededFuture(new EmptyResponse());
+        });
+    bus.handle(
+        CatalogGcContract.RECORD_VERIFY_STATS,
+        request -> {
+          verifyStats.addAll(request.samples());
+          return Future.succeededFuture(new EmptyResponse());
+        });
+    bus.handle(
+        CatalogScanContract.RECORD_ORPHAN_CANDIDATES,
+        request -> {
+          unreferenced.addAll(request.names());
+          return Future.succeededFuture(
+              new ConfirmedOrphans(request.names().stream().filter(orphans::contains).toList()));
+        });
+  }
+
+  private PartitionList scanUnits() {
+    var partitions = new TreeSet<String>();
+    rows.values().stream()
+        .filter(row -> !FakeCatalogPacks.isPacked(row))
+        .forEach(
+            row -> partitions.add(StoragePaths.partition(WriteId.parse(row.segment().writeId()))));
+    long bytes = rows.values().stream().mapToLong(row -> row.segment().sizeBytes()).sum();
+    return new PartitionList(List.copyOf(partitions), rows.size(), bytes);
+  }
+
+  private ShardRows listShards(ListShards request) {
+    var page = new ArrayList<SegmentRow>();
+    int max = Math.min(request.max(), PAGE_ROWS);
+    for (var row : rows.values()) {
+      var id = row.segment().writeId();
+      var after = request.afterWriteId();
+      if (StoragePaths.partition(WriteId.parse(id)).equals(request.partition())
+          && !FakeCatalogPacks.isPacked(row)
+          && (after == null || id.compareTo(after) > 0)) {
+        if (page.size() == max) {
+          return new ShardRows(page, page.getLast().segment().writeId());
+        }
+        page.add(row);
+      }
+    }
+    return new ShardRows(page, null);
+  }
+
+  private ScanRow createScan(CreateScan request) {
+    var id = "scan-" + (scans.size() + 1);
+    var now = Instant.ofEpochSecond(scans.size());
+    var row =
+        new ScanRow(
+            id, request.definitionJson(), request.priority(), "Started", null, now, null, 1);
+    scans.put(id, row);
+    return row;
+  }
+
+  private Future<ScanRow> saveScan(SaveScan request) {
+    var row = scans.get(request.scanId());
+    if (row == null || row.version() != request.version()) {
+      return Future.failedFuture(
+          KintsugiException.of(FailureCode.CONFLICT, "changed", "what", "scan"));
+    }
+    return beforeScanSave.apply(request).map(_ -> storeScan(row, request));
+  }
+
+  private ScanRow storeScan(ScanRow row, SaveScan request) {
+    issues.addAll(request.newIssues());
+    boolean ended = Set.of("Completed", "Cancelled", "Failed").contains(request.status());
+    var saved =
+        new ScanRow(
+            row.scanId(),
+            row.definitionJson(),
+            row.priority(),
+            request.status(),
+            request.stateJson(),
+            row.created(),
+            ended ? Instant.now() : null,
+            row.version() + 1);
+    scans.put(row.scanId(), saved);
+    return saved;
+  }
+
+  private ScanRows listScans(ListScans request) {
+    var order = Comparator.comparing(ScanRow::created);
+    return new ScanRows(
+        scans.values().stream()
+            .filter(row -> !request.activeOnly() || row.ended() == null)
+            .sorted(request.activeOnly() ? order : order.reversed())
+            .limit(request.max())
+            .toList(),
+        null);
+  }
+
+  private void registerHeals(MessageBus bus) {
+    bus.handle(
+        CatalogHealContract.REPORT_DAMAGE,
+        request -> {
+          reports.add(request);
+          return Future.succeededFuture(
+              new DamageReported(
+                  (int) request.damages().stream().map(Damage::writeId).distinct().count()));
+        });
+    bus.handle(
+        CatalogHealContract.CLAIM_HEALS,
+        request ->
+            closedSessions.contains(request.owner())
+                ? Future.failedFuture(sessionClosed())
+                : Future.succeededFuture(claim(request)));
+    bus.handle(
+        CatalogHealContract.RENEW_HEAL,
+        request -> {
+          renewals.add(request);
+          return claimsLost
+              ? Future.failedFuture(claimLost())
+              : Future.succeededFuture(new EmptyResponse());
+        });
+    bus.handle(
+        CatalogHealContract.RESET_HEAL_BACKOFF,
+        request -> {
+          backoffResets.add(request);
+          return Future.succeededFuture(new HealBackoffReset(0));
+        });
+    bus.handle(CatalogHealContract.MOVE_SHARDS, this::move);
+    bus.handle(CatalogHealContract.COMPLETE_HEALS, this::commitBatch);
+    bus.handle(
+        CatalogHealContract.COMPLETE_HEAL,
+        request -> {
+          activeClaims.remove(request.taskId());
+          healResults.add(request);
+          return Future.succeededFuture(new EmptyResponse());
+        });
+    bus.handle(
+        CatalogHealContract.GET_HEAL_QUEUE,
+        _ ->
+            Future.succeededFuture(
+                new HealQueueStats(dueTasks.size(), 1, 2, 3, healResults.size(), 4)));
+    bus.handle(
+        CatalogHealContract.REMAP_PRIORITIES,
+        request -> {
+          remaps.add(request);
+          return Future.succeededFuture(new EmptyResponse());
+        });
+    bus.handle(CatalogHealContract.CREATE_HEAL_REQUEST, this::openHealRequest);
+  }
+
+  private Future<HealRequest> openHealRequest(CreateHealRequest request) {
+    requests.add(request);
+    return rows.values().stream().noneMatch(row -> row.key().equals(request.key()))
+        ? Future.failedFuture(
+            KintsugiException.of(FailureCode.NOT_FOUND, "no such key", "what", "key"))
+        : Future.succeededFuture(
+            new HealRequest(
+                "heal-1",
+                request.bucket(),
+                request.key(),
+                null,
+                request.priority(),
+                request.mode(),
+                "Queued",
+                1,
+                0,
+                request.maxRetries(),
+                Instant.EPOCH,
+                null,
+                null,
+                null,
+                null));
+  }
+
+  private ClaimedHeals claim(ClaimHeals request) {
+    var tasks = new ArrayList<HealTask>();
+    for (@Nullable HealTask task = pollTask(request, tasks);
+        task != null;
+        task = pollTask(request, tasks)) {
+      tasks.add(task);
+      activeClaims.put(task.taskId(), new ActiveClaim(request.owner(), task));
+    }
+    claims.add(request);
+    return new ClaimedHeals(tasks);
+  }
+
+  private @Nullable HealTask pollTask(ClaimHeals request, List<HealTask> claimed) {
+    var packedMax = request.maxPacked();
+    int max = request.max() + (packedMax == null || !claimsBatches ? 0 : packedMax);
+    return claimed.size() < max && !request.onDemandOnly() ? dueTasks.poll() : null;
+  }
+
+  private Future<ShardsMoved> move(MoveShards request) {
+    beforeMove.accept(request);
+    if (closedSessions.contains(request.sessionId())) {
+      return Future.failedFuture(sessionClosed());
+    }
+    if (claimsLost) {
+      return Future.failedFuture(claimLost());
+    }
+    moves.add(request);
+    var moved = new ArrayList<Integer>();
+    var row = rows.get(request.writeId());
+    if (row != null) {
+      for (var move : request.moves()) {
+        var old = move.oldAttemptId();
+        if (old == null
+            ? add(request.writeId(), move.location())
+            : swap(request.writeId(), old, move.location())) {
+          moved.add(move.location().index());
+        }
+      }
+    }
+    return Future.succeededFuture(new ShardsMoved(moved));
+  }
+
+  private Future<HealsCompleted> commitBatch(CompleteHeals request) {
+    batchCommits.add(request);
+    if (batchCommitsFail) {
+      return Future.failedFuture(KintsugiException.of(FailureCode.UNAVAILABLE, "injected failure"));
+    }
+    if (closedSessions.contains(request.sessionId())) {
+      return Future.failedFuture(sessionClosed());
+    }
+    var ended = new ArrayList<Long>();
+    for (var healed : request.segments()) {
+      boolean allSwapped = !claimsLost;
+      for (var move : healed.moves()) {
+        var old = Objects.requireNonNull(move.oldAttemptId());
+        allSwapped = allSwapped && swap(healed.writeId(), old, move.location());
+      }
+      if (allSwapped) {
+        activeClaims.remove(healed.taskId());
+        ended.add(healed.taskId());
+      }
+    }
+    return Future.succeededFuture(new HealsCompleted(ended));
+  }
+
+  /// Replaces a shard location by compare-and-set.
+  public boolean swap(String writeId, String oldAttemptId, ShardLocation location) {
+    var row = rows.get(writeId);
+    if (row == null) {
+      return false;
+    }
+    var locations = new ArrayList<>(row.segment().locations());
+    for (int i = 0; i < locations.size(); i++) {
+      var old = locations.get(i);
+      if (old.index() == location.index() && old.attemptId().equals(oldAttemptId)) {
+        locations.set(i, location);
+        rows.put(writeId, withLocations(row, locations));
+        return true;
+      }
+    }
+    return false;
+  }
+
+  private boolean add(String writeId, ShardLocation location) {
+    var row = rows.get(writeId);
+    if (row == null) {
+      return false;
+    }
+    var locations = new ArrayList<>(row.segment().locations());
+    locations.add(location);
+    rows.put(writeId, withLocations(row, locations));
+    return true;
+  }
+
+  public static SegmentRow withLocations(SegmentRow row, List<ShardLocation> locations) {
+    var s = row.segment();
+    var segment = s.withLocations(locations);
+    return new SegmentRow(
+        row.bucket(),
+        row.bucketClass(),
+        row.key(),
+        row.versionId(),
+        row.segmentsInVersion(),
+        segment,
+        row.created());
+  }
+}

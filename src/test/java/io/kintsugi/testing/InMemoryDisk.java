@@ -1,0 +1,190 @@
+package io.kintsugi.testing;
+
+import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.ShardFinding;
+import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.format.ShardChecker;
+import io.kintsugi.format.ShardFooter;
+import io.kintsugi.format.StoragePaths;
+import io.kintsugi.format.StripeLayout;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentSkipListMap;
+import org.jspecify.annotations.Nullable;
+
+/// One in-memory origin with injectable faults. Fields may be set from any thread.
+public final class InMemoryDisk {
+  public static final String INCARNATION = "1".repeat(16);
+  private static final KeyRing KEYS = KeyRing.of(StoredSegment.KEY);
+
+  public final String id;
+  public final Map<String, byte[]> files = new ConcurrentSkipListMap<>();
+
+  /// Pack positions of the entries in `files` that are packed.
+  public final Map<String, PackLocation> records = new ConcurrentHashMap<>();
+
+  public final Set<String> lostPacks = ConcurrentHashMap.newKeySet();
+
+  /// Lengths in bytes, by pack name.
+  public final Map<String, Long> truncatedPacks = new ConcurrentHashMap<>();
+
+  /// Files that become corrupt when their blocks are first read.
+  public final Set<String> corruptOnRead = ConcurrentHashMap.newKeySet();
+
+  /// Files whose reads never complete.
+  public final Set<String> hangOnRead = ConcurrentHashMap.newKeySet();
+
+  /// Files that exist but cannot be verified.
+  public final Set<String> onBadSectors = ConcurrentHashMap.newKeySet();
+
+  public volatile boolean down;
+
+  public volatile boolean draining;
+
+  /// Fails shard reads, while verification still succeeds.
+  public volatile boolean unreadable;
+
+  public volatile boolean full;
+
+  public volatile boolean corruptsWrites;
+
+  public volatile boolean markerUnverified;
+
+  public volatile boolean reportsAllHealthy;
+
+  public volatile String marker = "ours";
+  public volatile String incarnation = INCARNATION;
+
+  InMemoryDisk(String id) {
+    this.id = id;
+  }
+
+  public OriginState state() {
+    return new OriginState(
+        id,
+        "local",
+        "/" + id,
+        id,
+        100,
+        down ? "unhealthy" : "healthy",
+        marker,
+        incarnation,
+        !down && !draining,
+        1L << 40,
+        1L << 39,
+        1_000_000,
+        1,
+        2,
+        0,
+        Instant.EPOCH,
+        null,
+        null,
+        draining ? List.of(OriginState.DRAINING) : List.of());
+  }
+
+  ShardFinding verify(String name, @Nullable PackLocation packed, VerifyDepth depth) {
+    if (packed != null && packEnd(packed.pack()) < packed.offset() + packed.sizeBytes()) {
+      boolean gone = lostPacks.contains(packed.pack());
+      return emptyFinding(
+          name, gone && !markerUnverified ? ShardStatus.MISSING : ShardStatus.CORRUPT);
+    }
+    return contains(name, packed) ? verify(name, depth) : emptyFinding(name, ShardStatus.MISSING);
+  }
+
+  boolean contains(String name, @Nullable PackLocation packed) {
+    return Objects.equals(records.get(name), packed)
+        && (packed == null || !lostPacks.contains(packed.pack()));
+  }
+
+  /// Returns the pack sizes by name.
+  Map<String, Long> packs() {
+    var packs = new TreeMap<String, Long>();
+    for (var record : records.values()) {
+      if (!lostPacks.contains(record.pack())) {
+        packs.put(record.pack(), packEnd(record.pack()));
+      }
+    }
+    return packs;
+  }
+
+  private long packEnd(String pack) {
+    if (lostPacks.contains(pack)) {
+      return 0;
+    }
+    long end =
+        records.values().stream()
+            .filter(record -> record.pack().equals(pack))
+            .mapToLong(record -> record.offset() + record.sizeBytes())
+            .max()
+            .orElse(0);
+    return Math.min(end, truncatedPacks.getOrDefault(pack, Long.MAX_VALUE));
+  }
+
+  public ShardFinding verify(String name, VerifyDepth depth) {
+    var file = files.get(name);
+    if (file == null) {
+      return emptyFinding(name, markerUnverified ? ShardStatus.UNREACHABLE : ShardStatus.MISSING);
+    }
+    if (depth == VerifyDepth.QUICK) {
+      return new ShardFinding(name, file.length, ShardStatus.HEALTHY, null, false, false, null, 0);
+    }
+    if (onBadSectors.contains(name)) {
+      return emptyFinding(name, ShardStatus.UNREACHABLE);
+    }
+    var parsed = StoragePaths.parse(name).orElseThrow();
+    var checkerDepth = ShardChecker.Depth.valueOf(depth.name());
+    var expected = ShardChecker.ExpectedShard.of(parsed);
+    var report = ShardChecker.check(checkerDepth, expected, KEYS, file);
+    if (report.header() == null && checkerDepth.readsBlocks()) {
+      report =
+          ShardChecker.check(
+              checkerDepth, expected.withHeaderFromFooter(footer(file), KEYS), KEYS, file);
+    }
+    var status =
+        reportsAllHealthy ? ShardStatus.HEALTHY : ShardStatus.valueOf(report.status().name());
+    boolean manifestOnly = status == ShardStatus.CORRUPT && report.isMetadataOnlyDamage();
+    return new ShardFinding(
+        name,
+        file.length,
+        status,
+        report.defects().toString(),
+        manifestOnly,
+        false,
+        report.manifest() == null ? null : report.footerSha256(),
+        depth == VerifyDepth.NORMAL ? StripeLayout.FILE_HEADER_BYTES : file.length);
+  }
+
+  private static byte[] footer(byte[] file) {
+    int trailerOffset = Math.max(0, file.length - ShardFooter.TRAILER_BYTES);
+    int length =
+        ShardFooter.lengthFromTrailer(Arrays.copyOfRange(file, trailerOffset, file.length));
+    return Arrays.copyOfRange(file, file.length - Math.clamp(length, 0, file.length), file.length);
+  }
+
+  private static ShardFinding emptyFinding(String name, ShardStatus status) {
+    return new ShardFinding(name, 0, status, "no such name", false, false, null, 0);
+  }
+
+  public void flipBit(String name, long offset) {
+    var bytes = bytes(name).clone();
+    bytes[(int) offset] ^= 1;
+    files.put(name, bytes);
+  }
+
+  public byte[] bytes(String name) {
+    byte @Nullable [] bytes = files.get(name);
+    if (bytes == null) {
+      throw new AssertionError(id + " has no " + name);
+    }
+    return bytes;
+  }
+}
