@@ -1,5 +1,5 @@
 /// The storage format on origins: stripe layout, shards, manifests, journal records, file names,
-/// markers and keys. The specification is `docs/format.md`.
+/// markers and keys. The specification is `docs/reference/storage-format.md`.
 ///
 /// This package performs no I/O. Its types are immutable except for digests, checkers and the JSON
 /// codec.
