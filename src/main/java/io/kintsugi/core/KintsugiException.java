@@ -11,7 +11,12 @@ public final class KintsugiException extends RuntimeException {
   private final transient Map<String, String> details;
 
   public KintsugiException(FailureCode code, String message, Map<String, String> details) {
-    super(message, null, false, false);
+    this(code, message, details, null);
+  }
+
+  private KintsugiException(
+      FailureCode code, String message, Map<String, String> details, @Nullable Throwable cause) {
+    super(message, cause, false, false);
     this.code = code;
     this.details = Map.copyOf(details);
   }
@@ -33,7 +38,14 @@ public final class KintsugiException extends RuntimeException {
         return failure;
       }
     }
-    return of(FailureCode.INTERNAL_ERROR, "Internal error: " + cause.getClass().getSimpleName());
+    return of(FailureCode.INTERNAL_ERROR, "Internal error: " + cause.getClass().getSimpleName())
+        .withCause(cause);
+  }
+
+  /// Returns a copy with the given cause. The cause is for local logs and is not sent across the
+  /// bus.
+  public KintsugiException withCause(Throwable cause) {
+    return new KintsugiException(code, text(), details, cause);
   }
 
   public FailureCode code() {
