@@ -1,5 +1,5 @@
 <configuration>
-  <!-- The node replaces this appender at its start; tests and the command line keep it. -->
+  <!-- The node replaces this appender at startup; tests and the CLI keep it. -->
   <appender name="console" class="ch.qos.logback.core.ConsoleAppender">
     <target>System.err</target>
     <encoder><pattern>%d{ISO8601} %-5level %logger{0} %msg%n</pattern></encoder>
@@ -7,7 +7,7 @@
   <root level="info"><appender-ref ref="console"/></root>
   <logger name="io.netty" level="warn"/>
   <logger name="org.flywaydb" level="warn"/>
-  <!-- What their connections meet is told by the drivers, as a fault of the origin. -->
+  <!-- The SFTP and SMB drivers report connection errors as origin faults. -->
   <logger name="org.apache.sshd" level="error"/>
   <logger name="com.hierynomus" level="off"/>
 </configuration>

@@ -1,7 +1,6 @@
-# Read by the shell before workflow.sh (BASH_ENV). `watch` runs for ever, so here it is interrupted
-# after a while, as a person would do, who then waits for the end of what he watched; and every
-# command announces itself, so that what each of them printed can be told apart. The lines of the
-# workflow stay as they are.
+# Sourced through BASH_ENV so that workflow.sh can run unmodified. Interrupts `watch`, which never
+# exits, and waits for the watched job. Prints a marker before each command so that the test can
+# split the output.
 watch() {
   timeout --foreground -s INT "${WATCH_SECONDS:-5}" watch "$@"
   until eval "${1%%|*}" | grep -qE '"status": ?"(Completed|Cancelled|Failed|Unrecoverable)"'; do

@@ -249,12 +249,12 @@ final class KintsugiNode {
               .put("graceMillis", config.gcGraceMillis())
               .put("originCount", config.shardOrigins().size())
               .put("poolStrategy", config.pool().strategy());
-      case "collect" -> json.put("compactPercent", config.compactBelowPercent());
+      case "gc" -> json.put("compactPercent", config.compactBelowPercent());
       case "cache" ->
           json.put("folder", config.dataDir().resolve("cache").toString())
               .put("mode", config.cacheMode())
               .put("limitBytes", config.cacheBytes());
-      case "tree" -> json.put("metadataBytes", config.metadataCacheBytes());
+      case "federation" -> json.put("metadataBytes", config.metadataCacheBytes());
       case "metrics" -> {
         if (postgres != null) {
           json.put("catalogFolder", config.dataDir().resolve("postgres").toString());

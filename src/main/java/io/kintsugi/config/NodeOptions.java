@@ -177,29 +177,27 @@ public final class NodeOptions {
   }
 
   private static long resolveGcGraceMillis(Map<String, String> env, TomlConfig file) {
-    var fromFile = getOrNull(Optional.ofNullable(file.collect()), TomlConfig.Collect::grace);
-    var text = resolveString(null, env, "COLLECT_GRACE", fromFile, "24h");
+    var fromFile = getOrNull(Optional.ofNullable(file.gc()), TomlConfig.Gc::grace);
+    // KINTSUGI_COLLECT_GRACE is a deprecated alias.
+    var fallback = resolveString(null, env, "COLLECT_GRACE", fromFile, "24h");
+    var text = resolveString(null, env, "GC_GRACE", null, fallback);
     var millis = DurationFormat.parseMillis(text).orElse(0);
     if (millis < 1) {
       throw new StartupException(
-          "[collect] grace (KINTSUGI_COLLECT_GRACE) "
-              + DurationFormat.HINT
-              + ", not '"
-              + text
-              + "'");
+          "[gc] grace (KINTSUGI_GC_GRACE) " + DurationFormat.HINT + ", not '" + text + "'");
     }
     return millis;
   }
 
   private static int resolveCompactPercent(Map<String, String> env, TomlConfig file) {
-    var key = "[collect] compact_below_percent";
+    var key = "[gc] compact_below_percent";
     int percent =
         resolveInt(
             key,
             null,
             env,
             "COMPACT_BELOW_PERCENT",
-            getOrNull(Optional.ofNullable(file.collect()), TomlConfig.Collect::compactBelowPercent),
+            getOrNull(Optional.ofNullable(file.gc()), TomlConfig.Gc::compactBelowPercent),
             50);
     if (percent < 0 || percent > 90) {
       throw new StartupException(key + " must be 0 (never) to 90, not " + percent);

@@ -30,7 +30,7 @@ record TomlConfig(
     @Nullable S3 s3,
     @Nullable Postgres postgres,
     @Nullable Log log,
-    @Nullable Collect collect,
+    @JsonAlias("collect") @Nullable Gc gc,
     @Nullable Pool pool,
     @Nullable Health health,
     @Nullable Cache cache,
@@ -53,7 +53,7 @@ record TomlConfig(
 
   record Log(@Nullable String format, @Nullable Map<String, String> levels) {}
 
-  record Collect(
+  record Gc(
       @Nullable String grace,
       @JsonProperty("compact_below_percent") @Nullable Integer compactBelowPercent) {}
 

@@ -52,8 +52,17 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
   /// would respond from incomplete state.
   private static final Set<String> SINGLETONS =
       Set.of(
-          "catalog", "origin", "journal", "collect", "policy", "member", "cache", "scan", "heal",
-          "metrics", "tree");
+          "catalog",
+          "origin",
+          "journal",
+          "gc",
+          "policy",
+          "member",
+          "cache",
+          "scan",
+          "heal",
+          "metrics",
+          "federation");
 
   public VerticleDeploymentConfig {
     entries = List.copyOf(entries);

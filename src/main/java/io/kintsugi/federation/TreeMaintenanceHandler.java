@@ -82,7 +82,7 @@ final class TreeMaintenanceHandler {
             ? "Healing"
             : verifier.isBusy() ? "Scanning" : "Idle";
     return new SubsystemStatus(
-        "trees", activity, context.env().clock().instant(), corruptionSummary());
+        "federation", activity, context.env().clock().instant(), corruptionSummary());
   }
 
   /// Summarizes the corrupt replicas that belong to any tree, or returns null if there are none.

@@ -64,7 +64,7 @@ final class GcRequestHandler {
   private SubsystemStatus status() {
     var problems = collector.problems();
     return new SubsystemStatus(
-        "collect",
+        "gc",
         collector.isRunning() ? "Running" : "Idle",
         env.clock().instant(),
         problems.isEmpty() ? null : String.join("; ", problems));

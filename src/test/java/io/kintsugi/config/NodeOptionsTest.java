@@ -100,16 +100,23 @@ class NodeOptionsTest {
 
   @Test
   void parsesGcGraceAndCompactionThreshold() throws IOException {
-    var toml = "[collect]\ngrace = \"2h30m\"\ncompact_below_percent = 0\n";
+    var toml = "[gc]\ngrace = \"2h30m\"\ncompact_below_percent = 0\n";
     assertThat(resolve(env(toml)).gcGraceMillis()).isEqualTo(9_000_000);
     assertThat(resolve(env(toml)).compactBelowPercent()).isZero();
-    var env = env(toml, "KINTSUGI_COLLECT_GRACE", "90s", "KINTSUGI_COMPACT_BELOW_PERCENT", "70");
+    var env = env(toml, "KINTSUGI_GC_GRACE", "90s", "KINTSUGI_COMPACT_BELOW_PERCENT", "70");
     assertThat(resolve(env).gcGraceMillis()).isEqualTo(90_000);
     assertThat(resolve(env).compactBelowPercent()).isEqualTo(70);
     assertRejected(env("[cache]\ncontent = \"some\"\n"), List.of(), "off, remote or all", "some");
-    assertRejected(env("[collect]\ngrace = \"a day\"\n"), List.of(), "grace", "a day");
-    assertRejected(env("[collect]\ngrace = \"0s\"\n"), List.of(), "grace");
-    assertRejected(env("[collect]\ncompact_below_percent = 91\n"), List.of(), "0 (never) to 90");
+    assertRejected(env("[gc]\ngrace = \"a day\"\n"), List.of(), "grace", "a day");
+    assertRejected(env("[gc]\ngrace = \"0s\"\n"), List.of(), "grace");
+    assertRejected(env("[gc]\ncompact_below_percent = 91\n"), List.of(), "0 (never) to 90");
+  }
+
+  @Test
+  void acceptsDeprecatedGcNames() throws IOException {
+    var toml = "[collect]\ngrace = \"2s\"\n";
+    assertThat(resolve(env(toml)).gcGraceMillis()).isEqualTo(2_000);
+    assertThat(resolve(env(toml, "KINTSUGI_COLLECT_GRACE", "3s")).gcGraceMillis()).isEqualTo(3_000);
   }
 
   @Test

@@ -186,7 +186,7 @@ class CrashPointsIT {
           .getJsonObject("catalog")
           .put("config", new JsonObject().put("graceMillis", 1_000).put("leaseMillis", 5_000));
       verticles
-          .getJsonObject("collect")
+          .getJsonObject("gc")
           .put(
               "config",
               new JsonObject()

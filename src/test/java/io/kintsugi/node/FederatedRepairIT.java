@@ -92,7 +92,7 @@ class FederatedRepairIT {
     return node.rest()
         .get("/status/health")
         .path("subsystems")
-        .path("trees")
+        .path("federation")
         .path("error_message")
         .asText("");
   }

@@ -72,7 +72,7 @@ class GarbageCollectionIT {
         .getJsonObject("catalog")
         .put("config", new JsonObject().put("graceMillis", 1_200).put("leaseMillis", 3_000));
     verticles
-        .getJsonObject("collect")
+        .getJsonObject("gc")
         .put(
             "config",
             new JsonObject()
@@ -210,7 +210,7 @@ class GarbageCollectionIT {
                 .containsPattern("(?m)^kintsugi_collected_bytes_total [1-9][0-9.E+]+$")
                 .containsPattern("(?m)^kintsugi_quarantine_bytes 0")
                 .containsPattern("(?m)^kintsugi_orphans 0"));
-    assertThat(node.rest().get("/status/health").at("/subsystems/collect/error_message").isNull())
+    assertThat(node.rest().get("/status/health").at("/subsystems/gc/error_message").isNull())
         .isTrue();
   }
 }

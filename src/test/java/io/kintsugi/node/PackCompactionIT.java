@@ -90,7 +90,7 @@ class PackCompactionIT {
         .getJsonObject("catalog")
         .put("config", new JsonObject().put("graceMillis", 1_500).put("leaseMillis", 3_000));
     verticles
-        .getJsonObject("collect")
+        .getJsonObject("gc")
         .put(
             "config",
             new JsonObject()

@@ -195,10 +195,10 @@ public final class RestBusStubs {
     stub(PolicyContract.STOP_SYSTEM, _ -> policies("Stopped"));
     stub(ScanContract.STATUS, _ -> new SubsystemStatus("scanner", "Scanning", AT, null));
     stub(HealContract.STATUS, _ -> new SubsystemStatus("heal", "Idle", AT, null));
-    stub(TreeMaintenanceContract.STATUS, _ -> new SubsystemStatus("trees", "Idle", AT, null));
+    stub(TreeMaintenanceContract.STATUS, _ -> new SubsystemStatus("federation", "Idle", AT, null));
     stub(TreeMaintenanceContract.GET_MAINTENANCE_STATUS, _ -> TreeMaintenanceSamples.ALL);
     stub(TreeMaintenanceContract.VERIFY_TREE, _ -> TreeMaintenanceSamples.ALL);
-    stub(GcContract.STATUS, _ -> new SubsystemStatus("collect", "Idle", AT, null));
+    stub(GcContract.STATUS, _ -> new SubsystemStatus("gc", "Idle", AT, null));
     stub(MetricsContract.STATUS, _ -> new SubsystemStatus("metrics", "Running", AT, null));
     stub(JournalContract.STATUS, _ -> new SubsystemStatus("journal", "Running", AT, null));
     stub(JournalContract.GET_JOURNAL, _ -> journal());

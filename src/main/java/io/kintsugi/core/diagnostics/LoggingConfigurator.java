@@ -26,6 +26,17 @@ public final class LoggingConfigurator {
   private static final List<String> LEVELS =
       List.of("trace", "debug", "info", "warn", "error", "off");
 
+  /// Former package names, which existing configuration files may still use.
+  private static final Map<String, String> DEPRECATED_ALIASES =
+      Map.of(
+          "collect", "gc",
+          "tree", "federation",
+          "kernel", "core",
+          "mirror", "delta",
+          "offline", "common",
+          "route", "common",
+          "session", "common");
+
   private LoggingConfigurator() {}
 
   /// Sets the log format and levels of the process.
@@ -53,7 +64,8 @@ public final class LoggingConfigurator {
   }
 
   /// Sets the level of one feature, or of `root`.
-  public static void setLevel(String feature, String level) {
+  public static void setLevel(String name, String level) {
+    var feature = DEPRECATED_ALIASES.getOrDefault(name, name);
     var levelName = level.toLowerCase(Locale.ROOT);
     if (!LEVELS.contains(levelName)) {
       throw KintsugiException.of(

@@ -200,11 +200,11 @@ public final class HealthResource {
             .compose(component ->
                 gauges.map(
                     response -> component.withWarning(unrecoverableWarning(response.value()))));
-    var gc = checkSubsystem("collect", GcContract.STATUS);
+    var gc = checkSubsystem("gc", GcContract.STATUS);
     var metrics = checkSubsystem("metrics", MetricsContract.STATUS);
     var journal =
         checkSubsystem("journal", JournalContract.STATUS).map(ComponentHealth::asCritical);
-    var trees = checkSubsystem("trees", TreeMaintenanceContract.STATUS);
+    var trees = checkSubsystem("federation", TreeMaintenanceContract.STATUS);
     var catalog =
         checkCritical(
                 "catalog",
