@@ -124,7 +124,7 @@ public final class PackScanBenchmark {
 
   private void measureDurabilityQuery(String label) throws Exception {
     long startNanos = System.nanoTime();
-    var response = request("/api/v1/standing", null).replaceAll("\\s+", " ");
+    var response = request("/api/v1/durability", null).replaceAll("\\s+", " ");
     System.out.printf(
         Locale.ROOT,
         "durability, %s: %.1f s; %s%n",

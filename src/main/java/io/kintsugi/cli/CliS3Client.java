@@ -80,7 +80,7 @@ public final class CliS3Client {
         throw toException(operation, response.statusCode(), response.body());
       }
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot read " + file + ": " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot read " + file + ": " + e.getMessage(), e);
     }
   }
 
@@ -131,7 +131,7 @@ public final class CliS3Client {
     try {
       return http.send(request, handler);
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot " + operation + ": " + e, e);
+      throw new CliException("FAILED", "cannot " + operation + ": " + e, e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CliException("INTERRUPTED", "interrupted", e);
@@ -139,7 +139,7 @@ public final class CliS3Client {
   }
 
   private static CliException toException(String operation, int status, String body) {
-    return new CliException("AMISS", errorMessage(operation, status, body));
+    return new CliException("FAILED", errorMessage(operation, status, body));
   }
 
   private static String errorMessage(String operation, int status, String body) {

@@ -39,7 +39,7 @@ import picocli.CommandLine.ScopeType;
     commandListHeading =
         "%nCommands:%n  dev              Runs a development node in the foreground.%n",
     exitCodeListHeading = "%nExit codes:%n",
-    exitCodeList = {"0:done", "1:failed", "2:invalid usage", "3:data is lost"},
+    exitCodeList = {"0:success", "1:failed", "2:invalid usage", "3:data is lost"},
     subcommands = {
       StatusCommand.class,
       ScanCommand.class,

@@ -225,7 +225,7 @@ public final class TreeContract {
     public static final String SAME = "same";
     public static final String UNVERIFIED = "unverified";
     public static final String DIFFERS = "differs";
-    public static final String CORRUPT = "rotten";
+    public static final String CORRUPT = "corrupt";
   }
 
   public record FindEntry(String bucket, String key) {}

@@ -175,9 +175,9 @@ public final class TreeMaintenanceContract {
       String state,
       @Nullable String reason) {
     public static final String FOUND = "found";
-    public static final String HEALING = "mending";
+    public static final String HEALING = "healing";
     public static final String WAITING = "waiting";
-    public static final String UNRECOVERABLE = "unmendable";
+    public static final String UNRECOVERABLE = "unrecoverable";
     public static final String FAILED = "failed";
   }
 

@@ -44,7 +44,7 @@ class KintsugiCliTest {
     var result = run();
     assertThat(result.code()).isZero();
     assertThat(result.out())
-        .contains("dev", "status", "scan", "heal", "policy", "buckets", "origins", "standing")
+        .contains("dev", "status", "scan", "heal", "policy", "buckets", "origins", "durability")
         .contains("mount", "unmount", "logging", "demo", "data is lost");
   }
 
@@ -189,7 +189,7 @@ class KintsugiCliTest {
     assertThat(
             runWithData(drain.formatted("drained", 0), "origins", "drain", "old", "--watch").code())
         .isZero();
-    var read = "{\"verification\":{\"status\":\"completed\",\"files\":9,\"unread\":%d}}";
+    var read = "{\"verification\":{\"status\":\"completed\",\"files\":9,\"unreadable\":%d}}";
     assertThat(runWithData(read.formatted(2), "trees", "verify", "photos", "--watch").code())
         .isEqualTo(1);
     assertThat(runWithData(read.formatted(0), "trees", "verify", "photos", "--watch").code())
@@ -200,7 +200,7 @@ class KintsugiCliTest {
   void durabilityPrintsWarnings() throws Exception {
     var durability =
         "{\"buckets\":[{\"bucket\":\"photos\",\"warning\":\"no answer from disk-7\"}]}";
-    assertThat(runWithData(durability, "standing").out())
+    assertThat(runWithData(durability, "durability").out())
         .contains("UNKNOWN in photos: no answer from disk-7");
   }
 

@@ -151,9 +151,9 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     files.origin("a").put("k", "wrong");
     verify();
     awaitCondition(
-        () -> corruptionStates(status()).equals(List.of("a unmendable", "a unmendable")));
+        () -> corruptionStates(status()).equals(List.of("a unrecoverable", "a unrecoverable")));
     assertThat(maintenance.syncRequests).isEmpty();
-    assertThat(healthError()).contains("2 corrupt", "unmendable");
+    assertThat(healthError()).contains("2 corrupt", "unrecoverable");
     assertThat(text("a", "k")).isEqualTo("wrong");
   }
 

@@ -121,7 +121,7 @@ class BackfillIT {
       rest.awaitFullRedundancy();
       outages.takeOffline("disk-5");
       outages.awaitState("disk-5", "away");
-      rest.post("/api/v1/origins/disk-5/lost", "");
+      rest.post("/api/v1/origins/disk-5/mark-lost", "");
       outages.awaitState("disk-5", "lost");
       await("health error raised")
           .atMost(TIMEOUT)
@@ -129,7 +129,7 @@ class BackfillIT {
             var health = rest.get("/status/health").at("/subsystems/heal");
             assertThat(health.path("error_message").asText()).startsWith("NO_SPARE_DOMAIN");
           });
-      assertThat(rest.get("/api/v1/absences").path("held_up_by").asText())
+      assertThat(rest.get("/api/v1/outages").path("blocked_by").asText())
           .isEqualTo("NO_SPARE_DOMAIN");
       assertThat(rest.get("/status/health").path("status").asText()).isEqualTo("Degraded");
       assertThat(store.get(WIDE_BUCKET, "k")).isEqualTo(NodeS3Client.randomBytes(9, LARGE_BYTES));

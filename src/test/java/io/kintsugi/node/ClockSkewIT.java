@@ -157,14 +157,14 @@ class ClockSkewIT {
   private void runGcPass() throws Exception {
     // A request made during a pass does not start another one.
     awaitCollectorIdle();
-    node.rest().post("/api/v1/collection/run", "{}");
+    node.rest().post("/api/v1/gc/run", "{}");
     awaitCollectorIdle();
   }
 
   private void awaitCollectorIdle() {
     await("garbage collector idle")
         .atMost(TIMEOUT)
-        .until(() -> !node.rest().get("/api/v1/collection").required("running").asBoolean());
+        .until(() -> !node.rest().get("/api/v1/gc").required("running").asBoolean());
   }
 
   private void shiftClock(int hours) throws Exception {

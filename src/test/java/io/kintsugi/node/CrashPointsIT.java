@@ -204,7 +204,7 @@ class CrashPointsIT {
         .pollInterval(Duration.ofMillis(200))
         .ignoreExceptions()
         .untilAsserted(() -> {
-          node.rest().post("/api/v1/collection/run", "{}");
+          node.rest().post("/api/v1/gc/run", "{}");
           var rows = new NodeDatabase(data);
           assertThat(rows.query("SELECT count(*) FROM segment WHERE NOT live")).containsOnly("0");
           assertThat(rows.query("SELECT origin_id FROM remnant")).isEmpty();

@@ -258,7 +258,7 @@ final class CrashWorkload {
 
   private void triggerGc(RunningNode node) throws Exception {
     requestCount.incrementAndGet();
-    node.rest().post("/api/v1/collection/run", "{}");
+    node.rest().post("/api/v1/gc/run", "{}");
   }
 
   private void runClients(RunningNode node) throws InterruptedException {

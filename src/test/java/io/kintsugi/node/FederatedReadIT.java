@@ -262,7 +262,7 @@ class FederatedReadIT {
         .atMost(TIMEOUT)
         .until(
             () -> file(node, key).path("copies").toString(),
-            copies -> copies.contains("\"origin\":\"disk\"") && copies.contains("rotten"));
+            copies -> copies.contains("\"origin\":\"disk\"") && copies.contains("corrupt"));
     assertThat(servedFrom(store, key)).isEqualTo("old");
     write(disk.resolve(key), "the same photo");
     awaitMatchingReplicas(node, key, 2);
@@ -293,9 +293,14 @@ class FederatedReadIT {
     assertThat(store.get(BUCKET, "film.mkv")).isEqualTo(big);
     var page = list(store, null);
     assertThat(header(page, "x-kintsugi-complete")).isEqualTo("false");
-    assertThat(header(page, "x-kintsugi-silent-origins")).isEqualTo("box");
+    assertThat(header(page, "x-kintsugi-unreachable-origins")).isEqualTo("box");
     assertThat(
-            node.rest().get(TREE + "/files").path("silent_origins").get(0).path("origin").asText())
+            node.rest()
+                .get(TREE + "/files")
+                .path("unreachable_origins")
+                .get(0)
+                .path("origin")
+                .asText())
         .isEqualTo("box");
     assertThatThrownBy(() -> store.get(BUCKET, "nothing"))
         .isInstanceOfSatisfying(S3Exception.class, e -> assertThat(e.statusCode()).isEqualTo(503));
@@ -318,7 +323,7 @@ class FederatedReadIT {
     Files.move(archive, offlineDir);
     Files.createDirectory(archive);
     var page = list(store, "photos/2026/");
-    assertThat(header(page, "x-kintsugi-silent-origins")).isEqualTo("old");
+    assertThat(header(page, "x-kintsugi-unreachable-origins")).isEqualTo("old");
     assertThat(node.rest().post("/api/v1/origins/old/check", "").path("marker").asText())
         .isEqualTo("foreign");
     Files.delete(archive);
@@ -327,8 +332,9 @@ class FederatedReadIT {
     Files.move(archive.resolve("pictures"), offlineDir);
     var listing = node.rest().get(TREE + "/files");
     assertThat(listing.path("complete").asBoolean()).isFalse();
-    assertThat(listing.path("silent_origins").toString()).contains("old", "no folder pictures");
-    assertThat(header(list(store, null), "x-kintsugi-silent-origins")).isEqualTo("old");
+    assertThat(listing.path("unreachable_origins").toString())
+        .contains("old", "no folder pictures");
+    assertThat(header(list(store, null), "x-kintsugi-unreachable-origins")).isEqualTo("old");
     Files.move(offlineDir, archive.resolve("pictures"));
     awaitComplete(node);
   }

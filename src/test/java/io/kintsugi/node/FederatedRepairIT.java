@@ -131,8 +131,8 @@ class FederatedRepairIT {
     verify(node);
     var status =
         awaitMaintenance(
-            node, "corruption reported", maintenance -> maintenance.path("rotten").size() == 1);
-    assertThat(status.path("rotten").get(0).path("origin").asText()).isEqualTo("one");
+            node, "corruption reported", maintenance -> maintenance.path("corrupt").size() == 1);
+    assertThat(status.path("corrupt").get(0).path("origin").asText()).isEqualTo("one");
     assertThat(healthError(node)).contains("1 rotten", "one:films/a.mkv");
     assertThat(store.get(BUCKET, "films/a.mkv")).isEqualTo(film);
   }
@@ -142,7 +142,8 @@ class FederatedRepairIT {
     var corruptBytes = Files.readAllBytes(primary.resolve("films/a.mkv"));
     putTree(node, "heal");
     verify(node);
-    awaitMaintenance(node, "replica repaired", maintenance -> maintenance.path("rotten").isEmpty());
+    awaitMaintenance(
+        node, "replica repaired", maintenance -> maintenance.path("corrupt").isEmpty());
     assertThat(Files.readAllBytes(primary.resolve("films/a.mkv"))).isEqualTo(film);
     assertThat(healthError(node)).isEmpty();
     assertThat(store.get(BUCKET, "films/a.mkv")).isEqualTo(film);
@@ -164,13 +165,18 @@ class FederatedRepairIT {
             node,
             "replica reported as unrepairable",
             maintenance ->
-                maintenance.path("rotten").path(0).path("status").asText().equals("unmendable"));
-    assertThat(status.path("rotten").get(0).path("path").asText()).isEqualTo("single.txt");
-    assertThat(healthError(node)).contains("unmendable");
+                maintenance
+                    .path("corrupt")
+                    .path(0)
+                    .path("status")
+                    .asText()
+                    .equals("unrecoverable"));
+    assertThat(status.path("corrupt").get(0).path("path").asText()).isEqualTo("single.txt");
+    assertThat(healthError(node)).contains("unrecoverable");
     assertThatThrownBy(() -> store.get(BUCKET, "single.txt")).isInstanceOf(S3Exception.class);
     Files.delete(primary.resolve("single.txt"));
     verify(node);
-    awaitMaintenance(node, "report cleared", maintenance -> maintenance.path("rotten").isEmpty());
+    awaitMaintenance(node, "report cleared", maintenance -> maintenance.path("corrupt").isEmpty());
   }
 
   private static void assertReplicasAreMirrored(RunningNode node, Path primary, Path secondary)
@@ -191,13 +197,13 @@ class FederatedRepairIT {
                 maintenance.path("mirroring").path("status").asText().equals("completed")
                     && maintenance.path("mirroring").path("copies_made").asLong() == 2);
     var pass = status.path("mirroring");
-    assertThat(pass.path("left").asLong()).isZero();
+    assertThat(pass.path("failed").asLong()).isZero();
     assertThat(Files.mismatch(source, copy)).isEqualTo(-1);
     assertThat(secondary.resolve("copies/new/b.txt")).hasContent("new");
     assertThat(pass.path("bytes").asLong()).isEqualTo(LARGE_BYTES + 3);
     assertThat(pass.path("bytes_sent").asLong())
         .as("bytes written for a change of 4 KiB in %d", LARGE_BYTES)
         .isBetween(4096L, LARGE_BYTES / 10L);
-    assertThat(verify(node).path("verification").path("rotten").asLong()).isZero();
+    assertThat(verify(node).path("verification").path("corrupt").asLong()).isZero();
   }
 }

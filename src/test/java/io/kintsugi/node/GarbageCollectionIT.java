@@ -195,10 +195,10 @@ class GarbageCollectionIT {
   }
 
   private static void assertGcStatsReported(RunningNode node) throws Exception {
-    var stats = node.rest().get("/api/v1/collection");
+    var stats = node.rest().get("/api/v1/gc");
     long collected = 0;
     for (var origin : stats.path("origins")) {
-      assertThat(origin.path("waiting_names").asLong()).isZero();
+      assertThat(origin.path("pending_files").asLong()).isZero();
       assertThat(origin.path("quarantined").asLong()).isZero();
       collected += origin.path("collected_bytes").asLong();
     }

@@ -145,7 +145,7 @@ final class NodeRestClient {
         .pollInterval(Duration.ofMillis(200))
         .ignoreExceptions()
         .untilAsserted(() -> {
-          for (var bucket : get("/api/v1/standing").path("buckets")) {
+          for (var bucket : get("/api/v1/durability").path("buckets")) {
             int parity = bucket.at("/layout/m").asInt();
             for (var spare : bucket.path("objects_by_spare").properties()) {
               assertThat(Integer.parseInt(spare.getKey()))

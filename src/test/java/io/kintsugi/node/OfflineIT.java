@@ -160,7 +160,7 @@ class OfflineIT {
         .extracting(S3Object::key)
         .containsExactly("photos/a.jpg", "unread.txt");
     assertThat(header(page, "x-kintsugi-complete")).isEqualTo("false");
-    assertThat(header(page, "x-kintsugi-silent-origins")).isEqualTo("nas");
+    assertThat(header(page, "x-kintsugi-unreachable-origins")).isEqualTo("nas");
     assertThat(header(page, "x-kintsugi-as-of")).isNotEmpty();
     var head = store.client().headObject(h -> h.bucket(BUCKET).key("photos/a.jpg"));
     assertThat(header(head, "x-kintsugi-as-of")).isNotEmpty();

@@ -57,7 +57,7 @@ final class OutageSimulator {
   }
 
   String state(String origin) throws Exception {
-    for (var outage : node.rest().get("/api/v1/absences").path("origins")) {
+    for (var outage : node.rest().get("/api/v1/outages").path("origins")) {
       if (outage.path("id").asText().equals(origin)) {
         return outage.path("state").asText();
       }

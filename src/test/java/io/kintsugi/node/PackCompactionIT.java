@@ -76,7 +76,7 @@ class PackCompactionIT {
         }
       }
       long compacted = 0;
-      for (var origin : node.rest().get("/api/v1/collection").path("origins")) {
+      for (var origin : node.rest().get("/api/v1/gc").path("origins")) {
         compacted += origin.path("compacted_records").asLong();
       }
       assertThat(compacted).isPositive();

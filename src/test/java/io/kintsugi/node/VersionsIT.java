@@ -93,7 +93,7 @@ class VersionsIT {
   }
 
   private static JsonNode durability(String bucket) throws Exception {
-    for (var entry : node.rest().get("/api/v1/standing").path("buckets")) {
+    for (var entry : node.rest().get("/api/v1/durability").path("buckets")) {
       if (entry.path("bucket").asText().equals(bucket)) {
         return entry;
       }

@@ -14,7 +14,7 @@ import picocli.CommandLine.Spec;
 
 /// `kintsugi durability`: shows how many more shard losses each bucket can tolerate.
 @Command(
-    name = "standing",
+    name = "durability",
     mixinStandardHelpOptions = true,
     description = "Shows how many more shard losses each bucket tolerates.")
 public final class DurabilityCommand implements Callable<Integer> {
@@ -23,7 +23,7 @@ public final class DurabilityCommand implements Callable<Integer> {
   @Override
   public Integer call() {
     var root = KintsugiCli.of(Objects.requireNonNull(spec));
-    var data = root.api().get("/api/v1/standing");
+    var data = root.api().get("/api/v1/durability");
     return root.print(data, () -> print(root.out(), data, ""));
   }
 

@@ -15,7 +15,7 @@ import picocli.CommandLine.Spec;
 
 /// `kintsugi gc`: inspects and triggers garbage collection.
 @Command(
-    name = "collect",
+    name = "gc",
     mixinStandardHelpOptions = true,
     description = "Shows and runs garbage collection.")
 public final class GcCommand implements Callable<Integer> {
@@ -33,7 +33,7 @@ public final class GcCommand implements Callable<Integer> {
   @Command(mixinStandardHelpOptions = true, description = "Shows pending garbage (the default).")
   int status() {
     var root = root();
-    return show(root, root.api().get("/api/v1/collection"));
+    return show(root, root.api().get("/api/v1/gc"));
   }
 
   @Command(
@@ -41,7 +41,7 @@ public final class GcCommand implements Callable<Integer> {
       description = "Starts a pass now, including pack compaction.")
   int run(
       @Option(
-              names = "--believe",
+              names = "--confirm-orphans",
               paramLabel = "ORIGIN",
               description =
                   "Lifts the safety limit on the number of orphans for this origin. All other"
@@ -50,9 +50,9 @@ public final class GcCommand implements Callable<Integer> {
     var root = root();
     var body = AdminApiClient.object();
     if (confirmedOrigin != null) {
-      body.put("believe", confirmedOrigin);
+      body.put("confirm_orphans", confirmedOrigin);
     }
-    return show(root, root.api().post("/api/v1/collection/run", body));
+    return show(root, root.api().post("/api/v1/gc/run", body));
   }
 
   private static int show(KintsugiCli root, JsonNode data) {
@@ -73,21 +73,15 @@ public final class GcCommand implements Callable<Integer> {
   private static TextTable table(Iterable<JsonNode> origins) {
     var table =
         new TextTable(
-            "ORIGIN",
-            "WAITING",
-            "SPARSE PACKS",
-            "ORPHANS",
-            "QUARANTINE",
-            "GIVEN BACK",
-            "LAST PASS");
+            "ORIGIN", "PENDING", "SPARSE PACKS", "ORPHANS", "QUARANTINE", "RECLAIMED", "LAST PASS");
     for (var origin : origins) {
       table.row(
           origin.path("id").asText(),
-          amount(origin, "waiting_names", "waiting_bytes"),
+          amount(origin, "pending_files", "pending_bytes"),
           amount(origin, "sparse_packs", "reclaimable_bytes"),
           origin.path("orphans").asText(),
           amount(origin, "quarantined", "quarantined_bytes"),
-          amount(origin, "collected_names", "collected_bytes"),
+          amount(origin, "collected_files", "collected_bytes"),
           state(origin));
     }
     return table;

@@ -81,30 +81,37 @@ public final class OriginsCommand implements Callable<Integer> {
     return postAction(id, "replace");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Takes an origin out of safe mode.")
-  int release(@Parameters(paramLabel = "ORIGIN") String id) {
-    return postAction(id, "release");
+  @Command(
+      name = "leave-safe-mode",
+      mixinStandardHelpOptions = true,
+      description = "Takes an origin out of safe mode.")
+  int leaveSafeMode(@Parameters(paramLabel = "ORIGIN") String id) {
+    return postAction(id, "leave-safe-mode");
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Lists origins that are down and anything blocking their rebuild.")
-  int away() {
+  int outages() {
     var root = root();
-    return printOutages(root, root.api().get("/api/v1/absences"));
+    return printOutages(root, root.api().get("/api/v1/outages"));
   }
 
   @Command(
+      name = "mark-lost",
       mixinStandardHelpOptions = true,
       description =
           "Marks an unreachable origin as lost and rebuilds its shards elsewhere immediately.")
-  int lost(@Parameters(paramLabel = "ORIGIN") String id) {
-    return postOutageAction(id, "lost");
+  int markLost(@Parameters(paramLabel = "ORIGIN") String id) {
+    return postOutageAction(id, "mark-lost");
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Reverts 'mark-lost'.")
-  int found(@Parameters(paramLabel = "ORIGIN") String id) {
-    return postOutageAction(id, "found");
+  @Command(
+      name = "unmark-lost",
+      mixinStandardHelpOptions = true,
+      description = "Reverts 'mark-lost'.")
+  int unmarkLost(@Parameters(paramLabel = "ORIGIN") String id) {
+    return postOutageAction(id, "unmark-lost");
   }
 
   @Command(

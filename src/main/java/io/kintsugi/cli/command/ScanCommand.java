@@ -160,7 +160,7 @@ public final class ScanCommand {
     if (scan.path("issues").isEmpty()) {
       return;
     }
-    var table = new TextTable("SEVERITY", "ISSUE", "OBJECT", "WHAT");
+    var table = new TextTable("SEVERITY", "ISSUE", "OBJECT", "DESCRIPTION");
     for (var issue : scan.path("issues")) {
       table.row(
           issue.path("severity").asText(),

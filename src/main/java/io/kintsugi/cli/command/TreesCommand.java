@@ -163,7 +163,7 @@ public final class TreesCommand implements Callable<Integer> {
             table.row(file.path("key").asText(), file.path("size").asText(), copies.toString());
           }
           table.print(root.out(), "");
-          for (var unreachable : data.path("silent_origins")) {
+          for (var unreachable : data.path("unreachable_origins")) {
             root.out()
                 .println(
                     "incomplete: %s: %s"
@@ -215,14 +215,14 @@ public final class TreesCommand implements Callable<Integer> {
     return root.print(
         data,
         () -> {
-          var table = new TextTable("KEY", "CHANGE", "MADE", "ORIGINS");
+          var table = new TextTable("KEY", "CHANGE", "CREATED", "ORIGINS");
           for (var change : data.path("pending")) {
             var origins = new StringJoiner(" ");
             change.path("origins").forEach(origin -> origins.add(origin.asText()));
             table.row(
                 change.path("key").asText(),
                 change.path("change").asText(),
-                change.path("made").asText(),
+                change.path("created_at").asText(),
                 origins.toString());
           }
           table.print(root.out(), "");
@@ -232,7 +232,7 @@ public final class TreesCommand implements Callable<Integer> {
   @Command(
       mixinStandardHelpOptions = true,
       description = "Removes a tree without deleting its files.")
-  int forget(@Parameters(paramLabel = "BUCKET") String name) {
+  int remove(@Parameters(paramLabel = "BUCKET") String name) {
     root().api().delete(PATH + "/" + AdminApiClient.escape(name));
     return list();
   }

@@ -38,7 +38,7 @@ final class DamageInjector {
         }
       }
     } catch (IOException | java.io.UncheckedIOException e) {
-      throw new CliException("AMISS", "cannot list " + origins + ": " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot list " + origins + ": " + e.getMessage(), e);
     }
     return byWrite.values().stream().map(DamageInjector::toStoredObject).toList();
   }
@@ -58,7 +58,7 @@ final class DamageInjector {
         bytes += Files.size(path);
       }
     } catch (IOException | java.io.UncheckedIOException e) {
-      throw new CliException("AMISS", "cannot list " + origins + ": " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot list " + origins + ": " + e.getMessage(), e);
     }
     return bytes;
   }
@@ -67,7 +67,7 @@ final class DamageInjector {
     try (var directories = Files.list(origins)) {
       return directories.map(directory -> directory.getFileName().toString()).sorted().toList();
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot list " + origins + ": " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot list " + origins + ": " + e.getMessage(), e);
     }
   }
 
@@ -77,7 +77,7 @@ final class DamageInjector {
       try {
         inject(fault, random);
       } catch (IOException e) {
-        throw new CliException("AMISS", "cannot damage " + fault.shard().path() + ": " + e, e);
+        throw new CliException("FAILED", "cannot damage " + fault.shard().path() + ": " + e, e);
       }
     }
   }
@@ -153,7 +153,7 @@ final class DamageInjector {
         }
       }
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot empty " + root + ": " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot empty " + root + ": " + e.getMessage(), e);
     }
     return files;
   }

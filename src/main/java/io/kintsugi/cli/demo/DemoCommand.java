@@ -101,7 +101,7 @@ public final class DemoCommand implements Callable<Integer> {
       }
       return absolute;
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot create the data directory: " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot create the data directory: " + e.getMessage(), e);
     }
   }
 
@@ -110,7 +110,7 @@ public final class DemoCommand implements Callable<Integer> {
     long free = directory.toFile().getUsableSpace();
     if (free < requiredBytes) {
       throw new CliException(
-          "AMISS",
+          "FAILED",
           "%s has %s free, but the demo needs about %s; choose another directory with --data"
               .formatted(directory, UnitFormat.bytes(free), UnitFormat.bytes(requiredBytes)));
     }

@@ -69,7 +69,7 @@ final class DemoNode implements AutoCloseable {
       node.awaitReady();
       return node;
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot start a node: " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot start a node: " + e.getMessage(), e);
     }
   }
 
@@ -131,7 +131,7 @@ final class DemoNode implements AutoCloseable {
 
   private CliException startupFailure(String reason, Exception cause) {
     close();
-    return new CliException("AMISS", "the node did not start: " + reason + logTail(), cause);
+    return new CliException("FAILED", "the node did not start: " + reason + logTail(), cause);
   }
 
   String logTail() {

@@ -27,7 +27,7 @@ final class DemoReport {
   void print(PrintStream out) {
     out.println();
     out.println("Report");
-    var table = new TextTable("  WHAT", "");
+    var table = new TextTable("  RESULT", "");
     results.forEach((name, value) -> table.row("  " + name, value));
     table.print(out, "");
     out.println();

@@ -111,7 +111,7 @@ final class DemoScenario {
                   return file;
                 }));
     bar.end();
-    DurabilityCommand.print(out, api.get("/api/v1/standing"), "  ");
+    DurabilityCommand.print(out, api.get("/api/v1/durability"), "  ");
   }
 
   private String expectedSha256(DemoSourceFile file) {
@@ -144,7 +144,7 @@ final class DemoScenario {
   }
 
   private boolean isFullyRedundant() {
-    for (var bucket : api.get("/api/v1/standing").path("buckets")) {
+    for (var bucket : api.get("/api/v1/durability").path("buckets")) {
       int parity = bucket.at("/layout/m").asInt();
       for (var spare : bucket.path("objects_by_spare").properties()) {
         if (Integer.parseInt(spare.getKey()) < parity) {
@@ -276,7 +276,7 @@ final class DemoScenario {
     report.addResult("healed", progress.detail());
     var time = Duration.ofNanos(System.nanoTime() - startNanos);
     report.addPhase("heal (bytes rebuilt)", injector.storedBytes() - storedBytes, time);
-    var durability = api.get("/api/v1/standing");
+    var durability = api.get("/api/v1/durability");
     DurabilityCommand.print(out, durability, "  ");
   }
 
@@ -370,6 +370,6 @@ final class DemoScenario {
   }
 
   private static CliException failure(String message) {
-    return new CliException("AMISS", message);
+    return new CliException("FAILED", message);
   }
 }

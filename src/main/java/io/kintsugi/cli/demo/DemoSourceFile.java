@@ -40,7 +40,7 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
         }
       }
     } catch (IOException | java.io.UncheckedIOException e) {
-      throw new CliException("AMISS", "cannot read " + root + ": " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot read " + root + ": " + e.getMessage(), e);
     }
     if (files.isEmpty()) {
       throw new CliException("USAGE", root + " contains no readable files");
@@ -57,7 +57,7 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
         digest.update(buffer, 0, n);
       }
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot read " + path + ": " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot read " + path + ": " + e.getMessage(), e);
     }
     return HexFormat.of().formatHex(digest.digest());
   }

@@ -25,7 +25,7 @@ final class HealProgressPoller {
   boolean poll() {
     total = 0;
     fullyRedundant = 0;
-    for (var bucket : api.get("/api/v1/standing").path("buckets")) {
+    for (var bucket : api.get("/api/v1/durability").path("buckets")) {
       for (var spare : bucket.path("objects_by_spare").properties()) {
         total += spare.getValue().asLong();
         if (Integer.parseInt(spare.getKey()) >= parity(bucket)) {

@@ -31,7 +31,7 @@ final class ParallelRunner {
       if (e.getCause() instanceof CliException failure) {
         throw failure;
       }
-      throw new CliException("AMISS", String.valueOf(e.getCause()), e);
+      throw new CliException("FAILED", String.valueOf(e.getCause()), e);
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CliException("INTERRUPTED", "interrupted", e);

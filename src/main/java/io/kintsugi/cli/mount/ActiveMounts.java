@@ -28,7 +28,7 @@ final class ActiveMounts {
     try {
       return find(Files.readString(MOUNTINFO), directory.toString());
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot read the mount table: " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot read the mount table: " + e.getMessage(), e);
     }
   }
 

@@ -22,14 +22,14 @@ final class FuseTools {
         List.of("rclone", "fusermount3").stream().filter(program -> !isOnPath(program)).toList();
     if (!missing.isEmpty()) {
       throw new CliException(
-          "AMISS",
+          "FAILED",
           String.join(" and ", missing)
               + (missing.size() == 1 ? " is" : " are")
               + " missing; on Debian: apt-get install rclone fuse3");
     }
     if (!Files.isReadable(DEVICE) || !Files.isWritable(DEVICE)) {
       throw new CliException(
-          "AMISS",
+          "FAILED",
           "cannot open "
               + DEVICE
               + "; run 'modprobe fuse', or start the container with '--device /dev/fuse --cap-add"

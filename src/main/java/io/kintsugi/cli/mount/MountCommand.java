@@ -216,7 +216,7 @@ public final class MountCommand implements Callable<Integer> {
       temporaryCache = created;
       return created;
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot create a cache directory: " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot create a cache directory: " + e.getMessage(), e);
     }
   }
 
@@ -228,11 +228,11 @@ public final class MountCommand implements Callable<Integer> {
       long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(START_TIMEOUT_MILLIS);
       while (ActiveMounts.find(mountPoint).isEmpty()) {
         if (process.waitFor(POLL_MILLIS, TimeUnit.MILLISECONDS)) {
-          throw new CliException("AMISS", "rclone exited with code " + process.exitValue());
+          throw new CliException("FAILED", "rclone exited with code " + process.exitValue());
         }
         if (System.nanoTime() > deadline) {
           throw new CliException(
-              "AMISS", "mounting timed out after " + START_TIMEOUT_MILLIS + " ms");
+              "FAILED", "mounting timed out after " + START_TIMEOUT_MILLIS + " ms");
         }
       }
       var mode = writes ? "with writes" : "read-only";
@@ -240,7 +240,7 @@ public final class MountCommand implements Callable<Integer> {
           .println("mounted %s at %s, %s; Ctrl-C unmounts".formatted(bucket, mountPoint, mode));
       int code = process.waitFor();
       if (code != 0) {
-        throw new CliException("AMISS", "rclone exited with code " + code);
+        throw new CliException("FAILED", "rclone exited with code " + code);
       }
       return KintsugiCli.EXIT_OK;
     } catch (InterruptedException e) {
@@ -266,7 +266,7 @@ public final class MountCommand implements Callable<Integer> {
       rcloneProcess = process;
       return process;
     } catch (IOException e) {
-      throw new CliException("AMISS", "cannot start rclone: " + e.getMessage(), e);
+      throw new CliException("FAILED", "cannot start rclone: " + e.getMessage(), e);
     }
   }
 

@@ -36,7 +36,7 @@ public final class UnmountCommand implements Callable<Integer> {
     var error = FuseTools.unmount(mountPoint, lazy);
     if (!error.isEmpty()) {
       throw new CliException(
-          "AMISS", error + (lazy ? "" : "; if it is in use, retry later or use --lazy"));
+          "FAILED", error + (lazy ? "" : "; if it is in use, retry later or use --lazy"));
     }
     KintsugiCli.of(Objects.requireNonNull(spec)).out().println("unmounted " + mountPoint);
     return KintsugiCli.EXIT_OK;

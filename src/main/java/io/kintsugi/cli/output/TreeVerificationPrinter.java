@@ -11,7 +11,7 @@ public final class TreeVerificationPrinter {
   public static boolean isComplete(JsonNode status) {
     var verification = status.path("verification");
     return verification.path("status").asText().equals("completed")
-        && verification.path("unread").asLong() == 0;
+        && verification.path("unreadable").asLong() == 0;
   }
 
   public static String summary(JsonNode verification) {
@@ -20,8 +20,8 @@ public final class TreeVerificationPrinter {
             verification.path("status").asText(),
             verification.path("files").asLong(),
             UnitFormat.bytes(verification.path("bytes").asLong()),
-            verification.path("unread").asLong(),
-            verification.path("rotten").asLong());
+            verification.path("unreadable").asLong(),
+            verification.path("corrupt").asLong());
   }
 
   public static void print(PrintStream out, JsonNode status) {
@@ -36,7 +36,7 @@ public final class TreeVerificationPrinter {
             "  waiting for %s: %s%n",
             source.path("origin").asText(), source.path("error").asText());
       }
-      for (var file : source.path("unread_paths")) {
+      for (var file : source.path("unreadable_paths")) {
         out.printf(
             "  unreadable on %s: %s: %s%n",
             source.path("origin").asText(),
@@ -47,9 +47,9 @@ public final class TreeVerificationPrinter {
     if (status.hasNonNull("next")) {
       out.println("next: " + status.path("next").asText());
     }
-    if (!status.path("rotten").isEmpty()) {
-      var table = new TextTable("ROTTEN", "STATUS", "REASON");
-      for (var file : status.path("rotten")) {
+    if (!status.path("corrupt").isEmpty()) {
+      var table = new TextTable("CORRUPT", "STATUS", "REASON");
+      for (var file : status.path("corrupt")) {
         table.row(
             file.path("origin").asText() + ":" + file.path("path").asText(),
             file.path("status").asText(),
@@ -66,7 +66,7 @@ public final class TreeVerificationPrinter {
           pass.path("copies_made").asLong(),
           UnitFormat.bytes(pass.path("bytes_sent").asLong()),
           UnitFormat.bytes(pass.path("bytes").asLong()),
-          pass.path("left").asLong(),
+          pass.path("failed").asLong(),
           pass.hasNonNull("reason") ? " (" + pass.path("reason").asText() + ")" : "");
     }
   }

@@ -45,7 +45,7 @@ public final class BucketResource {
         RestRoute.get("/api/v1/buckets/{name}", this::get),
         RestRoute.put("/api/v1/buckets/{name}", this::put),
         RestRoute.delete("/api/v1/buckets/{name}", this::delete),
-        RestRoute.get("/api/v1/standing", this::durability));
+        RestRoute.get("/api/v1/durability", this::durability));
   }
 
   private Future<RestResponse> list(RestRequest httpRequest) {

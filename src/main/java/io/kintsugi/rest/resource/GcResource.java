@@ -25,8 +25,7 @@ public final class GcResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/api/v1/collection", this::get),
-        RestRoute.post("/api/v1/collection/run", this::run));
+        RestRoute.get("/api/v1/gc", this::get), RestRoute.post("/api/v1/gc/run", this::run));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
@@ -37,7 +36,7 @@ public final class GcResource {
   }
 
   private Future<RestResponse> run(RestRequest httpRequest) {
-    var request = httpRequest.body(fields -> new RunGc(fields.text("believe")));
+    var request = httpRequest.body(fields -> new RunGc(fields.text("confirm_orphans")));
     return env.bus()
         .request(GcContract.RUN_GC, request)
         .map(status -> RestResponse.data(toJson(status)));
@@ -60,19 +59,19 @@ public final class GcResource {
     return new JsonObject()
         .put("id", origin.originId())
         .put("state", origin.state())
-        .put("waiting_names", origin.pendingFiles())
-        .put("waiting_bytes", origin.pendingBytes())
+        .put("pending_files", origin.pendingFiles())
+        .put("pending_bytes", origin.pendingBytes())
         .put("unreferenced", origin.unreferenced())
         .put("orphans", origin.orphans())
         .put("quarantined", origin.quarantined())
         .put("quarantined_bytes", origin.quarantinedBytes())
-        .put("collected_names", origin.collectedFiles())
+        .put("collected_files", origin.collectedFiles())
         .put("collected_bytes", origin.collectedBytes())
         .put("sparse_packs", compaction.sparsePacks())
         .put("reclaimable_bytes", compaction.reclaimableBytes())
         .put("compacting", compaction.pack())
         .put("compacted_records", compaction.movedRecords())
         .put("compacted_bytes", compaction.movedBytes())
-        .put("braked", origin.safeModeReason());
+        .put("safe_mode_reason", origin.safeModeReason());
   }
 }

@@ -46,10 +46,11 @@ public final class OriginResource {
         RestRoute.get("/api/v1/origins/{id}/health", health::get),
         RestRoute.post("/api/v1/origins/{id}/health", health::setOverride),
         RestRoute.post("/api/v1/origins/{id}/replace", this::replace),
-        RestRoute.post("/api/v1/origins/{id}/release", this::leaveSafeMode),
-        RestRoute.get("/api/v1/absences", this::listOutages),
-        RestRoute.post("/api/v1/origins/{id}/lost", httpRequest -> setLost(httpRequest, true)),
-        RestRoute.post("/api/v1/origins/{id}/found", httpRequest -> setLost(httpRequest, false)));
+        RestRoute.post("/api/v1/origins/{id}/leave-safe-mode", this::leaveSafeMode),
+        RestRoute.get("/api/v1/outages", this::listOutages),
+        RestRoute.post("/api/v1/origins/{id}/mark-lost", httpRequest -> setLost(httpRequest, true)),
+        RestRoute.post(
+            "/api/v1/origins/{id}/unmark-lost", httpRequest -> setLost(httpRequest, false)));
   }
 
   private Future<RestResponse> listOutages(RestRequest httpRequest) {
@@ -77,7 +78,7 @@ public final class OriginResource {
     }
     return new JsonObject()
         .put("origins", origins)
-        .put("held_up_by", report.code())
+        .put("blocked_by", report.code())
         .put("segments_waiting", report.segments())
         .put("message", report.message());
   }
@@ -123,7 +124,7 @@ public final class OriginResource {
                     RestResponse.data(
                         safeModeReason == null
                             ? toJson(origin)
-                            : toJson(origin).put("braked", safeModeReason)))
+                            : toJson(origin).put("safe_mode_reason", safeModeReason)))
                 .orElseThrow(() ->
                     KintsugiException.of(
                         FailureCode.NOT_FOUND, "Origin " + id + " not found", "what", "origin")));
@@ -177,7 +178,7 @@ public final class OriginResource {
         .put("consecutive_failures", origin.consecutiveFailures())
         .put("last_check", ResponseEnvelope.time(origin.lastCheck()))
         .put("reason", origin.reason())
-        .put("braked", origin.safeModeReason())
+        .put("safe_mode_reason", origin.safeModeReason())
         .put("flags", new JsonArray(origin.flags()));
   }
 }

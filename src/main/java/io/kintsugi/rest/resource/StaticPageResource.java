@@ -49,12 +49,12 @@ public final class StaticPageResource {
         <h1>Kintsugi %s</h1>
         <p>Self-healing object storage. This port serves its REST interface.</p>
         <ul>
-        <li><a href="/status/health">how it is</a></li>
-        <li><a href="/api/v1/standing">how safe each bucket is</a></li>
-        <li><a href="/api/v1/origins">origins</a></li>
-        <li><a href="/admin/scan">scans</a> and <a href="/admin/heal">heals</a></li>
-        <li><a href="/metrics/prometheus">metrics</a></li>
-        <li><a href="/openapi.json">the whole interface</a></li>
+        <li><a href="/status/health">Health</a></li>
+        <li><a href="/api/v1/durability">Durability</a></li>
+        <li><a href="/api/v1/origins">Origins</a></li>
+        <li><a href="/admin/scan">Scans</a> and <a href="/admin/heal">heals</a></li>
+        <li><a href="/metrics/prometheus">Metrics</a></li>
+        <li><a href="/openapi.json">OpenAPI document</a></li>
         </ul>
         </html>
         """

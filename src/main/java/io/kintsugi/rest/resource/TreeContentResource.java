@@ -137,7 +137,7 @@ public final class TreeContentResource {
     headers.put("X-Kintsugi-Complete", Boolean.toString(unreachable.isEmpty()));
     if (!unreachable.isEmpty()) {
       headers.put(
-          "X-Kintsugi-Silent-Origins",
+          "X-Kintsugi-Unreachable-Origins",
           unreachable.stream().map(UnreachableOrigin::originId).collect(Collectors.joining(",")));
     }
     return headers;
@@ -264,8 +264,8 @@ public final class TreeContentResource {
     return new JsonObject()
         .put("key", intent.key())
         .put("change", intent.kind())
-        .put("made", ResponseEnvelope.time(intent.createdAt()))
-        .put("settled", !intent.open())
+        .put("created_at", ResponseEnvelope.time(intent.createdAt()))
+        .put("committed", !intent.open())
         .put("origins", origins);
   }
 }

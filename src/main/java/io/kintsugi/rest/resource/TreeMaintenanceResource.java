@@ -95,7 +95,7 @@ public final class TreeMaintenanceResource {
         .put("name", name)
         .put("verification", verification == null ? null : toJson(verification))
         .put("next", ResponseEnvelope.timeOrNull(maintenance.nextVerification()))
-        .put("rotten", corrupt)
+        .put("corrupt", corrupt)
         .put("mirroring", mirroring == null ? null : toJson(mirroring));
   }
 
@@ -109,7 +109,7 @@ public final class TreeMaintenanceResource {
               .put("at", source.after())
               .put("done", source.ended())
               .put("error", source.error())
-              .put("unread_paths", unreadablePaths(source))
+              .put("unreadable_paths", unreadablePaths(source))
               .mergeIn(counts(List.of(source))));
     }
     return new JsonObject()
@@ -135,8 +135,8 @@ public final class TreeMaintenanceResource {
         .put("files", sum(sources, SourceProgress::files))
         .put("bytes", sum(sources, SourceProgress::bytes))
         .put("bytes_read", sum(sources, SourceProgress::readBytes))
-        .put("unread", sum(sources, SourceProgress::unreadable))
-        .put("rotten", sum(sources, SourceProgress::corrupt));
+        .put("unreadable", sum(sources, SourceProgress::unreadable))
+        .put("corrupt", sum(sources, SourceProgress::corrupt));
   }
 
   private static long sum(List<SourceProgress> sources, ToLongFunction<SourceProgress> count) {
@@ -164,7 +164,7 @@ public final class TreeMaintenanceResource {
         .put("bytes", pass.sizeBytes())
         .put("bytes_sent", pass.sentBytes())
         .put("bytes_moved", pass.movedBytes())
-        .put("left", pass.failed())
+        .put("failed", pass.failed())
         .put("reason", pass.reason());
   }
 }

@@ -179,7 +179,7 @@ public final class TreeResource {
   private static JsonObject completeness(List<UnreachableOrigin> unreachable) {
     return new JsonObject()
         .put("complete", unreachable.isEmpty())
-        .put("silent_origins", origins(unreachable));
+        .put("unreachable_origins", origins(unreachable));
   }
 
   static JsonArray origins(List<UnreachableOrigin> unreachable) {

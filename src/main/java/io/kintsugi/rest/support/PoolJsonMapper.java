@@ -89,7 +89,7 @@ public final class PoolJsonMapper {
     return new JsonObject()
         .put("id", drain.originId())
         .put("state", drain.state())
-        .put("began", startedAt == null ? null : ResponseEnvelope.time(startedAt))
+        .put("started_at", startedAt == null ? null : ResponseEnvelope.time(startedAt))
         .put("segments_left", drain.segmentsLeft())
         .put("bytes_left", drain.bytesLeft())
         .put("moved", drain.movedSegments())
@@ -103,7 +103,7 @@ public final class PoolJsonMapper {
     return new JsonObject()
         .put("state", view.state())
         .put("origin", view.originId())
-        .put("began", startedAt == null ? null : ResponseEnvelope.time(startedAt))
+        .put("started_at", startedAt == null ? null : ResponseEnvelope.time(startedAt))
         .put("moved", view.movedSegments())
         .put("bytes_moved", view.movedBytes())
         .put("fill", fill);
@@ -170,7 +170,7 @@ public final class PoolJsonMapper {
       origins.add(
           new JsonObject()
               .put("id", decision.originId())
-              .put("place", decision.position())
+              .put("position", decision.position())
               .put("reason", decision.reason())
               .put("rank", decision.rank()));
     }

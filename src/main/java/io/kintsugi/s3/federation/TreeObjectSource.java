@@ -29,7 +29,7 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
   /// The time of the last known state, when the current state is unavailable.
   static final String AS_OF_HEADER = "x-kintsugi-as-of";
 
-  static final String UNREACHABLE_ORIGINS_HEADER = "x-kintsugi-silent-origins";
+  static final String UNREACHABLE_ORIGINS_HEADER = "x-kintsugi-unreachable-origins";
 
   @Override
   public Future<CatalogContract.ObjectHead> head(S3Exchange exchange, S3Operation.GetObject get) {

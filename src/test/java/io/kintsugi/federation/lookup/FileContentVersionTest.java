@@ -111,7 +111,7 @@ class FileContentVersionTest {
     var corrupt = replica("a", 10, stamp, ONE, OTHER);
     var intact = replica("b", 20, 5, OLD, ONE);
     assertThat(relations(FileContentVersion.of(List.of(corrupt, intact), "priority").getFirst()))
-        .containsExactly("b chosen", "a rotten");
+        .containsExactly("b chosen", "a corrupt");
     assertThat(relations(FileContentVersion.of(List.of(corrupt), "priority").getFirst()))
         .containsExactly("a " + Copy.CORRUPT);
   }

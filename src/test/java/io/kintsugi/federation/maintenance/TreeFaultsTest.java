@@ -300,7 +300,7 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
               "0".repeat(64)));
     }
     request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
-    awaitCondition(() -> corruptionStates(status()).contains("a mending"));
+    awaitCondition(() -> corruptionStates(status()).contains("a healing"));
     fakes.runOnContext(() -> {
       gate.complete();
       return Future.succeededFuture();

@@ -79,8 +79,8 @@ class BucketResourceTest extends RestFixture {
     stubs.respondWith(
         CatalogContract.GET_DURABILITY,
         new DurabilityReport(List.of(durability), 1, 9, Instant.parse("2026-01-02T03:04:05Z")));
-    var response = client.get("/api/v1/standing");
-    openApi.assertConforms("GET", "/api/v1/standing", 200, response.json());
+    var response = client.get("/api/v1/durability");
+    openApi.assertConforms("GET", "/api/v1/durability", 200, response.json());
     assertThat(response.data().getJsonArray("buckets").getJsonObject(0).getMap())
         .containsEntry("unreachable_origins", List.of("disk-7"))
         .containsEntry(

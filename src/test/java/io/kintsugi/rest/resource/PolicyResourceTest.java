@@ -76,14 +76,15 @@ class PolicyResourceTest extends RestFixture {
   @Test
   @DisplayName("outages are listed and origins can be marked lost")
   void listsOutagesAndMarksOriginLost() {
-    var outages = client.get("/api/v1/absences").data();
-    assertThat(outages.getString("held_up_by")).isEqualTo("NO_SPARE_DOMAIN");
+    var outages = client.get("/api/v1/outages").data();
+    assertThat(outages.getString("blocked_by")).isEqualTo("NO_SPARE_DOMAIN");
     assertThat(outages.getJsonArray("origins").getJsonObject(0).getString("state"))
         .isEqualTo("absent");
-    assertThat(client.call("POST", "/api/v1/origins/disk-2/lost", "").status()).isEqualTo(200);
+    assertThat(client.call("POST", "/api/v1/origins/disk-2/mark-lost", "").status()).isEqualTo(200);
     assertThat(stubs.lastRequest(OutageContract.SET_LOST))
         .isEqualTo(new OutageContract.SetLost("disk-2", true));
-    assertThat(client.call("POST", "/api/v1/origins/disk-2/found", "").status()).isEqualTo(200);
+    assertThat(client.call("POST", "/api/v1/origins/disk-2/unmark-lost", "").status())
+        .isEqualTo(200);
   }
 
   @ParameterizedTest
