@@ -9,6 +9,7 @@ import io.kintsugi.contract.CacheContract.ReadCopy;
 import io.kintsugi.contract.CacheContract.StoreCopy;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
@@ -160,7 +161,9 @@ final class OfflineCache {
       misses++;
       return Future.failedFuture(
           KintsugiException.of(
-              FailureCode.NOT_FOUND, "Version " + version + " is not cached", "what", "copy"));
+              FailureCode.NOT_FOUND,
+              "Version " + version + " is not cached",
+              FailureReason.CACHE_ENTRY));
     }
     touch(version, entry);
     return new CacheEntryReader(this, request)

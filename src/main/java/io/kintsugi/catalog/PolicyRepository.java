@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -75,7 +76,7 @@ final class PolicyRepository {
         .map(rows -> {
           if (rows.size() == 0) {
             throw SqlIds.conflict(
-                "policy",
+                FailureReason.POLICY,
                 "Cannot save policy "
                     + request.name()
                     + ": expected version "

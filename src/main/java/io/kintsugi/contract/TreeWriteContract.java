@@ -5,6 +5,7 @@ import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntentList;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.stream.StreamOffer;
@@ -79,13 +80,13 @@ public final class TreeWriteContract {
   /// The outcome of deleting one key. Outcomes are returned in request order.
   ///
   /// @param errorCode the failure code, or null on success
-  /// @param errorReason the failure's `what` detail
+  /// @param errorReason refines the error code
   public record DeletedEntry(
       String key,
       boolean existed,
       @Nullable String errorCode,
       @Nullable String errorMessage,
-      @Nullable String errorReason) {}
+      @Nullable FailureReason errorReason) {}
 
   private TreeWriteContract() {}
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.core;
 
+import java.util.HashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
@@ -25,6 +26,13 @@ public final class KintsugiException extends RuntimeException {
     return new KintsugiException(code, message, Map.of());
   }
 
+  public static KintsugiException of(
+      FailureCode code, String message, @Nullable FailureReason reason) {
+    return reason == null
+        ? of(code, message)
+        : of(code, message, FailureReason.DETAIL_NAME, reason.toString());
+  }
+
   /// Creates a failure with one detail.
   public static KintsugiException of(FailureCode code, String message, String name, String value) {
     return new KintsugiException(code, message, Map.of(name, value));
@@ -48,6 +56,17 @@ public final class KintsugiException extends RuntimeException {
     return new KintsugiException(code, text(), details, cause);
   }
 
+  /// Returns a copy with additional details. Existing details take precedence.
+  public KintsugiException withDetails(Map<String, String> additional) {
+    var merged = new HashMap<>(additional);
+    merged.putAll(details);
+    return new KintsugiException(code, text(), merged, getCause());
+  }
+
+  public @Nullable FailureReason reason() {
+    return FailureReason.parse(detail(FailureReason.DETAIL_NAME));
+  }
+
   public FailureCode code() {
     return code;
   }
@@ -67,5 +86,9 @@ public final class KintsugiException extends RuntimeException {
 
   public boolean is(FailureCode other) {
     return code == other;
+  }
+
+  public boolean is(FailureReason other) {
+    return reason() == other;
   }
 }

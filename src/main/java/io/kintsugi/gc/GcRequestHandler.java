@@ -9,6 +9,7 @@ import io.kintsugi.contract.GcContract.GcReport;
 import io.kintsugi.contract.GcContract.RunGc;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -46,15 +47,13 @@ final class GcRequestHandler {
             throw KintsugiException.of(
                 FailureCode.NOT_FOUND,
                 "Cannot confirm orphans: there is no origin " + confirmedOriginId,
-                "what",
-                "origin");
+                FailureReason.ORIGIN);
           }
           if (collector.isRunning()) {
             throw KintsugiException.of(
                 FailureCode.CONFLICT,
                 "Cannot confirm orphans while a GC pass is running. Retry after it ends.",
-                "what",
-                "collection");
+                FailureReason.GC_PASS);
           }
           collector.startManualPass(confirmedOriginId);
           return collector.report();

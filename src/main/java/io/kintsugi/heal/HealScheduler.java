@@ -14,6 +14,7 @@ import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -321,7 +322,7 @@ final class HealScheduler {
 
   private void onClaimFailed(KintsugiException failure, String owner) {
     lastError = failure.text();
-    if (failure.is(FailureCode.CONFLICT) && "session".equals(failure.detail("what"))) {
+    if (failure.is(FailureCode.CONFLICT) && failure.is(FailureReason.SESSION)) {
       session.onSessionLost(owner);
     }
   }

@@ -15,6 +15,7 @@ import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.KeyRing;
@@ -213,7 +214,7 @@ final class JournalCoordinator {
   /// rolled back while in use. The recheck only determines whether it has also diverged.
   private void onSyncFailure(Throwable cause) {
     var failure = KintsugiException.from(cause);
-    if (!consistency.isConsistent() || !"behind".equals(failure.detail("what"))) {
+    if (!consistency.isConsistent() || !failure.is(FailureReason.CATALOG_BEHIND)) {
       LOG.debug("Journal sync failed", cause);
       return;
     }
@@ -362,7 +363,7 @@ final class JournalCoordinator {
     var running = rebuilder;
     if (running != null && !running.hasEnded()) {
       throw KintsugiException.of(
-          FailureCode.CONFLICT, "A catalog rebuild is already running", "what", "rebuild");
+          FailureCode.CONFLICT, "A catalog rebuild is already running", FailureReason.REBUILD);
     }
     if (!request.dryRun()) {
       requireRebuildable(request);
@@ -386,8 +387,7 @@ final class JournalCoordinator {
               FailureCode.CONFLICT,
               "Cannot rebuild: the catalog has changes that are not in the journal. Use"
                   + " --from-empty to discard them.",
-              "what",
-              "forked");
+              FailureReason.CATALOG_FORKED);
         }
       }
       case "free" ->
@@ -395,13 +395,12 @@ final class JournalCoordinator {
               FailureCode.CONFLICT,
               "There is nothing to rebuild: the catalog is in use and has every change found on the"
                   + " reachable origins",
-              "what",
-              "free");
+              FailureReason.CATALOG_CONSISTENT);
       default ->
           throw KintsugiException.of(
               FailureCode.CONFLICT,
               "Cannot rebuild the catalog in state " + consistency.code(),
-              "what",
+              FailureReason.DETAIL_NAME,
               consistency.code());
     }
   }

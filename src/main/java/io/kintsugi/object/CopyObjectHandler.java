@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.object.read.ObjectDataReader;
@@ -194,8 +195,7 @@ final class CopyObjectHandler {
         KintsugiException.of(
             FailureCode.PRECONDITION_FAILED,
             "The copy source does not match the precondition",
-            "what",
-            "source"));
+            FailureReason.SOURCE));
   }
 
   private static boolean matches(WritePrecondition condition, String etag) {

@@ -20,7 +20,9 @@ import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.SegmentManifest;
@@ -30,7 +32,6 @@ import io.kintsugi.format.WriteId;
 import io.kintsugi.object.read.ManifestReader;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.support.DataPathContext;
-import io.kintsugi.object.support.DeadlineRetry;
 import io.kintsugi.object.write.EtagHasher;
 import io.kintsugi.object.write.RedundancyPolicy;
 import io.kintsugi.object.write.SegmentSink;
@@ -119,7 +120,8 @@ final class RestripeHandler {
             switch (WriteLayoutDecision.decide(targetLayout, REFUSE, placement)) {
               case WriteLayoutDecision.Refuse(String reason) ->
                   Future.failedFuture(
-                      KintsugiException.of(FailureCode.UNAVAILABLE, reason, "what", "origins"));
+                      KintsugiException.of(
+                          FailureCode.UNAVAILABLE, reason, FailureReason.TOO_FEW_ORIGINS));
               case WriteLayoutDecision.Write write ->
                   isWideEnough(request, write.layout())
                       ? Future.succeededFuture(new RestripeResult(RestripeResult.UNNEEDED))
@@ -218,8 +220,7 @@ final class RestripeHandler {
             KintsugiException.of(
                 FailureCode.UNAVAILABLE,
                 "Cannot widen the segment: origins became unwritable during the restripe",
-                "what",
-                "origins"))
+                FailureReason.TOO_FEW_ORIGINS))
         : Future.succeededFuture(rewritten);
   }
 
@@ -334,8 +335,7 @@ final class RestripeHandler {
                             + location.originId()
                             + ": "
                             + finding.status(),
-                        "what",
-                        "origin")));
+                        FailureReason.ORIGIN)));
   }
 
   private Future<RestripeResult> swap(
@@ -348,20 +348,21 @@ final class RestripeHandler {
             request.attempt(),
             request.segment().writeId(),
             segment);
-    return DeadlineRetry.run(
+    return RetryPolicy.runWithDeadline(
             context.env(),
             context.config().commitMillis(),
+            () -> true,
             () -> context.env().bus().request(CatalogRestripeContract.SWAP_SEGMENT, swapRequest))
         .onSuccess(_ -> reservation.release())
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
-          if (DeadlineRetry.isOutcomeUnknown(failure)) {
+          if (RetryPolicy.isRetryable(failure)) {
             // The swap may have committed, so the low-water mark must not pass it.
             context.sessions().retire(session);
             return;
           }
           reservation.release();
-          if ("session".equals(failure.detail("what"))) {
+          if (failure.is(FailureReason.SESSION)) {
             context.sessions().invalidate(session, failure.text());
           }
         })

@@ -18,6 +18,7 @@ import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.contract.origin.OriginHealthContract.AllOriginsUnhealthy;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
@@ -143,8 +144,7 @@ public final class OriginVerticle extends VerticleBase {
                   + origin.path()
                   + ": "
                   + origin.reason(),
-              "what",
-              "keyFile");
+              FailureReason.KEY_FILE);
         });
   }
 
@@ -165,8 +165,7 @@ public final class OriginVerticle extends VerticleBase {
                 KintsugiException.of(
                     FailureCode.INVALID_REQUEST,
                     "Cannot read the cluster key: " + cause.getMessage(),
-                    "what",
-                    "keyFile")))
+                    FailureReason.KEY_FILE)))
         .map(OriginVerticle::parseKeyRing);
   }
 
@@ -175,7 +174,9 @@ public final class OriginVerticle extends VerticleBase {
       return KeyRing.of(ClusterKey.parse(content.toString(StandardCharsets.US_ASCII).strip()));
     } catch (IllegalArgumentException e) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Invalid cluster key: " + e.getMessage(), "what", "keyFile");
+          FailureCode.INVALID_REQUEST,
+          "Invalid cluster key: " + e.getMessage(),
+          FailureReason.KEY_FILE);
     }
   }
 
@@ -252,7 +253,9 @@ public final class OriginVerticle extends VerticleBase {
     if (!states.containsKey(originId)) {
       return Future.failedFuture(
           KintsugiException.of(
-              FailureCode.NOT_FOUND, "Origin " + originId + " does not exist", "what", "origin"));
+              FailureCode.NOT_FOUND,
+              "Origin " + originId + " does not exist",
+              FailureReason.ORIGIN));
     }
     return env.bus().request(method.at(originId), request);
   }

@@ -21,6 +21,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -90,7 +91,7 @@ final class PolicyManager {
 
   /// A fenced catalog rejects writes; the defaults apply until the fence is lifted.
   private static Future<Void> ignoreIfFenced(Throwable cause) {
-    return "catalog".equals(KintsugiException.from(cause).detail("what"))
+    return KintsugiException.from(cause).is(FailureReason.CATALOG)
         ? Future.succeededFuture()
         : Future.failedFuture(cause);
   }
@@ -223,11 +224,12 @@ final class PolicyManager {
 
   private static void requireVersion(String name, @Nullable Long expectedVersion, long version) {
     if (expectedVersion != null && expectedVersion != version) {
-      throw new KintsugiException(
-          FailureCode.PRECONDITION_FAILED,
-          "The %s policy is at version %d, not %d. Fetch it again and retry."
-              .formatted(name, version, expectedVersion),
-          Map.of("what", "policy", "version", Long.toString(version)));
+      throw KintsugiException.of(
+              FailureCode.PRECONDITION_FAILED,
+              "The %s policy is at version %d, not %d. Fetch it again and retry."
+                  .formatted(name, version, expectedVersion),
+              FailureReason.POLICY)
+          .withDetails(Map.of("version", Long.toString(version)));
     }
   }
 

@@ -1,6 +1,7 @@
 package io.kintsugi.rest;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.TraceContext;
@@ -208,7 +209,7 @@ final class RestRequestPipeline {
         context,
         ErrorResponse.of(
                 NOT_FOUND, RestErrorCode.NOT_FOUND, "Unknown path. Similar paths: " + suggestions)
-            .withDetail("what", "path")
+            .withDetail(FailureReason.DETAIL_NAME, FailureReason.PATH.toString())
             .withDetail("nearest", suggestions));
   }
 

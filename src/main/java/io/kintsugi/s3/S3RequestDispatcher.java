@@ -1,5 +1,6 @@
 package io.kintsugi.s3;
 
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.auth.AuthenticatedRequest;
@@ -180,7 +181,7 @@ final class S3RequestDispatcher {
     var bucket = operation.bucket();
     if (bucket == null
         || cause instanceof S3GatewayException
-        || !"bucket".equals(KintsugiException.from(cause).detail("what"))) {
+        || !KintsugiException.from(cause).is(FailureReason.BUCKET)) {
       return Future.failedFuture(cause);
     }
     return federatedBuckets

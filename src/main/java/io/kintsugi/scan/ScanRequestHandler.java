@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.scan.task.ScanEstimator;
@@ -192,8 +193,7 @@ final class ScanRequestHandler {
     return KintsugiException.of(
         FailureCode.CONFLICT,
         "Cannot change scan " + scanId + ": it is already " + status,
-        "what",
-        "scan-ended");
+        FailureReason.SCAN_ENDED);
   }
 
   private static <T> Future<T> rejectField(String field, String message) {

@@ -1,5 +1,6 @@
 package io.kintsugi.web;
 
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
@@ -88,9 +89,7 @@ public record ErrorResponse(
   }
 
   private static RestErrorCode unavailableCode(KintsugiException failure) {
-    return "raft".equals(failure.detail("what"))
-        ? RestErrorCode.RAFT_ERROR
-        : RestErrorCode.UNAVAILABLE;
+    return failure.is(FailureReason.RAFT) ? RestErrorCode.RAFT_ERROR : RestErrorCode.UNAVAILABLE;
   }
 
   /// Hides the bus address of a missing handler, which is meaningless to clients.

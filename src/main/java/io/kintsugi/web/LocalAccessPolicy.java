@@ -1,6 +1,7 @@
 package io.kintsugi.web;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpServerRequest;
@@ -57,8 +58,7 @@ public final class LocalAccessPolicy {
               + name
               + " is not allowed with the development credentials. Use localhost or an IP address,"
               + " or set secret_file in [s3].",
-          "what",
-          "host");
+          FailureReason.HOST);
     }
   }
 
@@ -76,7 +76,7 @@ public final class LocalAccessPolicy {
 
   private static KintsugiException crossOriginFailure() {
     return KintsugiException.of(
-        FailureCode.FORBIDDEN, "Cross-origin requests are not allowed", "what", "origin");
+        FailureCode.FORBIDDEN, "Cross-origin requests are not allowed", FailureReason.ORIGIN);
   }
 
   /// Throws FORBIDDEN unless the Host is a loopback name and the Origin, if present, matches it.
@@ -86,8 +86,7 @@ public final class LocalAccessPolicy {
       throw KintsugiException.of(
           FailureCode.FORBIDDEN,
           "The Host header must be localhost, 127.0.0.1 or [::1]",
-          "what",
-          "host");
+          FailureReason.HOST);
     }
     if (origin != null && !isSameOrigin(origin, host)) {
       throw crossOriginFailure();

@@ -309,18 +309,14 @@ public final class FakeFileOrigins {
     return origin.missingDirectories.contains(within)
         ? Future.failedFuture(
             KintsugiException.of(
-                FailureCode.UNAVAILABLE,
-                "no folder " + within,
-                "what",
-                OriginFileReadContract.NO_DIRECTORY))
+                FailureCode.UNAVAILABLE, "no folder " + within, "what", "no-folder"))
         : respond(origin, response);
   }
 
   private static FakeFile file(InMemoryOrigin origin, String path) {
     var unreadable = origin.unreadableReason(path);
     if (unreadable != null) {
-      throw KintsugiException.of(
-          FailureCode.UNAVAILABLE, unreadable, "what", OriginFileReadContract.UNREADABLE);
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, unreadable, "what", "unread");
     }
     var file = origin.files.get(path);
     if (file == null) {

@@ -290,8 +290,7 @@ class FileOriginHealthTest {
                 OriginFileReadContract.HASH_FILE.at("nas"),
                 new HashFile("a", find("a"), 0, 60_000)))
         .satisfies(thrown ->
-            assertThat(KintsugiException.from(thrown).detail("what"))
-                .isEqualTo(OriginFileReadContract.UNREADABLE));
+            assertThat(KintsugiException.from(thrown).detail("what")).isEqualTo("unread"));
   }
 
   @Test

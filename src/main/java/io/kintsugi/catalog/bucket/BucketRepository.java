@@ -16,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -159,7 +160,8 @@ public final class BucketRepository {
         .compose(rows -> {
           if (rows.rowCount() == 0) {
             throw SqlIds.conflict(
-                "bucket-not-empty", "Cannot delete bucket " + request.name() + ": it is not empty");
+                FailureReason.BUCKET_NOT_EMPTY,
+                "Cannot delete bucket " + request.name() + ": it is not empty");
           }
           var sequencer = new ChangeSequencer();
           return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
@@ -205,7 +207,7 @@ public final class BucketRepository {
 
   private static Row requireInserted(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
-      throw SqlIds.conflict("bucket", "Bucket " + name + " already exists");
+      throw SqlIds.conflict(FailureReason.BUCKET, "Bucket " + name + " already exists");
     }
     return rows.iterator().next();
   }

@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -53,17 +54,18 @@ public final class CatalogFence {
   public void requireUnfenced() {
     var current = state();
     if (!current.isUnfenced()) {
-      throw new KintsugiException(
-          FailureCode.UNAVAILABLE,
-          "The catalog is fenced (" + current.code() + "): " + current.reason(),
-          Map.of("what", "catalog", "code", current.code(), "hint", recoveryHint(current.code())));
+      throw KintsugiException.of(
+              FailureCode.UNAVAILABLE,
+              "The catalog is fenced (" + current.code() + "): " + current.reason(),
+              FailureReason.CATALOG)
+          .withDetails(Map.of("code", current.code(), "hint", recoveryHint(current.code())));
     }
   }
 
   /// Throws CONFLICT unless the catalog is fenced, which protects a live catalog from a rebuild.
   public void requireFenced() {
     if (state.isUnfenced()) {
-      throw SqlIds.conflict("catalog", "Cannot rebuild the catalog while it is in use");
+      throw SqlIds.conflict(FailureReason.CATALOG, "Cannot rebuild the catalog while it is in use");
     }
   }
 
@@ -113,7 +115,8 @@ public final class CatalogFence {
             clusterId)
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw SqlIds.conflict("cluster", "The catalog belongs to a different cluster");
+            throw SqlIds.conflict(
+                FailureReason.CLUSTER, "The catalog belongs to a different cluster");
           }
           return rows;
         });

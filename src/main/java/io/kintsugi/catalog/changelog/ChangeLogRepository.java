@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -23,7 +24,6 @@ import io.vertx.sqlclient.RowSet;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -157,12 +157,12 @@ public final class ChangeLogRepository {
           var failure = KintsugiException.from(cause);
           LOG.warn("Change committed but not yet journaled error={}", failure.text());
           return Future.failedFuture(
-              new KintsugiException(
+              KintsugiException.of(
                   FailureCode.TIMEOUT,
                   "The change is committed to the catalog but not yet journaled on the origins ("
                       + failure.text()
                       + "). Retry the request.",
-                  Map.of("what", "journal")));
+                  FailureReason.JOURNAL));
         });
   }
 }

@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.db;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import org.jspecify.annotations.Nullable;
 
@@ -68,7 +69,9 @@ public final class CatalogRollbackDetector {
     var reason = rollbackReason;
     if (reason != null) {
       throw KintsugiException.of(
-          FailureCode.UNAVAILABLE, "The catalog is fenced: " + reason, "what", "behind");
+          FailureCode.UNAVAILABLE,
+          "The catalog is fenced: " + reason,
+          FailureReason.CATALOG_BEHIND);
     }
   }
 }

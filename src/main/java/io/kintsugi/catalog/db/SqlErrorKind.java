@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.db;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.VertxException;
 import io.vertx.core.http.ConnectionPoolTooBusyException;
@@ -89,7 +90,9 @@ enum SqlErrorKind {
               "Too many concurrent updates to the same catalog rows. Try again.");
       case UNIQUE_VIOLATION ->
           KintsugiException.of(
-              FailureCode.CONFLICT, "A catalog entry with this id already exists", "what", "id");
+              FailureCode.CONFLICT,
+              "A catalog entry with this id already exists",
+              FailureReason.ID);
       case CONNECTION_LOST ->
           KintsugiException.of(
               FailureCode.UNAVAILABLE, "The database connection was lost. Try again.");

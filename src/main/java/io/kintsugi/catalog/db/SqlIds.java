@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.db;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.WriteId;
@@ -107,15 +108,15 @@ public final class SqlIds {
     return KintsugiException.of(FailureCode.INVALID_REQUEST, message);
   }
 
-  public static KintsugiException notFound(String what, String message) {
-    return KintsugiException.of(FailureCode.NOT_FOUND, message, "what", what);
+  public static KintsugiException notFound(FailureReason reason, String message) {
+    return KintsugiException.of(FailureCode.NOT_FOUND, message, reason);
   }
 
   public static KintsugiException bucketNotFound(String name) {
-    return notFound("bucket", "Bucket " + name + " does not exist");
+    return notFound(FailureReason.BUCKET, "Bucket " + name + " does not exist");
   }
 
-  public static KintsugiException conflict(String what, String message) {
-    return KintsugiException.of(FailureCode.CONFLICT, message, "what", what);
+  public static KintsugiException conflict(FailureReason reason, String message) {
+    return KintsugiException.of(FailureCode.CONFLICT, message, reason);
   }
 }

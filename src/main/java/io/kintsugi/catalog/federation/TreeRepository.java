@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadedTrees;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -69,7 +70,7 @@ public final class TreeRepository {
         .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", name))
         .map(rows -> {
           if (rows.size() > 0) {
-            throw SqlIds.conflict("bucket", "Bucket " + name + " already exists");
+            throw SqlIds.conflict(FailureReason.BUCKET, "Bucket " + name + " already exists");
           }
           return rows;
         });
@@ -93,7 +94,7 @@ public final class TreeRepository {
             .compose(rows -> {
               if (rows.size() > 0) {
                 throw SqlIds.conflict(
-                    "bucket",
+                    FailureReason.BUCKET,
                     "Cannot create tree "
                         + name
                         + ": a regular bucket with this name already exists");

@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.LoadVerifica
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.SaveVerification;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.VerificationList;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -47,7 +48,8 @@ public final class TreeVerificationRepository {
         .map(rows -> {
           if (rows.rowCount() == 0) {
             throw SqlIds.conflict(
-                "lease", "Another node is verifying tree " + request.verification().bucket());
+                FailureReason.LEASE,
+                "Another node is verifying tree " + request.verification().bucket());
           }
           return new EmptyResponse();
         });

@@ -17,6 +17,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -154,7 +155,7 @@ public final class WriteIntentRepository {
           boolean busy = row.getBoolean(10) || request.open();
           if (intent.open() && busy && !intent.id().equals(request.id())) {
             throw SqlIds.conflict(
-                "key-busy",
+                FailureReason.KEY_BUSY,
                 "Another write to key " + request.key() + " is in progress. Try again.");
           }
           // An open intent may not have taken effect, so an undo restores its predecessor.

@@ -4,6 +4,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
 import io.kintsugi.contract.catalog.CatalogGcContract.GcLeaseStatus;
+import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 
@@ -75,7 +76,8 @@ public final class GcLeaseRepository {
             rows.size() == 0
                 ? Future.failedFuture(
                     SqlIds.conflict(
-                        "lease", "The GC lease has expired or was taken over by another node"))
+                        FailureReason.LEASE,
+                        "The GC lease has expired or was taken over by another node"))
                 : Future.succeededFuture());
   }
 }

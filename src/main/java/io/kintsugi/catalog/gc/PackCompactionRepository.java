@@ -16,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -172,7 +173,8 @@ public final class PackCompactionRepository {
     long lowWatermark = sessions.iterator().next().getLong(1);
     for (var move : request.moves()) {
       if (CommitDecision.isBelowWatermark(move.attemptId(), lowWatermark)) {
-        throw SqlIds.conflict("session", "the move is below the low water of its session");
+        throw SqlIds.conflict(
+            FailureReason.SESSION, "the move is below the low water of its session");
       }
     }
   }

@@ -3,6 +3,7 @@ package io.kintsugi.catalog.gc;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -53,7 +54,8 @@ public final class PackDeletionFence {
   }
 
   public static KintsugiException packMarkedForDeletion() {
-    return SqlIds.conflict("session", "Cannot commit the shard: its pack is marked for deletion");
+    return SqlIds.conflict(
+        FailureReason.SESSION, "Cannot commit the shard: its pack is marked for deletion");
   }
 
   private static PackKey toPackKey(ShardLocation location) {

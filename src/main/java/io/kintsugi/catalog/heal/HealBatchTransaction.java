@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealsCompleted;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -181,7 +182,8 @@ public final class HealBatchTransaction {
     for (var healed : request.segments()) {
       for (var move : healed.moves()) {
         if (CommitDecision.isBelowWatermark(move.location().attemptId(), lowWatermark)) {
-          throw SqlIds.conflict("session", "the move is below the low water of its session");
+          throw SqlIds.conflict(
+              FailureReason.SESSION, "the move is below the low water of its session");
         }
       }
     }

@@ -19,6 +19,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -361,6 +362,6 @@ public final class HealClaimRepository {
   }
 
   static KintsugiException claimLost(long taskId) {
-    return SqlIds.conflict("claim", "The claim on heal task " + taskId + " was lost");
+    return SqlIds.conflict(FailureReason.CLAIM, "The claim on heal task " + taskId + " was lost");
   }
 }

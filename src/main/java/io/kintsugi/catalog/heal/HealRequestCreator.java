@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -114,7 +115,8 @@ public final class HealRequestCreator {
     var versionId =
         request.versionId() == null || nullVersion ? null : SqlIds.uuidOrNull(request.versionId());
     if (request.versionId() != null && versionId == null && !nullVersion) {
-      throw SqlIds.notFound("version", "Version " + request.versionId() + " does not exist");
+      throw SqlIds.notFound(
+          FailureReason.VERSION, "Version " + request.versionId() + " does not exist");
     }
     return Database.run(tx, FIND_VERSION, request.bucket(), request.key(), versionId, nullVersion)
         .map(rows -> {
@@ -125,7 +127,8 @@ public final class HealRequestCreator {
           if (version == null) {
             throw request.versionId() == null
                 ? ObjectRepository.keyNotFound(request.bucket(), request.key())
-                : SqlIds.notFound("version", "Version " + request.versionId() + " does not exist");
+                : SqlIds.notFound(
+                    FailureReason.VERSION, "Version " + request.versionId() + " does not exist");
           }
           return version;
         });

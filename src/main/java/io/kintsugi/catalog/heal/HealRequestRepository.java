@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.FindHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListHealRequests;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -132,7 +133,8 @@ public final class HealRequestRepository {
       throw requestNotFound(requestId);
     }
     throw SqlIds.conflict(
-        "request", "Cannot cancel heal request " + requestId + ": it has already ended");
+        FailureReason.REQUEST,
+        "Cannot cancel heal request " + requestId + ": it has already ended");
   }
 
   private static long parseId(String requestId) {
@@ -144,7 +146,7 @@ public final class HealRequestRepository {
   }
 
   private static KintsugiException requestNotFound(String requestId) {
-    return SqlIds.notFound("request", "Heal request " + requestId + " does not exist");
+    return SqlIds.notFound(FailureReason.REQUEST, "Heal request " + requestId + " does not exist");
   }
 
   private static HealRequest toRequest(Row row) {

@@ -4,6 +4,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -114,7 +115,8 @@ public final class HealTaskCompleter {
 
   private static boolean isAlreadyCompleted(RowSet<Row> rows, CompleteHeal request) {
     if (rows.size() == 0) {
-      throw SqlIds.notFound("task", "Heal task " + request.taskId() + " does not exist");
+      throw SqlIds.notFound(
+          FailureReason.TASK, "Heal task " + request.taskId() + " does not exist");
     }
     var row = rows.iterator().next();
     if (row.getInteger("settled") == request.attempt()) {

@@ -9,6 +9,7 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.HashSet;
@@ -60,7 +61,8 @@ public sealed interface CommitDecision {
       return existing.bucketAndKey().equals(request.bucket() + "/" + request.key())
           ? new AlreadyCommitted(existing.committed())
           : new Rejected(
-              SqlIds.conflict("version", "The version id is already used by another key"));
+              SqlIds.conflict(
+                  FailureReason.VERSION, "The version id is already used by another key"));
     }
     var sessionFailure =
         checkSession(request.sessionId(), request.segments(), state.lowWatermark());
@@ -95,7 +97,7 @@ public sealed interface CommitDecision {
           || segment.locations().stream()
               .anyMatch(l -> isBelowWatermark(l.attemptId(), lowWatermark))) {
         return SqlIds.conflict(
-            "session",
+            FailureReason.SESSION,
             "Cannot commit: the write is below the low watermark of session " + sessionId);
       }
     }

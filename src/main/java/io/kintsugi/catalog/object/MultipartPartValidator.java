@@ -2,6 +2,7 @@ package io.kintsugi.catalog.object;
 
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.security.MessageDigest;
@@ -31,23 +32,26 @@ public final class MultipartPartValidator {
   static @Nullable KintsugiException validate(
       List<PartRef> requested, Map<Integer, StoredPart> stored, @Nullable Long sizeBytes) {
     if (requested.isEmpty() || requested.size() > MAX_PARTS) {
-      return failure("invalid-part", "The request must list 1 to " + MAX_PARTS + " parts");
+      return failure(
+          FailureReason.INVALID_PART, "The request must list 1 to " + MAX_PARTS + " parts");
     }
     long totalBytes = 0;
     for (int i = 0; i < requested.size(); i++) {
       var ref = requested.get(i);
       if (i > 0 && ref.number() <= requested.get(i - 1).number()) {
-        return failure("invalid-part-order", "Part numbers must be in ascending order");
+        return failure(FailureReason.INVALID_PART_ORDER, "Part numbers must be in ascending order");
       }
       var part = stored.get(ref.number());
       if (part == null || !part.etag().equals(normalizeEtag(ref.etag()))) {
         return failure(
-            "invalid-part", "Part " + ref.number() + " does not exist or has a different ETag");
+            FailureReason.INVALID_PART,
+            "Part " + ref.number() + " does not exist or has a different ETag");
       }
       totalBytes += part.sizeBytes();
     }
     if (sizeBytes != null && sizeBytes != totalBytes) {
-      return failure("size", "The parts total " + totalBytes + " bytes, expected " + sizeBytes);
+      return failure(
+          FailureReason.SIZE, "The parts total " + totalBytes + " bytes, expected " + sizeBytes);
     }
     return checkPartSizes(requested, stored);
   }
@@ -60,8 +64,7 @@ public final class MultipartPartValidator {
         return KintsugiException.of(
             FailureCode.INVALID_REQUEST,
             "Part " + ref.number() + " is smaller than 5 MiB and is not the last part",
-            "what",
-            "entity-too-small");
+            FailureReason.ENTITY_TOO_SMALL);
       }
     }
     return null;
@@ -95,7 +98,7 @@ public final class MultipartPartValidator {
     return etag.toLowerCase(Locale.ROOT);
   }
 
-  private static KintsugiException failure(String what, String message) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, message, "what", what);
+  private static KintsugiException failure(FailureReason reason, String message) {
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, message, reason);
   }
 }

@@ -18,6 +18,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -340,7 +341,8 @@ public final class MultipartUploadRepository {
   }
 
   static KintsugiException uploadNotFound(String uploadId) {
-    return SqlIds.notFound("upload", "Upload " + uploadId + " does not exist or has ended");
+    return SqlIds.notFound(
+        FailureReason.UPLOAD, "Upload " + uploadId + " does not exist or has ended");
   }
 
   private static Row requireOpen(RowSet<Row> rows, String uploadId) {

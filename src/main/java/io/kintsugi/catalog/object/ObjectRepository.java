@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
 import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -133,37 +134,38 @@ public final class ObjectRepository {
       Row row, String bucket, String key, boolean requestedById) {
     var markerId =
         VersioningMode.formatId(row.getUUID("version_id"), row.getBoolean("null_version"));
-    return new KintsugiException(
-        FailureCode.NOT_FOUND,
-        requestedById
-            ? "Version "
-                + markerId
-                + " of object "
-                + key
-                + " in bucket "
-                + bucket
-                + " is a delete marker"
-            : "Object "
-                + key
-                + " does not exist in bucket "
-                + bucket
-                + ": its current version is a delete marker",
-        Map.of(
-            "what",
-            requestedById ? "delete-marker" : "key",
-            "marker",
-            markerId,
-            "created",
-            row.getOffsetDateTime("created").toInstant().toString()));
+    return KintsugiException.of(
+            FailureCode.NOT_FOUND,
+            requestedById
+                ? "Version "
+                    + markerId
+                    + " of object "
+                    + key
+                    + " in bucket "
+                    + bucket
+                    + " is a delete marker"
+                : "Object "
+                    + key
+                    + " does not exist in bucket "
+                    + bucket
+                    + ": its current version is a delete marker",
+            requestedById ? FailureReason.DELETE_MARKER : FailureReason.KEY)
+        .withDetails(
+            Map.of(
+                "marker",
+                markerId,
+                "created",
+                row.getOffsetDateTime("created").toInstant().toString()));
   }
 
   public static KintsugiException keyNotFound(String bucket, String key) {
-    return SqlIds.notFound("key", "Object " + key + " does not exist in bucket " + bucket);
+    return SqlIds.notFound(
+        FailureReason.KEY, "Object " + key + " does not exist in bucket " + bucket);
   }
 
   private static KintsugiException versionNotFound(String bucket, String key, String versionId) {
     return SqlIds.notFound(
-        "version",
+        FailureReason.VERSION,
         "Version " + versionId + " of object " + key + " does not exist in bucket " + bucket);
   }
 }

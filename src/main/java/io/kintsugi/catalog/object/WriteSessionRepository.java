@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.Session;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -106,7 +107,7 @@ public final class WriteSessionRepository {
             rows.rowCount() == 0
                 ? Future.failedFuture(
                     SqlIds.conflict(
-                        "session",
+                        FailureReason.SESSION,
                         "Cannot open a write session: the generated id is already in use"))
                 : Future.succeededFuture());
   }
@@ -228,6 +229,7 @@ public final class WriteSessionRepository {
   }
 
   public static KintsugiException sessionClosed(String sessionId) {
-    return SqlIds.conflict("session", "Write session " + sessionId + " is closed or has expired");
+    return SqlIds.conflict(
+        FailureReason.SESSION, "Write session " + sessionId + " is closed or has expired");
   }
 }

@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -73,7 +74,7 @@ public final class OriginDefinitionRepository {
             .compose(rows -> {
               if (rows.size() > 0 && rows.iterator().next().getString(0).equals("removed")) {
                 throw SqlIds.conflict(
-                    "origin",
+                    FailureReason.ORIGIN,
                     "Origin "
                         + id
                         + " was removed and its id cannot be reused. Choose another id.");
@@ -130,7 +131,7 @@ public final class OriginDefinitionRepository {
         .map(rows -> {
           if (rows.size() == 0) {
             throw SqlIds.conflict(
-                "origin",
+                FailureReason.ORIGIN,
                 request.expectedVersion() == 0
                     ? "Origin " + id + " already exists"
                     : "Origin " + id + " was modified concurrently. Reload it and try again.");
@@ -175,17 +176,17 @@ public final class OriginDefinitionRepository {
             .compose(rows -> {
               long segments = rows.size() == 0 ? 0 : rows.iterator().next().getLong(1);
               if (segments > 0 && !request.force()) {
-                throw new KintsugiException(
-                    FailureCode.CONFLICT,
-                    "Cannot remove the origin: %d segments still have a shard on %s"
-                        .formatted(segments, id),
-                    Map.of(
-                        "what",
-                        "origin",
-                        "segments",
-                        Long.toString(segments),
-                        "hint",
-                        "Drain the origin first, or set force=true if its data is lost."));
+                throw KintsugiException.of(
+                        FailureCode.CONFLICT,
+                        "Cannot remove the origin: %d segments still have a shard on %s"
+                            .formatted(segments, id),
+                        FailureReason.ORIGIN)
+                    .withDetails(
+                        Map.of(
+                            "segments",
+                            Long.toString(segments),
+                            "hint",
+                            "Drain the origin first, or set force=true if its data is lost."));
               }
               var removed = new OriginOutageRepository.OriginChange(id);
               var sequencer = new ChangeSequencer();
@@ -200,15 +201,13 @@ public final class OriginDefinitionRepository {
     return TreeRepository.findNamesByOrigin(tx, request.originId())
         .map(names -> {
           if (!names.isEmpty() && !request.force()) {
-            throw new KintsugiException(
-                FailureCode.CONFLICT,
-                "Cannot remove origin %s: it is used by the federated buckets %s"
-                    .formatted(request.originId(), String.join(", ", names)),
-                Map.of(
-                    "what",
-                    "origin",
-                    "hint",
-                    "Remove it from their sources first, or set force=true."));
+            throw KintsugiException.of(
+                    FailureCode.CONFLICT,
+                    "Cannot remove origin %s: it is used by the federated buckets %s"
+                        .formatted(request.originId(), String.join(", ", names)),
+                    FailureReason.ORIGIN)
+                .withDetails(
+                    Map.of("hint", "Remove it from their sources first, or set force=true."));
           }
           return names;
         });

@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -121,7 +122,8 @@ public final class OriginRepository {
                     requireReplaceable(tx, current, request).compose(_ -> write(tx, request));
                 case REJECT ->
                     throw SqlIds.conflict(
-                        "origin", "Origin " + request.originId() + " was modified concurrently");
+                        FailureReason.ORIGIN,
+                        "Origin " + request.originId() + " was modified concurrently");
               };
             }));
   }
@@ -139,18 +141,19 @@ public final class OriginRepository {
             .map(rows -> {
               long segments = rows.iterator().next().getLong(0);
               if (segments > 0) {
-                throw new KintsugiException(
-                    FailureCode.CONFLICT,
-                    "Cannot replace origin %s: %d segments would be lost permanently"
-                        .formatted(request.originId(), segments),
-                    Map.of(
-                        "what",
-                        "origin",
-                        "segments",
-                        Long.toString(segments),
-                        "hint",
-                        "Check that the correct disks are mounted. If this disk is lost, remove the"
-                            + " origin with force=true and add the new disk under another id."));
+                throw KintsugiException.of(
+                        FailureCode.CONFLICT,
+                        "Cannot replace origin %s: %d segments would be lost permanently"
+                            .formatted(request.originId(), segments),
+                        FailureReason.ORIGIN)
+                    .withDetails(
+                        Map.of(
+                            "segments",
+                            Long.toString(segments),
+                            "hint",
+                            "Check that the correct disks are mounted. If this disk is lost, remove"
+                                + " the origin with force=true and add the new disk under another"
+                                + " id."));
               }
               return null;
             })

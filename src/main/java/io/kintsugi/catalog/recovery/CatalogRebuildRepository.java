@@ -19,6 +19,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.PacksWithGaps;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract.UnknownWrites;
+import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
@@ -150,7 +151,7 @@ public final class CatalogRebuildRepository {
     for (var change : changes) {
       if (change.seq() <= previousSeq || (change.seq() > previousSeq + 1 && !acceptGap)) {
         throw SqlIds.conflict(
-            "gap",
+            FailureReason.JOURNAL_GAP,
             "Cannot replay the journal: change "
                 + previousSeq
                 + " is followed by "

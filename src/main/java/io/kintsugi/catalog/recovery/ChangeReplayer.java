@@ -35,6 +35,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -203,7 +204,7 @@ public final class ChangeReplayer {
       default ->
           Future.failedFuture(
               SqlIds.conflict(
-                  "change",
+                  FailureReason.CHANGE,
                   "Cannot replay change "
                       + change.seq()
                       + ": unknown kind "

@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -104,7 +105,7 @@ final class UploadReplayer {
       var storedPart = stored.get(SqlIds.uuid(part.partId()));
       if (storedPart == null) {
         throw SqlIds.conflict(
-            "change",
+            FailureReason.CHANGE,
             "Cannot replay change " + change.seq() + ": a part of the completed upload is missing");
       }
       parts.add(storedPart);

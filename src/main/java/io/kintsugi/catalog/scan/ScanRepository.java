@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRows;
 import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -106,7 +107,7 @@ public final class ScanRepository {
                   && request.stateJson().equals(current.stateJson());
           if (!isRetry) {
             throw SqlIds.conflict(
-                "scan",
+                FailureReason.SCAN,
                 "Cannot save "
                     + request.scanId()
                     + ": expected version "
@@ -254,6 +255,6 @@ public final class ScanRepository {
   }
 
   private static KintsugiException scanNotFound(String scanId) {
-    return SqlIds.notFound("scan", "Scan " + scanId + " does not exist");
+    return SqlIds.notFound(FailureReason.SCAN, "Scan " + scanId + " does not exist");
   }
 }

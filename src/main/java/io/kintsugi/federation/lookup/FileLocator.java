@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.maintenance.BackgroundFileHasher;
@@ -27,8 +28,6 @@ import org.jspecify.annotations.Nullable;
 /// conflict policy to the replicas found.
 public final class FileLocator {
   private static final long TIMEOUT_MILLIS = 5_000;
-
-  private static final String ORIGINS = "origins";
 
   /// The replicas of a key as stored on the origins.
   ///
@@ -200,8 +199,7 @@ public final class FileLocator {
 
   private static void recordFailure(
       Map<String, String> unreachable, Source source, KintsugiException failure) {
-    boolean confirmedAbsent =
-        failure.is(FailureCode.NOT_FOUND) && "file".equals(failure.detail("what"));
+    boolean confirmedAbsent = failure.is(FailureCode.NOT_FOUND) && failure.is(FailureReason.FILE);
     if (!confirmedAbsent) {
       unreachable.putIfAbsent(source.originId(), failure.text());
     }
@@ -213,8 +211,7 @@ public final class FileLocator {
         ? KintsugiException.of(
             FailureCode.NOT_FOUND,
             "Key " + key + " not found in bucket " + tree.name(),
-            "what",
-            "key")
+            FailureReason.KEY)
         : originsUnavailable(
             tree,
             "Cannot determine whether " + key + " exists in bucket " + tree.name(),
@@ -223,7 +220,7 @@ public final class FileLocator {
 
   /// Extracts the origins from an [#originsUnavailable] failure. Empty for other failures.
   static List<UnreachableOrigin> unreachableOrigins(Tree tree, KintsugiException failure) {
-    if (!failure.is(FailureCode.UNAVAILABLE) || !ORIGINS.equals(failure.detail("what"))) {
+    if (!failure.is(FailureCode.UNAVAILABLE) || !failure.is(FailureReason.TOO_FEW_ORIGINS)) {
       return List.of();
     }
     return tree.sources().stream()
@@ -240,9 +237,11 @@ public final class FileLocator {
     var reasons = new ArrayList<String>();
     unreachable.forEach((origin, reason) -> reasons.add(origin + ": " + reason));
     var details = new LinkedHashMap<>(unreachable);
-    details.put("what", ORIGINS);
     details.put("bucket", tree.name());
-    return new KintsugiException(
-        FailureCode.UNAVAILABLE, message + "; " + String.join("; ", reasons), details);
+    return KintsugiException.of(
+            FailureCode.UNAVAILABLE,
+            message + "; " + String.join("; ", reasons),
+            FailureReason.TOO_FEW_ORIGINS)
+        .withDetails(details);
   }
 }

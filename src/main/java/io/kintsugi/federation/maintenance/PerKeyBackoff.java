@@ -1,5 +1,6 @@
 package io.kintsugi.federation.maintenance;
 
+import io.kintsugi.core.RetryPolicy;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -11,7 +12,6 @@ import org.jspecify.annotations.Nullable;
 /// retried early.
 final class PerKeyBackoff {
   static final Duration INITIAL_DELAY = Duration.ofMinutes(1);
-  private static final int MAX_DOUBLINGS = 20;
   private static final int MAX_ENTRIES = 10_000;
 
   private record State(int doublings, long untilNanos, String reason) {}
@@ -28,9 +28,10 @@ final class PerKeyBackoff {
   /// Starts a delay twice as long as the previous one, up to the maximum.
   void recordAttempt(String id, String reason) {
     var previous = states.get(id);
-    int doublings = previous == null ? 0 : Math.min(previous.doublings() + 1, MAX_DOUBLINGS);
-    long millis = Math.min(INITIAL_DELAY.toMillis() << doublings, maxDelay.toMillis());
-    long until = nanos.getAsLong() + Duration.ofMillis(millis).toNanos();
+    int doublings = previous == null ? 0 : previous.doublings() + 1;
+    long until =
+        nanos.getAsLong()
+            + RetryPolicy.exponentialDelay(INITIAL_DELAY, doublings, maxDelay).toNanos();
     if (previous == null && states.size() >= MAX_ENTRIES) {
       states.remove(states.keySet().iterator().next());
     }

@@ -4,9 +4,9 @@ import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
-import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -214,7 +214,7 @@ final class SourceVerificationTask {
   private static boolean isFileLevelFailure(KintsugiException failure) {
     return failure.is(FailureCode.NOT_FOUND)
         || failure.is(FailureCode.CONFLICT)
-        || OriginFileReadContract.UNREADABLE.equals(failure.detail("what"));
+        || failure.is(FailureReason.FILE_UNREADABLE);
   }
 
   private Future<Void> requireOriginAndCatalog(FileReplica replica) {

@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.LoadVerifications;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.SaveVerification;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
@@ -225,7 +226,7 @@ public final class TreeVerifier {
               "Failed to save verification progress: tree={} error={}",
               run.tree().name(),
               failure.text());
-          if ("lease".equals(failure.detail("what")) && runs.remove(run.tree().name(), run)) {
+          if (failure.is(FailureReason.LEASE) && runs.remove(run.tree().name(), run)) {
             run.stop();
           }
         });

@@ -4,6 +4,7 @@ import io.kintsugi.common.CacheWriteTee;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
@@ -33,9 +34,6 @@ import org.slf4j.LoggerFactory;
 final class FailoverReadStream {
   private static final Logger LOG = LoggerFactory.getLogger(FailoverReadStream.class);
   private static final Duration STALL_CHECK_INTERVAL = Duration.ofMillis(500);
-
-  /// The `what` detail of the failure raised for a stalled replica.
-  static final String STALLED = "silent";
 
   private final RuntimeEnvironment env;
   private final Duration stallTimeout;
@@ -334,7 +332,7 @@ final class FailoverReadStream {
 
   private @Nullable FileReplica nextIdenticalReplica(KintsugiException failure) {
     var next = identicalReplicas.isEmpty() ? stalledReplicas.poll() : identicalReplicas.remove();
-    if (STALLED.equals(failure.detail("what"))) {
+    if (failure.is(FailureReason.READ_STALLED)) {
       stalledReplicas.add(current);
     }
     return next;
@@ -343,7 +341,7 @@ final class FailoverReadStream {
   /// Returns whether the forwarded bytes are known to match the identical replicas, which is not
   /// the case if the file was modified during the read.
   private boolean canResumeAtOffset(KintsugiException failure) {
-    return current.sha256() != null && !"file-changed".equals(failure.detail("what"));
+    return current.sha256() != null && !failure.is(FailureReason.FILE_CHANGED);
   }
 
   private void checkForStall() {
@@ -358,7 +356,7 @@ final class FailoverReadStream {
       onSourceFailure(
           attempt,
           KintsugiException.of(
-              FailureCode.TIMEOUT, "The origin stopped sending data", "what", STALLED));
+              FailureCode.TIMEOUT, "The origin stopped sending data", FailureReason.READ_STALLED));
     }
   }
 }

@@ -10,6 +10,7 @@ import io.kintsugi.contract.TreeContract.OpenedEntry;
 import io.kintsugi.contract.TreeContract.ReadEntry;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileContentVersion;
@@ -86,8 +87,7 @@ public final class TreeFileReader {
   }
 
   private static boolean isChangedOrDeleted(KintsugiException failure) {
-    var reason = failure.detail("what");
-    return "file-changed".equals(reason) || "file".equals(reason);
+    return failure.is(FailureReason.FILE_CHANGED) || failure.is(FailureReason.FILE);
   }
 
   private Future<OpenedEntry> readOnce(Tree tree, ReadEntry request) {
@@ -101,8 +101,7 @@ public final class TreeFileReader {
                     "Cannot read "
                         + request.key()
                         + ": the file is corrupt and no intact replica exists",
-                    "what",
-                    "key"));
+                    FailureReason.KEY));
           }
           return open(tree, request, found, planAttempts(found.version()), new TreeMap<>());
         });
@@ -198,7 +197,7 @@ public final class TreeFileReader {
       List<Attempt> attempts, KintsugiException failure) {
     var remaining = new ArrayList<>(attempts);
     var last = remaining.removeFirst();
-    if (FailoverReadStream.STALLED.equals(failure.detail("what"))) {
+    if (failure.is(FailureReason.READ_STALLED)) {
       remaining.add(new Attempt(last.first(), last.version(), true));
     }
     return remaining;

@@ -3,6 +3,7 @@ package io.kintsugi.federation.registry;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
@@ -18,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 /// would race with the first and could resurrect deleted files.
 @Pure
 final class TreeOverlapValidator {
-  static final String REASON = "tree-overlap";
   private static final String HINT =
       "Only one tree may write, heal or mirror a directory. Choose other directories, or turn off"
           + " writes and mirror on one tree and wait for its pending changes. Read-only trees may"
@@ -80,10 +80,11 @@ final class TreeOverlapValidator {
     for (var other : modifyingTrees) {
       var overlap = other.name().equals(name) ? null : findOverlap(sources, other.sources());
       if (overlap != null) {
-        throw new KintsugiException(
-            FailureCode.CONFLICT,
-            "Tree " + other.name() + " already modifies the files in " + overlap,
-            Map.of("what", REASON, "tree", other.name(), "hint", HINT));
+        throw KintsugiException.of(
+                FailureCode.CONFLICT,
+                "Tree " + other.name() + " already modifies the files in " + overlap,
+                FailureReason.TREE_OVERLAP)
+            .withDetails(Map.of("tree", other.name(), "hint", HINT));
       }
     }
   }

@@ -14,6 +14,7 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.write.PerKeyTaskQueue;
@@ -115,8 +116,7 @@ public final class TreeRegistry {
                   KintsugiException.of(
                       FailureCode.NOT_FOUND,
                       "Federated bucket " + name + " not found",
-                      "what",
-                      "bucket"))
+                      FailureReason.BUCKET))
               : Future.succeededFuture(found);
         });
   }
@@ -195,7 +195,7 @@ public final class TreeRegistry {
                     TIMEOUT_MILLIS)
                 .onFailure(cause -> {
                   var failure = KintsugiException.from(cause);
-                  if (OriginFileReadContract.NO_DIRECTORY.equals(failure.detail("what"))) {
+                  if (failure.is(FailureReason.DIRECTORY_MISSING)) {
                     errors.put(field, failure.text() + " To use a new directory, create it first.");
                   }
                 }));

@@ -1,6 +1,7 @@
 package io.kintsugi.federation.write;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.BufferLease;
@@ -182,14 +183,14 @@ final class FanOutWriter {
 
   /// Preserves STORAGE_ERROR, so that clients can distinguish a full disk from an outage.
   private KintsugiException insufficientOrigins(KintsugiException lastFailure) {
-    var details = new LinkedHashMap<>(failed);
-    details.put("what", "origins");
-    return new KintsugiException(
-        lastFailure.is(FailureCode.STORAGE_ERROR)
-            ? FailureCode.STORAGE_ERROR
-            : FailureCode.UNAVAILABLE,
-        "Too few origins accepted the write: " + TreeFileWriter.formatReasons(failed),
-        details);
+
+    return KintsugiException.of(
+            lastFailure.is(FailureCode.STORAGE_ERROR)
+                ? FailureCode.STORAGE_ERROR
+                : FailureCode.UNAVAILABLE,
+            "Too few origins accepted the write: " + TreeFileWriter.formatReasons(failed),
+            FailureReason.TOO_FEW_ORIGINS)
+        .withDetails(failed);
   }
 
   private void seal() {

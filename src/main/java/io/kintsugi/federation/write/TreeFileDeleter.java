@@ -7,6 +7,7 @@ import io.kintsugi.contract.TreeWriteContract.DeletedEntries;
 import io.kintsugi.contract.TreeWriteContract.DeletedEntry;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -85,7 +86,7 @@ public final class TreeFileDeleter {
               "Failed to delete key: tree={} key={} error={}", tree.name(), key, failure.text());
           return Future.succeededFuture(
               new DeletedEntry(
-                  key, false, failure.code().name(), failure.text(), failure.detail("what")));
+                  key, false, failure.code().name(), failure.text(), failure.reason()));
         });
   }
 
@@ -154,7 +155,7 @@ public final class TreeFileDeleter {
               .onFailure(cause -> {
                 var failure = KintsugiException.from(cause);
                 // An external writer just replaced the file. Keep the new one.
-                if ("file-changed".equals(failure.detail("what"))) {
+                if (failure.is(FailureReason.FILE_CHANGED)) {
                   appliedPaths.add(id + "/" + copy.path());
                 }
                 LOG.warn(

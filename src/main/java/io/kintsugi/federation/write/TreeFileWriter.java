@@ -12,6 +12,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -115,19 +116,19 @@ public final class TreeFileWriter {
   private static KintsugiException insufficientOrigins(
       Tree tree, int available, Map<String, String> reasons) {
     var details = new LinkedHashMap<>(reasons);
-    details.put("what", "origins");
     details.put("bucket", tree.name());
-    return new KintsugiException(
-        FailureCode.UNAVAILABLE,
-        "Too few origins, nothing was written: "
-            + tree.name()
-            + " requires "
-            + tree.replicationFactor()
-            + " replicas but "
-            + available
-            + " origins are writable; "
-            + formatReasons(reasons),
-        details);
+    return KintsugiException.of(
+            FailureCode.UNAVAILABLE,
+            "Too few origins, nothing was written: "
+                + tree.name()
+                + " requires "
+                + tree.replicationFactor()
+                + " replicas but "
+                + available
+                + " origins are writable; "
+                + formatReasons(reasons),
+            FailureReason.TOO_FEW_ORIGINS)
+        .withDetails(details);
   }
 
   /// Opens a staged replica on each target, substituting spare origins for those that fail.
@@ -340,18 +341,18 @@ public final class TreeFileWriter {
 
     private Future<StoredEntry> failWrite(String outcome) {
       var details = new LinkedHashMap<>(failed);
-      details.put("what", "origins");
       details.put("bucket", tree.name());
       return Future.failedFuture(
-          new KintsugiException(
-              FailureCode.UNAVAILABLE,
-              "Too few origins stored "
-                  + request.key()
-                  + "; "
-                  + outcome
-                  + "; "
-                  + formatReasons(failed),
-              details));
+          KintsugiException.of(
+                  FailureCode.UNAVAILABLE,
+                  "Too few origins stored "
+                      + request.key()
+                      + "; "
+                      + outcome
+                      + "; "
+                      + formatReasons(failed),
+                  FailureReason.TOO_FEW_ORIGINS)
+              .withDetails(details));
     }
 
     private Future<?> removePublished() {

@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.federation.lookup.FileContentVersion;
@@ -31,8 +32,7 @@ final class TreeWritePreconditions {
           "Federated bucket "
               + tree.name()
               + " is read-only. Enable writes in its tree definition.",
-          "what",
-          "read-only");
+          FailureReason.READ_ONLY);
     }
   }
 
@@ -44,8 +44,7 @@ final class TreeWritePreconditions {
               + key
               + " is not a valid file path: a segment is empty, . or .., longer than 255 bytes, or"
               + " contains NUL",
-          "what",
-          "key");
+          FailureReason.KEY);
     }
   }
 

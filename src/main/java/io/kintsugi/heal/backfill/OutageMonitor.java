@@ -19,6 +19,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.heal.backfill.OutagePolicy.Availability;
@@ -168,14 +169,13 @@ public final class OutageMonitor {
           var availability = observed.get(id);
           if (availability == null && !storedOutages.containsKey(id)) {
             throw KintsugiException.of(
-                FailureCode.NOT_FOUND, "Origin " + id + " does not exist", "what", "origin");
+                FailureCode.NOT_FOUND, "Origin " + id + " does not exist", FailureReason.ORIGIN);
           }
           if (request.lost() && availability != null && availability.up()) {
             throw KintsugiException.of(
                 FailureCode.CONFLICT,
                 "Cannot mark origin " + id + " as lost: it is responding. Drain it instead.",
-                "what",
-                "origin");
+                FailureReason.ORIGIN);
           }
           return env.bus()
               .request(

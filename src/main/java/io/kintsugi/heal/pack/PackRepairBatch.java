@@ -11,6 +11,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -298,7 +299,7 @@ public final class PackRepairBatch {
           return null;
         })
         .onFailure(cause -> {
-          if ("session".equals(KintsugiException.from(cause).detail("what"))) {
+          if (KintsugiException.from(cause).is(FailureReason.SESSION)) {
             context.session().onSessionLost(session);
           }
         });

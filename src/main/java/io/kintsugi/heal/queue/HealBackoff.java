@@ -1,6 +1,7 @@
 package io.kintsugi.heal.queue;
 
 import io.kintsugi.core.Pure;
+import io.kintsugi.core.RetryPolicy;
 import java.time.Duration;
 
 /// Retry schedule of failed heal tasks: two short delays for transient errors, then exponential
@@ -13,7 +14,7 @@ public final class HealBackoff {
   private static final Duration FIRST_DELAY = Duration.ofSeconds(5);
   private static final Duration SECOND_DELAY = Duration.ofSeconds(30);
   private static final Duration BASE_DELAY = Duration.ofMinutes(1);
-  private static final int MAX_DOUBLINGS = 6;
+  private static final Duration MAX_DELAY = Duration.ofMinutes(64);
 
   private HealBackoff() {}
 
@@ -25,6 +26,6 @@ public final class HealBackoff {
     if (failures == 2) {
       return SECOND_DELAY;
     }
-    return BASE_DELAY.multipliedBy(1L << Math.min(failures - 3, MAX_DOUBLINGS));
+    return RetryPolicy.exponentialDelay(BASE_DELAY, failures - 3, MAX_DELAY);
   }
 }

@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.FindShards;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -85,7 +86,7 @@ public final class ShardLocationCommitter {
     if (!failure.is(FailureCode.CONFLICT)) {
       return Future.failedFuture(failure);
     }
-    if ("session".equals(failure.detail("what"))) {
+    if (failure.is(FailureReason.SESSION)) {
       context.session().onSessionLost(claim.owner());
     }
     return Future.succeededFuture(RepairOutcome.of(RepairOutcome.LOST, failure.text()));

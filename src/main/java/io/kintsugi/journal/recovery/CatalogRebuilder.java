@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.KeyRing;
@@ -113,8 +114,7 @@ public final class CatalogRebuilder {
           KintsugiException.of(
               FailureCode.NOT_FOUND,
               "Cannot rebuild: no origin holds a journal. Check the origins and the cluster key.",
-              "what",
-              "journal"));
+              FailureReason.JOURNAL));
     }
     if (!plan.gaps().isEmpty() && !request.acceptGap() && !request.dryRun()) {
       return Future.failedFuture(
@@ -124,8 +124,7 @@ public final class CatalogRebuilder {
                   + plan.gaps()
                   + " are not on any reachable origin. Restore the missing origins or use"
                   + " --accept-gap.",
-              "what",
-              "gap"));
+              FailureReason.JOURNAL_GAP));
     }
     return new JournalDivergenceDetector(env, keys)
         .requireSingleHistory(inventory.records(clusterId))

@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.KeyRing;
@@ -161,8 +162,7 @@ public final class JournalDivergenceDetector {
                   + ", created "
                   + formatTime(second.result())
                   + ". Move the files of the unwanted history away and retry.",
-              "what",
-              "stories");
+              FailureReason.JOURNAL_DIVERGED);
         });
   }
 

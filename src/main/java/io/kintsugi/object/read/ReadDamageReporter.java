@@ -8,8 +8,8 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.object.support.DeadlineRetry;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -79,9 +79,10 @@ final class ReadDamageReporter {
     unreported = new ArrayList<>();
     int segments = (int) damages.stream().map(Damage::writeId).distinct().count();
     var request = new ReportDamage(damages, "read", null, null);
-    DeadlineRetry.run(
+    RetryPolicy.runWithDeadline(
             env,
             REPORT_DEADLINE_MILLIS,
+            () -> true,
             () -> env.bus().request(CatalogHealContract.REPORT_DAMAGE, request))
         .onSuccess(_ ->
             env.bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("read", segments)))

@@ -4,6 +4,7 @@ import io.kintsugi.common.OriginRank;
 import io.kintsugi.common.OriginRouter;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -373,16 +374,13 @@ final class StripeReader {
     var details = new TreeMap<String, String>();
     failed.forEach(
         (replica, failure) -> details.put(replica.location().originId(), failure.text()));
-    var reasons = details.toString();
-    if (recoverable) {
-      details.put("what", "NO_ORIGIN_AVAILABLE");
-    }
     done.tryFail(
-        new KintsugiException(
-            recoverable ? FailureCode.UNAVAILABLE : FailureCode.CORRUPT,
-            "Cannot read stripe: %d shards required, %d intact, %d unreachable %s"
-                .formatted(k, intactIndexes.size(), unreachable, reasons),
-            details));
+        KintsugiException.of(
+                recoverable ? FailureCode.UNAVAILABLE : FailureCode.CORRUPT,
+                "Cannot read stripe: %d shards required, %d intact, %d unreachable %s"
+                    .formatted(k, intactIndexes.size(), unreachable, details),
+                recoverable ? FailureReason.NO_ORIGIN_AVAILABLE : null)
+            .withDetails(details));
   }
 
   /// Returns whether the read failed without evidence of damage.

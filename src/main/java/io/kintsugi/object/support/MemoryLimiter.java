@@ -1,6 +1,7 @@
 package io.kintsugi.object.support;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -8,7 +9,6 @@ import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.Map;
 
 /// Limits the total memory of concurrent transfers.
 ///
@@ -78,10 +78,10 @@ public final class MemoryLimiter {
   }
 
   private static KintsugiException slowDown() {
-    return new KintsugiException(
+    return KintsugiException.of(
         FailureCode.UNAVAILABLE,
         "The memory budget for transfers is exhausted. Reduce the request rate.",
-        Map.of("what", "slow-down"));
+        FailureReason.SLOW_DOWN);
   }
 
   /// Small requests bypass the queue only up to the reserve, so that large ones are not starved.

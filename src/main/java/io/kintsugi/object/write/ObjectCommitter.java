@@ -12,10 +12,11 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.object.support.DataPathContext;
-import io.kintsugi.object.support.DeadlineRetry;
 import io.vertx.core.Future;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
@@ -112,13 +113,13 @@ public final class ObjectCommitter {
     var session = reservation.session();
     var committed =
         callerWaiting.getAsBoolean()
-            ? DeadlineRetry.run(
+            ? RetryPolicy.runWithDeadline(
                 context.env(), context.config().commitMillis(), callerWaiting, commit)
             : Future.<A>failedFuture(abandonedError());
     return committed
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
-          if (DeadlineRetry.isOutcomeUnknown(failure)) {
+          if (RetryPolicy.isRetryable(failure)) {
             LOG.atWarn()
                 .addKeyValue("bucket", job.bucket())
                 .addKeyValue("object", job.key())
@@ -134,14 +135,13 @@ public final class ObjectCommitter {
                     "The commit timed out; the write may or may not have taken effect"));
           }
           reservation.release();
-          if ("session".equals(failure.detail("what"))) {
+          if (failure.is(FailureReason.SESSION)) {
             context.sessions().invalidate(session, failure.text());
             return Future.failedFuture(
                 KintsugiException.of(
                     FailureCode.UNAVAILABLE,
                     "The write session expired. Retry the request.",
-                    "what",
-                    "session"));
+                    FailureReason.SESSION));
           }
           return Future.failedFuture(failure);
         })

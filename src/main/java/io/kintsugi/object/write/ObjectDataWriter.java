@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.ErasureGeometry;
@@ -21,7 +22,6 @@ import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Writes the data of one object or part, segment by segment. The data stays invisible until the
@@ -94,10 +94,10 @@ public final class ObjectDataWriter {
     var origins = placement.origins();
     switch (WriteLayoutDecision.decide(targetLayout, bucket.onShortage(), placement)) {
       case WriteLayoutDecision.Refuse(String reason) ->
-          throw new KintsugiException(
+          throw KintsugiException.of(
               WriteLayoutDecision.failureCode(targetLayout, bucket.onShortage(), placement),
               reason,
-              Map.of("what", "origins"));
+              FailureReason.TOO_FEW_ORIGINS);
       case WriteLayoutDecision.Write write -> openStriped(writeId, sizeBytes, write, origins);
     }
     return null;
@@ -232,12 +232,11 @@ public final class ObjectDataWriter {
     return KintsugiException.of(
         FailureCode.UNAVAILABLE,
         "The write session expired. Retry the request.",
-        "what",
-        "session");
+        FailureReason.SESSION);
   }
 
   private static KintsugiException wrongSize(String text) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, text, "what", "incomplete-body");
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, text, FailureReason.INCOMPLETE_BODY);
   }
 
   private static KintsugiException notOpen() {

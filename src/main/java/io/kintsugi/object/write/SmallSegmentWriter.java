@@ -9,6 +9,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.bus.InlineBytes;
@@ -24,7 +25,6 @@ import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Writes a small segment to packs. The data is buffered until the body is complete and verified,
@@ -128,10 +128,10 @@ public final class SmallSegmentWriter implements SegmentSink {
     return switch (WriteLayoutDecision.decide(layout, bucket.onShortage(), placement)) {
       case WriteLayoutDecision.Write write -> write;
       case WriteLayoutDecision.Refuse(String reason) ->
-          throw new KintsugiException(
+          throw KintsugiException.of(
               WriteLayoutDecision.failureCode(layout, bucket.onShortage(), placement),
               reason,
-              Map.of("what", "origins"));
+              FailureReason.TOO_FEW_ORIGINS);
     };
   }
 
@@ -145,8 +145,7 @@ public final class SmallSegmentWriter implements SegmentSink {
               KintsugiException.of(
                   FailureCode.UNAVAILABLE,
                   "Cannot retry the write: fewer origins are writable than at the first attempt",
-                  "what",
-                  "origins"));
+                  FailureReason.TOO_FEW_ORIGINS));
     }
     boolean fullLayout = layout.shards() == targetManifest.geometry().n();
     var draft =

@@ -4,6 +4,7 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.watch.WatchConfig;
@@ -133,8 +134,7 @@ public final class DriverFactory {
     return KintsugiException.of(
         FailureCode.INVALID_REQUEST,
         "Invalid origin " + definition.id() + ": " + problem,
-        "what",
-        "origin");
+        FailureReason.ORIGIN);
   }
 
   /// Returns the definition with a normalized path, or fails with INVALID_REQUEST.

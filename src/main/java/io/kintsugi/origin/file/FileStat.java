@@ -1,8 +1,8 @@
 package io.kintsugi.origin.file;
 
-import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
@@ -71,8 +71,7 @@ public final class FileStat {
               + " has no directory "
               + directory
               + ". Check that its disk is mounted.",
-          "what",
-          OriginFileReadContract.NO_DIRECTORY);
+          FailureReason.DIRECTORY_MISSING);
     }
   }
 
@@ -130,7 +129,6 @@ public final class FileStat {
     return KintsugiException.of(
         FailureCode.CONFLICT,
         "File " + path + " on origin " + origin.id() + " was changed concurrently",
-        "what",
-        "file-changed");
+        FailureReason.FILE_CHANGED);
   }
 }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.SealedFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.StagingHandle;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.driver.DriverError;
@@ -90,8 +91,7 @@ public final class FileWriteHandler {
       throw KintsugiException.of(
           FailureCode.NOT_FOUND,
           "Origin " + origin.id() + " has no staged file " + id,
-          "what",
-          "draft");
+          FailureReason.STAGED_FILE);
     }
     return staged;
   }

@@ -3,6 +3,7 @@ package io.kintsugi.origin.file;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
@@ -102,18 +103,16 @@ final class StagedFile {
       return origin.driver().createReplacing(path, request.sizeBytes());
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.AlreadyExists) {
-        throw pathConflict(origin, path + " is a directory", "file-is-folder");
+        throw pathConflict(origin, path + " is a directory", FailureReason.KEY_IS_DIRECTORY);
       }
       throw e;
     }
   }
 
-  private static KintsugiException pathConflict(FileOrigin origin, String reason, String detail) {
+  private static KintsugiException pathConflict(
+      FileOrigin origin, String message, FailureReason reason) {
     return KintsugiException.of(
-        FailureCode.CONFLICT,
-        "Cannot write to origin " + origin.id() + ": " + reason,
-        "what",
-        detail);
+        FailureCode.CONFLICT, "Cannot write to origin " + origin.id() + ": " + message, reason);
   }
 
   /// Returns false if the directory already exists.
@@ -127,7 +126,7 @@ final class StagedFile {
       return true;
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.AlreadyExists) {
-        throw pathConflict(origin, directory + " is not a directory", "folder-is-file");
+        throw pathConflict(origin, directory + " is not a directory", FailureReason.PARENT_IS_FILE);
       }
       throw e;
     }
@@ -145,13 +144,14 @@ final class StagedFile {
       }
       throw e;
     }
-    throw pathConflict(origin, directory + " is not a directory", "folder-is-file");
+    throw pathConflict(origin, directory + " is not a directory", FailureReason.PARENT_IS_FILE);
   }
 
   private static void requireNoDirectory(FileOrigin origin, String path) throws DriverException {
     try {
       if (origin.driver().stat(path).kind() != StorageDriver.Kind.FILE) {
-        throw pathConflict(origin, path + " is a directory or a symbolic link", "file-is-folder");
+        throw pathConflict(
+            origin, path + " is a directory or a symbolic link", FailureReason.KEY_IS_DIRECTORY);
       }
     } catch (DriverException e) {
       if (!(e.error() instanceof DriverError.NotFound)) {
@@ -249,8 +249,7 @@ final class StagedFile {
       throw KintsugiException.of(
           FailureCode.CONFLICT,
           "Cannot publish " + request.path() + ": the file is not sealed",
-          "what",
-          "draft");
+          FailureReason.STAGED_FILE);
     }
     if (origin.hasDirectories()) {
       origin.directories().syncParents(request.path());

@@ -2,6 +2,7 @@ package io.kintsugi.origin.health;
 
 import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.circuitbreaker.CircuitBreaker;
@@ -97,8 +98,7 @@ final class OriginCircuitBreaker {
             FailureCode.UNAVAILABLE,
             "Circuit breaker open for origin %s (operation %s); retry shortly"
                 .formatted(originId, operation.label()),
-            "what",
-            "origin"));
+            FailureReason.ORIGIN));
   }
 
   /// Records a successful operation and returns whether it was slow.

@@ -9,6 +9,7 @@ import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.contract.origin.OriginContract.WriteRecords;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.LingerTimer;
 import io.kintsugi.driver.DriverError;
@@ -83,8 +84,7 @@ public final class PackStore {
       throw KintsugiException.of(
           FailureCode.UNAVAILABLE,
           "Origin " + origin.id() + " has too many pending records; retry later",
-          "what",
-          "busy");
+          FailureReason.BUSY);
     }
     pendingBytes += bytes;
     var outcomes = new ArrayList<Future<RecordWritten>>(request.records().size());

@@ -14,6 +14,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -127,7 +128,9 @@ public final class PoolManager {
     var strategy = Strategy.parse(name);
     if (strategy.isEmpty() || request.count() < 0 || request.shardBytes() < 0) {
       throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST, "Invalid placement request: " + request, "what", "strategy");
+          FailureCode.INVALID_REQUEST,
+          "Invalid placement request: " + request,
+          FailureReason.STRATEGY);
     }
     return strategy.get();
   }
@@ -138,7 +141,8 @@ public final class PoolManager {
     if (!Boolean.TRUE.equals(request.repair())) {
       var rejection = PoolConstraints.rejectionReason(config, states);
       if (rejection != null) {
-        throw KintsugiException.of(FailureCode.UNAVAILABLE, rejection, "what", "origins");
+        throw KintsugiException.of(
+            FailureCode.UNAVAILABLE, rejection, FailureReason.TOO_FEW_ORIGINS);
       }
     }
     var decision =

@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverError;
@@ -186,14 +187,15 @@ public final class OriginPreflightCheck {
 
   private static KintsugiException rejection(
       OriginDefinition definition, FailureCode code, String reason, String hint) {
-    return new KintsugiException(
-        code,
-        "Cannot use origin "
-            + definition.id()
-            + " at "
-            + DriverFactory.location(definition)
-            + ": "
-            + reason,
-        Map.of("what", "origin", "hint", hint));
+    return KintsugiException.of(
+            code,
+            "Cannot use origin "
+                + definition.id()
+                + " at "
+                + DriverFactory.location(definition)
+                + ": "
+                + reason,
+            FailureReason.ORIGIN)
+        .withDetails(Map.of("hint", hint));
   }
 }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.StorageDriver;
@@ -115,7 +116,7 @@ public final class OriginRegistry {
     var entry = entries.get(id);
     if (entry == null) {
       throw KintsugiException.of(
-          FailureCode.NOT_FOUND, "Origin " + id + " does not exist", "what", "origin");
+          FailureCode.NOT_FOUND, "Origin " + id + " does not exist", FailureReason.ORIGIN);
     }
     return entry;
   }
@@ -182,7 +183,7 @@ public final class OriginRegistry {
   }
 
   private static KintsugiException conflict(String message) {
-    return KintsugiException.of(FailureCode.CONFLICT, message, "what", "origin");
+    return KintsugiException.of(FailureCode.CONFLICT, message, FailureReason.ORIGIN);
   }
 
   /// A misconfigured local disk from the configuration file fails startup, before data is written

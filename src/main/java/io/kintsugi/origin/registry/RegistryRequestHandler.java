@@ -21,6 +21,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
 import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverException;
@@ -66,8 +67,8 @@ public final class RegistryRequestHandler {
   }
 
   private static KintsugiException conflict(String message, String hint) {
-    return new KintsugiException(
-        FailureCode.CONFLICT, message, Map.of("what", "origin", "hint", hint));
+    return KintsugiException.of(FailureCode.CONFLICT, message, FailureReason.ORIGIN)
+        .withDetails(Map.of("hint", hint));
   }
 
   /// Probes, stores and then deploys the origin. After a crash, startup deploys any stored
@@ -220,17 +221,17 @@ public final class RegistryRequestHandler {
           .build(id)
           .compose(view ->
               Future.failedFuture(
-                  new KintsugiException(
-                      FailureCode.CONFLICT,
-                      "Origin %s is in use: %d segments have a shard on it"
-                          .formatted(id, view.usage().segments()),
-                      Map.of(
-                          "what",
-                          "origin",
-                          "segments",
-                          Long.toString(view.usage().segments()),
-                          "hint",
-                          "Drain it first, or set force=true if its data is lost."))));
+                  KintsugiException.of(
+                          FailureCode.CONFLICT,
+                          "Origin %s is in use: %d segments have a shard on it"
+                              .formatted(id, view.usage().segments()),
+                          FailureReason.ORIGIN)
+                      .withDetails(
+                          Map.of(
+                              "segments",
+                              Long.toString(view.usage().segments()),
+                              "hint",
+                              "Drain it first, or set force=true if its data is lost."))));
     }
     return removeFromCatalog(request);
   }

@@ -7,11 +7,11 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.List;
-import java.util.Map;
 import java.util.TreeSet;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -44,13 +44,13 @@ public final class UnconfiguredOriginCheck {
           }
           var ids = String.join(", ", unconfigured);
           if (unconfigured.size() == readyCount) {
-            throw new KintsugiException(
+            throw KintsugiException.of(
                 FailureCode.CONFLICT,
                 "All objects are on origins that are not in the configuration: "
                     + ids
                     + ". Check the --config option. To migrate, keep these origins configured and"
                     + " drain them.",
-                Map.of("what", "origin"));
+                FailureReason.ORIGIN);
           }
           LOG.warn("Origins with shards are not in the configuration origins={}", ids);
           return null;

@@ -1,6 +1,7 @@
 package io.kintsugi.origin.runtime;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.driver.DriverError;
@@ -38,8 +39,7 @@ public final class DriverErrorMapper {
               DriverError.Io _ ->
               FailureCode.UNAVAILABLE;
         };
-    var subject = code == FailureCode.NOT_FOUND ? "shard" : "origin";
-    return KintsugiException.of(
-        code, "Origin " + originId + ": " + error.describe(), "what", subject);
+    var subject = code == FailureCode.NOT_FOUND ? FailureReason.SHARD : FailureReason.ORIGIN;
+    return KintsugiException.of(code, "Origin " + originId + ": " + error.describe(), subject);
   }
 }

@@ -6,8 +6,8 @@ import static io.kintsugi.contract.catalog.CatalogTreeContract.SAVE_FILE_ROOT;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverError;
@@ -258,7 +258,7 @@ public final class FileOrigin implements MonitoredOrigin {
 
   public KintsugiException unavailable(String reason) {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + id() + " " + reason, "what", "origin");
+        FailureCode.UNAVAILABLE, "Origin " + id() + " " + reason, FailureReason.ORIGIN);
   }
 
   public <T> Future<T> withCircuitBreaker(IoOperationType operation, Supplier<Future<T>> task) {
@@ -354,7 +354,7 @@ public final class FileOrigin implements MonitoredOrigin {
 
   private KintsugiException toUncertainFailure(IoOperationType operation, Throwable cause) {
     var failure = recordFailure(operation, cause);
-    return OriginFileReadContract.NO_DIRECTORY.equals(failure.detail("what"))
+    return failure.is(FailureReason.DIRECTORY_MISSING)
         ? failure
         : unavailable("cannot confirm that the file is missing: " + failure.text());
   }
@@ -365,14 +365,14 @@ public final class FileOrigin implements MonitoredOrigin {
     switch (DriverErrorMapper.driverError(cause)) {
       case DriverError.NotFound(var name) -> {
         return KintsugiException.of(
-            FailureCode.NOT_FOUND, "Origin " + id() + " has no file " + name, "what", "file");
+            FailureCode.NOT_FOUND, "Origin " + id() + " has no file " + name, FailureReason.FILE);
       }
       case DriverError.InvalidName _ -> {
         // An unsupported name does not affect health: the file cannot exist here and must be
         // written elsewhere.
         return operation == IoOperationType.WRITE
             ? failure
-            : KintsugiException.of(FailureCode.NOT_FOUND, failure.text(), "what", "file");
+            : KintsugiException.of(FailureCode.NOT_FOUND, failure.text(), FailureReason.FILE);
       }
       case DriverError.AccessDenied _,
           DriverError.AlreadyExists _,
@@ -394,8 +394,7 @@ public final class FileOrigin implements MonitoredOrigin {
     }
     healthTracker.publishState();
     return operation == IoOperationType.READ && isFileSpecific(DriverErrorMapper.driverError(cause))
-        ? KintsugiException.of(
-            failure.code(), failure.text(), "what", OriginFileReadContract.UNREADABLE)
+        ? KintsugiException.of(failure.code(), failure.text(), FailureReason.FILE_UNREADABLE)
         : failure;
   }
 

@@ -1,6 +1,7 @@
 package io.kintsugi.origin.runtime;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverException;
@@ -195,7 +196,7 @@ public final class OriginIoExecutor {
 
   private KintsugiException unavailable(String reason) {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + originId + " " + reason, "what", "origin");
+        FailureCode.UNAVAILABLE, "Origin " + originId + " " + reason, FailureReason.ORIGIN);
   }
 
   /// A submitted task. `state` is the only mutable field that is shared between threads.

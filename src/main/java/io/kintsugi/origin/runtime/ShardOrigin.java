@@ -2,6 +2,7 @@ package io.kintsugi.origin.runtime;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverError;
@@ -265,7 +266,7 @@ public final class ShardOrigin implements MonitoredOrigin {
     requireAppendable(incarnation);
     if (capabilities.freeSpace().full()) {
       throw KintsugiException.of(
-          FailureCode.STORAGE_ERROR, "Origin " + id() + " is full", "what", "origin");
+          FailureCode.STORAGE_ERROR, "Origin " + id() + " is full", FailureReason.ORIGIN);
     }
     if (!isWritable()) {
       throw unavailable("cannot be written: " + healthTracker.reason());
@@ -298,7 +299,7 @@ public final class ShardOrigin implements MonitoredOrigin {
 
   public KintsugiException unavailable(String reason) {
     return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + id() + " " + reason, "what", "origin");
+        FailureCode.UNAVAILABLE, "Origin " + id() + " " + reason, FailureReason.ORIGIN);
   }
 
   /// Runs a blocking task after checking that the root is still the probed directory.

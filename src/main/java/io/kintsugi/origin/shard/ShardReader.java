@@ -3,6 +3,7 @@ package io.kintsugi.origin.shard;
 import io.kintsugi.contract.origin.OriginContract.ReadShard;
 import io.kintsugi.contract.origin.OriginContract.ShardOpened;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
@@ -124,8 +125,7 @@ public final class ShardReader {
                     ? KintsugiException.of(
                         FailureCode.NOT_FOUND,
                         "Origin " + origin.id() + " has no file " + name,
-                        "what",
-                        "shard")
+                        FailureReason.SHARD)
                     : origin.unavailable(
                         "cannot confirm that " + name + " is missing: the marker did not verify")));
   }

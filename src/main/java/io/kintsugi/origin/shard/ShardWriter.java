@@ -3,6 +3,7 @@ package io.kintsugi.origin.shard;
 import io.kintsugi.contract.origin.OriginContract.ShardWritten;
 import io.kintsugi.contract.origin.OriginContract.WriteShard;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -119,8 +120,7 @@ public final class ShardWriter {
       return KintsugiException.of(
           FailureCode.UNAVAILABLE,
           "Origin " + origin.id() + " has no shard directory; check that it is mounted",
-          "what",
-          "origin");
+          FailureReason.ORIGIN);
     }
     return failure;
   }

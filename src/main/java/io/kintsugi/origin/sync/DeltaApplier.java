@@ -3,6 +3,7 @@ package io.kintsugi.origin.sync;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
@@ -263,7 +264,6 @@ final class DeltaApplier {
             + " on origin "
             + source.originId()
             + " does not match its chunk index",
-        "what",
-        "source");
+        FailureReason.SOURCE);
   }
 }

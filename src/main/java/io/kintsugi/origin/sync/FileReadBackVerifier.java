@@ -1,6 +1,7 @@
 package io.kintsugi.origin.sync;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.delta.ChunkIndex;
 import io.kintsugi.delta.ChunkVerifier;
@@ -14,8 +15,6 @@ import java.util.List;
 
 /// Reads selected chunks of a newly written file and verifies them against its chunk index.
 final class FileReadBackVerifier {
-  /// The `what` detail of a read-back mismatch.
-  static final String FAILURE_DETAIL = "read-back";
 
   private static final int RANGES_PER_TASK = 8;
 
@@ -103,7 +102,6 @@ final class FileReadBackVerifier {
     return KintsugiException.of(
         FailureCode.CORRUPT,
         "Read-back verification failed on origin " + origin.id() + ": " + reason,
-        "what",
-        FAILURE_DETAIL);
+        FailureReason.READ_BACK_MISMATCH);
   }
 }

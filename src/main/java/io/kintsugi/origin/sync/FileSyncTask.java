@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncProgress;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -192,8 +193,7 @@ final class FileSyncTask {
                     + " on source origin "
                     + request.sourceOriginId()
                     + " was changed concurrently",
-                "what",
-                "file-changed");
+                FailureReason.FILE_CHANGED);
           }
           stats.sourceReadBytes += fetched.stats().readBytes();
           stats.sourceIndexCached = fetched.stats().readBytes() == 0;
@@ -300,7 +300,7 @@ final class FileSyncTask {
       return FullCopyReason.NO_COPYING;
     }
     var failure = KintsugiException.from(cause);
-    boolean readBackFailed = FileReadBackVerifier.FAILURE_DETAIL.equals(failure.detail("what"));
+    boolean readBackFailed = failure.is(FailureReason.READ_BACK_MISMATCH);
     return readBackFailed && failure.is(FailureCode.CORRUPT)
         ? FullCopyReason.WRONG_WHEN_READ
         : null;

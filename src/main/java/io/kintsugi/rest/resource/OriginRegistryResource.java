@@ -14,6 +14,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.support.ApiEnumValues;
@@ -70,7 +71,9 @@ public final class OriginRegistryResource {
                 .findFirst()
                 .orElseThrow(() ->
                     KintsugiException.of(
-                        FailureCode.NOT_FOUND, "Origin " + id + " not found", "what", "origin")));
+                        FailureCode.NOT_FOUND,
+                        "Origin " + id + " not found",
+                        FailureReason.ORIGIN)));
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {

@@ -16,6 +16,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.support.JsonNumbers;
@@ -127,7 +128,9 @@ public final class OriginResource {
                             : toJson(origin).put("safe_mode_reason", safeModeReason)))
                 .orElseThrow(() ->
                     KintsugiException.of(
-                        FailureCode.NOT_FOUND, "Origin " + id + " not found", "what", "origin")));
+                        FailureCode.NOT_FOUND,
+                        "Origin " + id + " not found",
+                        FailureReason.ORIGIN)));
   }
 
   private Future<RestResponse> check(RestRequest httpRequest) {

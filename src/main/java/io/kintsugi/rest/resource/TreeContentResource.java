@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
@@ -151,7 +152,7 @@ public final class TreeContentResource {
         throw KintsugiException.of(
             FailureCode.INVALID_REQUEST,
             digest + " is not supported here; upload through S3 to verify checksums",
-            "what",
+            FailureReason.DETAIL_NAME,
             digest);
       }
     }
@@ -187,8 +188,7 @@ public final class TreeContentResource {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
           "A valid Content-Length header is required",
-          "what",
-          "content-length");
+          FailureReason.CONTENT_LENGTH);
     }
     return Long.parseLong(header);
   }
@@ -220,11 +220,10 @@ public final class TreeContentResource {
           var code = outcome.errorCode();
           if (code != null) {
             var text = outcome.errorMessage();
-            var reason = outcome.errorReason();
-            throw new KintsugiException(
+            throw KintsugiException.of(
                 FailureCode.valueOf(code),
                 text == null ? "Cannot delete " + key : text,
-                reason == null ? Map.of() : Map.of("what", reason));
+                outcome.errorReason());
           }
           return RestResponse.data(
               new JsonObject().put("key", key).put("deleted", outcome.existed()));

@@ -1,6 +1,7 @@
 package io.kintsugi.rest.support;
 
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.http.HttpHeaders;
@@ -144,12 +145,15 @@ public final class BlockMemoryLimiter {
     request.context.request().resume();
     rejectHandler.accept(
         request.context,
-        new KintsugiException(
-            FailureCode.UNAVAILABLE,
-            "Too many concurrent block requests",
-            Map.of(
-                "what", "slow-down",
-                "limit_bytes", Long.toString(budgetBytes),
-                "hint", "Reduce concurrency, or use the S3 API, which streams objects")));
+        KintsugiException.of(
+                FailureCode.UNAVAILABLE,
+                "Too many concurrent block requests",
+                FailureReason.SLOW_DOWN)
+            .withDetails(
+                Map.of(
+                    "limit_bytes",
+                    Long.toString(budgetBytes),
+                    "hint",
+                    "Reduce concurrency, or use the S3 API, which streams objects")));
   }
 }

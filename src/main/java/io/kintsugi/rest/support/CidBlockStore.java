@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
@@ -103,7 +104,7 @@ public final class CidBlockStore {
 
   private static boolean isBucketMissing(Throwable cause) {
     var failure = KintsugiException.from(cause);
-    return failure.is(FailureCode.NOT_FOUND) && "bucket".equals(failure.detail("what"));
+    return failure.is(FailureCode.NOT_FOUND) && failure.is(FailureReason.BUCKET);
   }
 
   private Future<?> createBucket() {
@@ -204,7 +205,7 @@ public final class CidBlockStore {
   private static Throwable mapNotFound(Cid cid, Throwable cause) {
     return KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
         ? KintsugiException.of(
-            FailureCode.NOT_FOUND, "Block " + cid.toBase32() + " not found", "what", "block")
+            FailureCode.NOT_FOUND, "Block " + cid.toBase32() + " not found", FailureReason.BLOCK)
         : cause;
   }
 

@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
@@ -78,7 +79,7 @@ public final class TreeMultipartHandlers {
     return env.bus()
         .request(CatalogMultipartContract.CREATE_UPLOAD, request)
         .recover(cause ->
-            "bucket".equals(KintsugiException.from(cause).detail("what"))
+            KintsugiException.from(cause).is(FailureReason.BUCKET)
                 ? ensureStagingBucket()
                     .compose(
                         _ -> env.bus().request(CatalogMultipartContract.CREATE_UPLOAD, request))

@@ -26,7 +26,6 @@ import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 
 /// Handles puts and deletes in federated buckets. Files cannot store a content type or user
 /// metadata; a response header reports discarded metadata.
@@ -136,9 +135,7 @@ public final class TreeWriteHandlers {
   private static S3GatewayException toError(DeletedEntry outcome, String code) {
     var text =
         outcome.errorMessage() == null ? "The file was not deleted." : outcome.errorMessage();
-    var what = outcome.errorReason();
     return S3GatewayException.from(
-        new KintsugiException(
-            FailureCode.valueOf(code), text, what == null ? Map.of() : Map.of("what", what)));
+        KintsugiException.of(FailureCode.valueOf(code), text, outcome.errorReason()));
   }
 }

@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -145,7 +146,7 @@ public final class CopyHandlers {
       return Future.failedFuture(cause);
     }
     return Future.failedFuture(
-        "delete-marker".equals(failure.detail("what"))
+        failure.is(FailureReason.DELETE_MARKER)
             ? S3GatewayException.of(
                 S3ErrorCode.INVALID_REQUEST,
                 "The source of a copy request may not specifically refer to a delete marker by"

@@ -1,5 +1,6 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -51,10 +52,10 @@ public final class S3GatewayException extends RuntimeException {
   }
 
   private static S3GatewayException of(KintsugiException failure) {
-    var what = failure.detail("what");
+    var reason = failure.reason();
     return switch (failure.code()) {
-      case NOT_FOUND -> notFound(what, failure);
-      case CONFLICT -> conflict(what, failure.text());
+      case NOT_FOUND -> notFound(reason, failure);
+      case CONFLICT -> conflict(reason, failure.text());
       case PRECONDITION_FAILED -> of(S3ErrorCode.PRECONDITION_FAILED);
       case INVALID_RANGE -> {
         var size = failure.detail("size");
@@ -66,12 +67,14 @@ public final class S3GatewayException extends RuntimeException {
                 "ActualObjectSize",
                 size);
       }
-      case INVALID_REQUEST, VALIDATION_ERROR -> invalid(what, failure.text());
+      case INVALID_REQUEST, VALIDATION_ERROR -> invalid(reason, failure.text());
       case AUTH_ERROR -> of(S3ErrorCode.ACCESS_DENIED);
       case FORBIDDEN -> of(S3ErrorCode.ACCESS_DENIED, failure.text());
       case UNAVAILABLE ->
           of(
-              "catalog".equals(what) ? S3ErrorCode.SERVICE_UNAVAILABLE : S3ErrorCode.SLOW_DOWN,
+              reason == FailureReason.CATALOG
+                  ? S3ErrorCode.SERVICE_UNAVAILABLE
+                  : S3ErrorCode.SLOW_DOWN,
               failure.text());
       case QUEUE_FULL, RATE_LIMIT_EXCEEDED -> of(S3ErrorCode.SLOW_DOWN, failure.text());
       case TIMEOUT -> of(S3ErrorCode.SERVICE_UNAVAILABLE);
@@ -86,42 +89,45 @@ public final class S3GatewayException extends RuntimeException {
   }
 
   /// A key hidden by a delete marker is NoSuchKey. Reading the marker itself is MethodNotAllowed.
-  private static S3GatewayException notFound(@Nullable String what, KintsugiException failure) {
+  private static S3GatewayException notFound(
+      @Nullable FailureReason reason, KintsugiException failure) {
     var marker = failure.detail("marker");
     if (marker == null) {
-      return of(notFoundCode(what));
+      return of(notFoundCode(reason));
     }
     var code =
-        "delete-marker".equals(what) ? S3ErrorCode.METHOD_NOT_ALLOWED : S3ErrorCode.NO_SUCH_KEY;
+        reason == FailureReason.DELETE_MARKER
+            ? S3ErrorCode.METHOD_NOT_ALLOWED
+            : S3ErrorCode.NO_SUCH_KEY;
     return of(code, code.defaultMessage(), DELETE_MARKER, marker);
   }
 
-  private static S3ErrorCode notFoundCode(@Nullable String what) {
-    return switch (what) {
-      case "bucket" -> S3ErrorCode.NO_SUCH_BUCKET;
-      case "upload" -> S3ErrorCode.NO_SUCH_UPLOAD;
-      case "version" -> S3ErrorCode.NO_SUCH_VERSION;
-      case "part" -> S3ErrorCode.INVALID_PART;
+  private static S3ErrorCode notFoundCode(@Nullable FailureReason reason) {
+    return switch (reason) {
+      case BUCKET -> S3ErrorCode.NO_SUCH_BUCKET;
+      case UPLOAD -> S3ErrorCode.NO_SUCH_UPLOAD;
+      case VERSION -> S3ErrorCode.NO_SUCH_VERSION;
+      case PART -> S3ErrorCode.INVALID_PART;
       case null, default -> S3ErrorCode.NO_SUCH_KEY;
     };
   }
 
-  private static S3GatewayException conflict(@Nullable String what, String message) {
-    return switch (what) {
-      case "bucket-not-empty" -> of(S3ErrorCode.BUCKET_NOT_EMPTY);
-      case "bucket" -> of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
-      case "folder-is-file" -> of(S3ErrorCode.PARENT_IS_FILE, message);
-      case "file-is-folder" -> of(S3ErrorCode.KEY_IS_FOLDER, message);
+  private static S3GatewayException conflict(@Nullable FailureReason reason, String message) {
+    return switch (reason) {
+      case BUCKET_NOT_EMPTY -> of(S3ErrorCode.BUCKET_NOT_EMPTY);
+      case BUCKET -> of(S3ErrorCode.BUCKET_ALREADY_OWNED_BY_YOU);
+      case PARENT_IS_FILE -> of(S3ErrorCode.PARENT_IS_FILE, message);
+      case KEY_IS_DIRECTORY -> of(S3ErrorCode.KEY_IS_FOLDER, message);
       case null, default -> of(S3ErrorCode.OPERATION_ABORTED);
     };
   }
 
-  private static S3GatewayException invalid(@Nullable String what, String message) {
-    return switch (what) {
-      case "invalid-part" -> of(S3ErrorCode.INVALID_PART);
-      case "invalid-part-order" -> of(S3ErrorCode.INVALID_PART_ORDER);
-      case "entity-too-small" -> of(S3ErrorCode.ENTITY_TOO_SMALL);
-      case "key" -> of(S3ErrorCode.INVALID_ARGUMENT, message);
+  private static S3GatewayException invalid(@Nullable FailureReason reason, String message) {
+    return switch (reason) {
+      case INVALID_PART -> of(S3ErrorCode.INVALID_PART);
+      case INVALID_PART_ORDER -> of(S3ErrorCode.INVALID_PART_ORDER);
+      case ENTITY_TOO_SMALL -> of(S3ErrorCode.ENTITY_TOO_SMALL);
+      case KEY -> of(S3ErrorCode.INVALID_ARGUMENT, message);
       case null, default -> of(S3ErrorCode.INVALID_REQUEST, message);
     };
   }
