@@ -1,6 +1,6 @@
 package io.kintsugi.bench;
 
-import io.kintsugi.node.SshfsMount;
+import io.kintsugi.node.SlowSshfsMount;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -20,7 +20,7 @@ public final class HedgedReadBenchmark {
   public static void main(String[] arguments) throws Exception {
     int rounds = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 10;
     var data = Files.createTempDirectory("kintsugi-hedge");
-    try (var mount = SshfsMount.mount();
+    try (var mount = SlowSshfsMount.mount();
         var node = BenchNode.start(data, "--config", config(data, mount).toString())) {
       node.s3().put("/hedge", new byte[0]);
       for (int i = 0; i < OBJECTS; i++) {
@@ -48,7 +48,7 @@ public final class HedgedReadBenchmark {
     }
   }
 
-  private static Path config(Path data, SshfsMount mount) throws Exception {
+  private static Path config(Path data, SlowSshfsMount mount) throws Exception {
     var toml = new StringBuilder();
     for (int disk = 1; disk <= 8; disk++) {
       var path =

@@ -129,7 +129,7 @@ public final class ObjectLayerBenchmark {
     void subscribe(Consumer<Usage> listener) throws Exception {
       Promise<Void> listening = Promise.promise();
       context.runOnContext(_ -> {
-        env.bus().subscribe(MetricsContract.USAGE, listener);
+        env.bus().subscribe(MetricsContract.USAGE_COUNTED, listener);
         env.bus().registered().onComplete(listening);
       });
       listening.future().await(10, TimeUnit.SECONDS);

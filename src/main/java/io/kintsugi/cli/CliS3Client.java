@@ -1,5 +1,8 @@
 package io.kintsugi.cli;
 
+import io.kintsugi.common.Digests;
+import io.kintsugi.common.SigV4Signer;
+import io.kintsugi.core.Secret;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
@@ -15,12 +18,12 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.HexFormat;
+import java.util.Map;
 import java.util.stream.Collectors;
 
 /// Minimal blocking S3 client for the `demo` and `mount` commands.
 public final class CliS3Client {
-  private static final String EMPTY_SHA256 =
-      "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
+
   private static final Duration RESPONSE_TIMEOUT = Duration.ofMinutes(10);
   private static final int OK = 200;
   private static final int FORBIDDEN = 403;
@@ -36,17 +39,17 @@ public final class CliS3Client {
   }
 
   private final URI endpoint;
-  private final CliRequestSigner signer;
+  private final SigV4Signer signer;
   private final HttpClient http =
       HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
 
   public CliS3Client(URI endpoint, String accessKey, String secretKey) {
     this.endpoint = endpoint;
-    this.signer = new CliRequestSigner(accessKey, secretKey, "us-east-1");
+    this.signer = new SigV4Signer(new Secret(accessKey), new Secret(secretKey), null);
   }
 
   public void createBucket(String bucket) {
-    var request = request("PUT", "/" + bucket, BodyPublishers.noBody(), EMPTY_SHA256);
+    var request = request("PUT", "/" + bucket, BodyPublishers.noBody(), Digests.EMPTY_SHA256);
     var response = send(request, BodyHandlers.ofString(), "create the bucket " + bucket);
     if (response.statusCode() != OK && response.statusCode() != CONFLICT) {
       throw toException("create the bucket " + bucket, response.statusCode(), response.body());
@@ -56,7 +59,7 @@ public final class CliS3Client {
   /// Throws unless the credentials grant access to the bucket.
   public void requireReadable(String bucket) {
     var operation = "access the bucket " + bucket;
-    var request = request("HEAD", "/" + bucket, BodyPublishers.noBody(), EMPTY_SHA256);
+    var request = request("HEAD", "/" + bucket, BodyPublishers.noBody(), Digests.EMPTY_SHA256);
     var response = send(request, BodyHandlers.ofString(), operation);
     if (response.statusCode() == FORBIDDEN) {
       throw new CliException(
@@ -85,7 +88,7 @@ public final class CliS3Client {
   }
 
   public ReadResult get(String bucket, String key) {
-    var request = request("GET", path(bucket, key), BodyPublishers.noBody(), EMPTY_SHA256);
+    var request = request("GET", path(bucket, key), BodyPublishers.noBody(), Digests.EMPTY_SHA256);
     var response = send(request, BodyHandlers.ofInputStream(), "read " + bucket + "/" + key);
     try (var body = response.body()) {
       if (response.statusCode() != OK) {
@@ -100,7 +103,7 @@ public final class CliS3Client {
   }
 
   private static ReadResult.Complete digest(InputStream body) throws IOException {
-    var digest = CliRequestSigner.newSha256();
+    var digest = Digests.newDigest("SHA-256");
     var buffer = new byte[BUFFER_BYTES];
     long bytes = 0;
     for (int n = body.read(buffer); n >= 0; n = body.read(buffer)) {
@@ -113,7 +116,11 @@ public final class CliS3Client {
   private HttpRequest request(String method, String path, BodyPublisher body, String sha256) {
     var uri = URI.create(endpoint + path);
     var request = HttpRequest.newBuilder(uri).method(method, body).timeout(RESPONSE_TIMEOUT);
-    signer.headers(method, uri, sha256, Instant.now()).forEach(request::header);
+    var host = Map.of("host", uri.getRawAuthority());
+    var headers =
+        signer.sign(method, uri.getRawPath(), "", host, sha256, "us-east-1", Instant.now());
+    headers.remove("host"); // HttpClient sets this header itself.
+    headers.forEach(request::header);
     return request.build();
   }
 

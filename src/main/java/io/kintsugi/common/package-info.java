@@ -1,5 +1,5 @@
-/// Components shared by several features: origin ranking, write sessions and the offline cache
-/// client.
+/// Components shared by several features, the drivers and the CLI, such as origin ranking, write
+/// sessions, key ordering and request signing.
 @NullMarked
 package io.kintsugi.common;
 

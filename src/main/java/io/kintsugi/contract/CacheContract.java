@@ -13,7 +13,7 @@ import java.time.Instant;
 public final class CacheContract {
   /// Returns whether the cache would accept a copy of this version.
   public static final RpcMethod<CheckAdmission, AdmissionResult> CHECK_ADMISSION =
-      new RpcMethod<>("cache.call.want-copy.v1", CheckAdmission.class, AdmissionResult.class);
+      new RpcMethod<>("cache.call.check-admission.v1", CheckAdmission.class, AdmissionResult.class);
 
   /// Stores a copy. Send it with `requestWithBody`. Fails with `CONFLICT` if the version is not
   /// admitted. An aborted stream leaves no copy.

@@ -11,27 +11,26 @@ import org.jspecify.annotations.Nullable;
 /// origin.
 public final class GcContract {
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
-      new RpcMethod<>(
-          "collect.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
+      new RpcMethod<>("gc.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
   public static final RpcMethod<GetGcReport, GcReport> GET_GC_REPORT =
-      new RpcMethod<>("collect.call.get-collection.v1", GetGcReport.class, GcReport.class);
+      new RpcMethod<>("gc.call.get-gc-report.v1", GetGcReport.class, GcReport.class);
 
   /// Starts a GC pass unless one is running. Responds without waiting for the pass to end.
   public static final RpcMethod<RunGc, GcReport> RUN_GC =
-      new RpcMethod<>("collect.call.run-collection.v1", RunGc.class, GcReport.class);
+      new RpcMethod<>("gc.call.run-gc.v1", RunGc.class, GcReport.class);
 
   /// Takes an origin out of safe mode if it is healthy and scans have found its data intact since
   /// it entered safe mode. Otherwise the response gives the reason for staying.
   public static final RpcMethod<LeaveSafeMode, SafeModeState> LEAVE_SAFE_MODE =
-      new RpcMethod<>("collect.call.review-brake.v1", LeaveSafeMode.class, SafeModeState.class);
+      new RpcMethod<>("gc.call.leave-safe-mode.v1", LeaveSafeMode.class, SafeModeState.class);
 
   public static final Topic<SafeModeState> SAFE_MODE_CHANGED =
-      new Topic<>("collect.event.brake-moved.v1", SafeModeState.class);
+      new Topic<>("gc.event.safe-mode-changed.v1", SafeModeState.class);
 
   /// Published when an origin has implausibly many orphans. GC keeps them until an operator
   /// confirms.
   public static final Topic<OrphanLimitExceeded> ORPHAN_LIMIT_EXCEEDED =
-      new Topic<>("collect.event.orphans-doubted.v1", OrphanLimitExceeded.class);
+      new Topic<>("gc.event.orphan-limit-exceeded.v1", OrphanLimitExceeded.class);
 
   public record GetGcReport() {}
 

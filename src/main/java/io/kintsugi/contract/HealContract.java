@@ -37,13 +37,13 @@ public final class HealContract {
 
   public static final RpcMethod<HealId, HealRequest> CANCEL_HEAL =
       new RpcMethod<>("heal.call.cancel-heal.v1", HealId.class, HealRequest.class);
-  public static final RpcMethod<ListActiveHeals, ActiveHeals> LIST_ACTIVE =
+  public static final RpcMethod<ListActiveHeals, ActiveHeals> LIST_ACTIVE_HEALS =
       new RpcMethod<>("heal.call.list-active-heals.v1", ListActiveHeals.class, ActiveHeals.class);
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
       new RpcMethod<>(
           "heal.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
   public static final RpcMethod<GetHealStats, HealStats> GET_HEAL_STATS =
-      new RpcMethod<>("heal.call.get-healing.v1", GetHealStats.class, HealStats.class);
+      new RpcMethod<>("heal.call.get-heal-stats.v1", GetHealStats.class, HealStats.class);
 
   /// Published after the outcome of a heal attempt has been stored in the catalog.
   public record HealEnded(

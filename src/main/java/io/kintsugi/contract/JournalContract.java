@@ -17,7 +17,7 @@ public final class JournalContract {
   /// Responds once every change committed before the request is durable on enough origins.
   /// Idempotent; fails with TIMEOUT after 10 seconds.
   public static final RpcMethod<SyncJournal, JournalSynced> SYNC =
-      new RpcMethod<>("journal.call.reach.v1", SyncJournal.class, JournalSynced.class, 10_000);
+      new RpcMethod<>("journal.call.sync.v1", SyncJournal.class, JournalSynced.class, 10_000);
 
   public static final RpcMethod<GetJournal, JournalView> GET_JOURNAL =
       new RpcMethod<>("journal.call.get-journal.v1", GetJournal.class, JournalView.class);

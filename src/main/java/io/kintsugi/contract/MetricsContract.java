@@ -10,7 +10,7 @@ import java.util.Map;
 /// Bus API for reporting counters and reading the node's metrics.
 public final class MetricsContract {
   /// Counter increments, which each source aggregates and publishes about once per second.
-  public static final Topic<Usage> USAGE =
+  public static final Topic<Usage> USAGE_COUNTED =
       new Topic<>("metrics.event.usage-counted.v1", Usage.class);
 
   public static final RpcMethod<Scrape, ScrapeResult> SCRAPE =

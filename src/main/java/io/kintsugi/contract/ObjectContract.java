@@ -23,11 +23,11 @@ public final class ObjectContract {
   /// Signals that the client no longer waits for a PUT. The PUT should not commit, because it could
   /// overwrite a newer write by the same client.
   public static final Topic<PutAbandoned> PUT_ABANDONED =
-      new Topic<>("object.event.put-forsaken.v1", PutAbandoned.class);
+      new Topic<>("object.event.put-abandoned.v1", PutAbandoned.class);
 
   /// The equivalent of [#PUT_ABANDONED] for copies.
   public static final Topic<CopyAbandoned> COPY_ABANDONED =
-      new Topic<>("object.event.copy-forsaken.v1", CopyAbandoned.class);
+      new Topic<>("object.event.copy-abandoned.v1", CopyAbandoned.class);
 
   /// Stores an object and responds after the commit. Send it with `requestWithBody`. Not
   /// idempotent: each request writes a new version.
@@ -60,7 +60,10 @@ public final class ObjectContract {
   /// MD5.
   public static final RpcMethod<RestripeSegment, RestripeResult> RESTRIPE_SEGMENT =
       new RpcMethod<>(
-          "object.call.relay-segment.v1", RestripeSegment.class, RestripeResult.class, 3_600_000);
+          "object.call.restripe-segment.v1",
+          RestripeSegment.class,
+          RestripeResult.class,
+          3_600_000);
 
   /// A segment to restripe. `taskId` and `attempt` identify the claim on its heal task.
   public record RestripeSegment(

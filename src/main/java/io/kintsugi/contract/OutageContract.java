@@ -10,16 +10,16 @@ import org.jspecify.annotations.Nullable;
 public final class OutageContract {
   /// Published when an origin's outage state or the reason backfill is blocked changes.
   public static final Topic<OutageReport> OUTAGES_CHANGED =
-      new Topic<>("heal.event.absences-changed.v1", OutageReport.class);
+      new Topic<>("heal.event.outages-changed.v1", OutageReport.class);
 
   public static final RpcMethod<GetOutages, OutageReport> GET_OUTAGES =
-      new RpcMethod<>("heal.call.get-absences.v1", GetOutages.class, OutageReport.class);
+      new RpcMethod<>("heal.call.get-outages.v1", GetOutages.class, OutageReport.class);
 
   /// Marks a down origin as lost without waiting for `rebuild_after`, or clears the mark.
   /// Idempotent. Fails with CONFLICT when marking an origin that is up, and with NOT_FOUND for an
   /// unknown origin.
   public static final RpcMethod<SetLost, OutageReport> SET_LOST =
-      new RpcMethod<>("heal.call.set-origin-lost.v1", SetLost.class, OutageReport.class);
+      new RpcMethod<>("heal.call.set-lost.v1", SetLost.class, OutageReport.class);
 
   public record GetOutages() {}
 

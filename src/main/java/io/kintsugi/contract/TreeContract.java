@@ -18,37 +18,37 @@ import org.jspecify.annotations.Nullable;
 /// for an unknown tree fail with NOT_FOUND (`what=bucket`).
 public final class TreeContract {
   public static final Topic<TreeChanged> TREE_CHANGED =
-      new Topic<>("tree.event.tree-changed.v1", TreeChanged.class);
+      new Topic<>("federation.event.tree-changed.v1", TreeChanged.class);
 
   /// Creates a tree or replaces its definition. Fails with VALIDATION_ERROR, with one detail per
   /// invalid field, or with CONFLICT if this tree and another would modify the same directory.
   public static final RpcMethod<PutTree, Tree> PUT_TREE =
-      new RpcMethod<>("tree.call.put-tree.v1", PutTree.class, Tree.class);
+      new RpcMethod<>("federation.call.put-tree.v1", PutTree.class, Tree.class);
 
   public static final RpcMethod<GetTree, Tree> GET_TREE =
-      new RpcMethod<>("tree.call.get-tree.v1", GetTree.class, Tree.class);
+      new RpcMethod<>("federation.call.get-tree.v1", GetTree.class, Tree.class);
   public static final RpcMethod<ListTrees, Trees> LIST_TREES =
-      new RpcMethod<>("tree.call.list-trees.v1", ListTrees.class, Trees.class);
+      new RpcMethod<>("federation.call.list-trees.v1", ListTrees.class, Trees.class);
 
   /// Deletes a tree's definition. Its files are not touched.
   public static final RpcMethod<DeleteTree, EmptyResponse> DELETE_TREE =
-      new RpcMethod<>("tree.call.delete-tree.v1", DeleteTree.class, EmptyResponse.class);
+      new RpcMethod<>("federation.call.delete-tree.v1", DeleteTree.class, EmptyResponse.class);
 
   /// Lists one page of keys. Fails with UNAVAILABLE if no origin responds and no metadata is
   /// cached.
   public static final RpcMethod<ListEntries, EntryPage> LIST_ENTRIES =
-      new RpcMethod<>("tree.call.list-entries.v1", ListEntries.class, EntryPage.class);
+      new RpcMethod<>("federation.call.list-entries.v1", ListEntries.class, EntryPage.class);
 
   /// Looks up a key. Fails with NOT_FOUND (`what=key`) only if the key is known to be absent from
   /// every origin. Fails with UNAVAILABLE, with a reason per unreachable origin, if its existence
   /// cannot be determined and it is not cached.
   public static final RpcMethod<FindEntry, FoundEntry> FIND_ENTRY =
-      new RpcMethod<>("tree.call.find-entry.v1", FindEntry.class, FoundEntry.class);
+      new RpcMethod<>("federation.call.find-entry.v1", FindEntry.class, FoundEntry.class);
 
   /// Streams a file to the request's ticket and responds when the first bytes are available. Fails
   /// like [#FIND_ENTRY], or with CORRUPT if every replica is corrupt.
   public static final RpcMethod<ReadEntry, OpenedEntry> READ_ENTRY =
-      new RpcMethod<>("tree.call.read-entry.v1", ReadEntry.class, OpenedEntry.class, 90_000);
+      new RpcMethod<>("federation.call.read-entry.v1", ReadEntry.class, OpenedEntry.class, 90_000);
 
   public record TreeChanged(String name) {}
 

@@ -14,23 +14,25 @@ import org.jspecify.annotations.Nullable;
 /// corrupt replicas and mirroring, as enabled by each tree's [MaintenancePolicy].
 public final class TreeMaintenanceContract {
   public static final Topic<CorruptionFound> CORRUPTION_FOUND =
-      new Topic<>("tree.event.rot-found.v1", CorruptionFound.class);
+      new Topic<>("federation.event.corruption-found.v1", CorruptionFound.class);
   public static final Topic<ReplicaRepaired> REPLICA_REPAIRED =
-      new Topic<>("tree.event.copy-mended.v1", ReplicaRepaired.class);
+      new Topic<>("federation.event.replica-repaired.v1", ReplicaRepaired.class);
   public static final Topic<Verification> TREE_VERIFIED =
-      new Topic<>("tree.event.tree-verified.v1", Verification.class);
+      new Topic<>("federation.event.tree-verified.v1", Verification.class);
 
   /// Starts verifying a tree now, and starts a mirror pass if its policy enables mirroring. A
   /// running verification continues. Responds without waiting for completion.
   public static final RpcMethod<VerifyTree, MaintenanceStatus> VERIFY_TREE =
-      new RpcMethod<>("tree.call.verify-tree.v1", VerifyTree.class, MaintenanceStatus.class);
+      new RpcMethod<>("federation.call.verify-tree.v1", VerifyTree.class, MaintenanceStatus.class);
 
   public static final RpcMethod<GetMaintenanceStatus, MaintenanceStatus> GET_MAINTENANCE_STATUS =
       new RpcMethod<>(
-          "tree.call.get-tree-care.v1", GetMaintenanceStatus.class, MaintenanceStatus.class);
+          "federation.call.get-maintenance-status.v1",
+          GetMaintenanceStatus.class,
+          MaintenanceStatus.class);
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
       new RpcMethod<>(
-          "tree.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
+          "federation.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);
 
   /// The background maintenance settings of a tree.
   ///

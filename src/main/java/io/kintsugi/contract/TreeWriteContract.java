@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 /// with FORBIDDEN (`what=read-only`).
 public final class TreeWriteContract {
   public static final Topic<EntryChanged> ENTRY_CHANGED =
-      new Topic<>("tree.event.entry-changed.v1", EntryChanged.class);
+      new Topic<>("federation.event.entry-changed.v1", EntryChanged.class);
 
   /// Writes a file and responds once the tree's replication factor is met.
   ///
@@ -25,16 +25,17 @@ public final class TreeWriteContract {
   /// (`what=origins`, with a reason per origin) if too few replicas can be written. The previous
   /// content then remains, unless the message says that the new content was published.
   public static final RpcMethod<PutEntry, StoredEntry> PUT_ENTRY =
-      new RpcMethod<>("tree.call.put-entry.v1", PutEntry.class, StoredEntry.class, 180_000);
+      new RpcMethod<>("federation.call.put-entry.v1", PutEntry.class, StoredEntry.class, 180_000);
 
   /// Deletes keys. Each key succeeds or fails independently; deleting an absent key succeeds.
   public static final RpcMethod<DeleteEntries, DeletedEntries> DELETE_ENTRIES =
       new RpcMethod<>(
-          "tree.call.delete-entries.v1", DeleteEntries.class, DeletedEntries.class, 600_000);
+          "federation.call.delete-entries.v1", DeleteEntries.class, DeletedEntries.class, 600_000);
 
   /// Lists the writes and deletes that have not reached every origin yet.
   public static final RpcMethod<ListWriteIntents, WriteIntentList> LIST_PENDING =
-      new RpcMethod<>("tree.call.list-pending.v1", ListWriteIntents.class, WriteIntentList.class);
+      new RpcMethod<>(
+          "federation.call.list-pending.v1", ListWriteIntents.class, WriteIntentList.class);
 
   /// Event: a key changed.
   ///

@@ -1,5 +1,6 @@
 package io.kintsugi.driver;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.driver.StorageDriver.Kind;
 import java.time.Duration;
 import java.time.Instant;
@@ -122,7 +123,7 @@ public record TempFileCleanup(
         boolean restarted = false;
         for (var visited : batch.entries()) {
           var cursor = visited.cursor();
-          if (end != null && Utf8NameOrder.INSTANCE.compare(cursor, end) >= 0) {
+          if (end != null && Utf8Order.compare(cursor, end) >= 0) {
             return true;
           }
           if (System.nanoTime() - startNanos >= limitNanos) {

@@ -54,7 +54,7 @@ final class HealRequestHandler {
                 CatalogHealContract.CANCEL_HEAL_REQUEST,
                 new CancelHealRequest(request.requestId())));
     bus.handle(
-        HealContract.LIST_ACTIVE,
+        HealContract.LIST_ACTIVE_HEALS,
         request -> bus.request(CatalogHealContract.LIST_ACTIVE_HEALS, request));
     bus.handle(HealContract.STATUS, _ -> Future.succeededFuture(scheduler.subsystemStatus()));
     bus.handle(HealContract.GET_HEAL_STATS, this::getStats);

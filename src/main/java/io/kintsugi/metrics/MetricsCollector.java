@@ -91,7 +91,7 @@ final class MetricsCollector {
 
   void start() {
     var bus = env.bus();
-    bus.subscribe(MetricsContract.USAGE, this::onUsage);
+    bus.subscribe(MetricsContract.USAGE_COUNTED, this::onUsage);
     bus.subscribe(ScanContract.ISSUE_FOUND, this::onIssueFound);
     bus.subscribe(ScanContract.SCAN_ENDED, this::onScanEnded);
     bus.subscribe(HealContract.HEAL_ENDED, _ -> scheduleQueueRefresh());

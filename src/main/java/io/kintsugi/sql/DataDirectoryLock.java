@@ -2,6 +2,7 @@ package io.kintsugi.sql;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.OwnerOnlyFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;

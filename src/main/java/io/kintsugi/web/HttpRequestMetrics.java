@@ -50,7 +50,8 @@ public final class HttpRequestMetrics {
     if (!counts.isEmpty()) {
       var snapshot = counts;
       counts = new HashMap<>();
-      env.bus().publish(MetricsContract.USAGE, new MetricsContract.Usage(gateway, snapshot));
+      env.bus()
+          .publish(MetricsContract.USAGE_COUNTED, new MetricsContract.Usage(gateway, snapshot));
     }
   }
 }

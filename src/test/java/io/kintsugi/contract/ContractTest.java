@@ -20,6 +20,7 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Random;
 import java.util.TreeMap;
@@ -107,12 +108,13 @@ class ContractTest {
   }
 
   @Test
-  void addressesAreUniqueAndWellFormed() throws ReflectiveOperationException {
+  void addressesAreUniqueAndNamedAfterTheirConstants() throws ReflectiveOperationException {
     var seen = new TreeMap<String, String>();
     for (var field : addressFields()) {
       var address = address(field);
       var kind = field.getType() == RpcMethod.class ? "call" : "event";
-      assertThat(address).matches("[a-z0-9]+\\." + kind + "\\.[a-z0-9-]+\\.v[0-9]+");
+      var name = field.getName().toLowerCase(Locale.ROOT).replace('_', '-');
+      assertThat(address).matches("[a-z0-9]+\\." + kind + "\\." + name + "\\.v[0-9]+");
       assertThat(seen.put(address, field.toString())).as(address).isNull();
     }
     assertThat(seen).isNotEmpty();

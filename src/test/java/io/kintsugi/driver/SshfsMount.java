@@ -1,6 +1,6 @@
 package io.kintsugi.driver;
 
-import io.kintsugi.driver.local.MountTable;
+import io.kintsugi.common.MountTable;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,5 +1,6 @@
 package io.kintsugi.federation;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
@@ -23,7 +24,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
-import io.kintsugi.federation.lookup.TreeKeyOrder;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.security.MessageDigest;
@@ -60,7 +60,7 @@ public final class FakeFileOrigins {
   }
 
   public static final class InMemoryOrigin {
-    public final Map<String, FakeFile> files = new ConcurrentSkipListMap<>(TreeKeyOrder.INSTANCE);
+    public final Map<String, FakeFile> files = new ConcurrentSkipListMap<>(Utf8Order.COMPARATOR);
     volatile String health = "healthy";
     volatile int failures;
     volatile double latencyMillis = 1;
@@ -83,8 +83,7 @@ public final class FakeFileOrigins {
     volatile int bytesBeforeStall;
 
     /// Error messages by path. Directory paths end in `/`.
-    public final Map<String, String> unreadable =
-        new ConcurrentSkipListMap<>(TreeKeyOrder.INSTANCE);
+    public final Map<String, String> unreadable = new ConcurrentSkipListMap<>(Utf8Order.COMPARATOR);
 
     public final Set<String> missingDirectories = ConcurrentHashMap.newKeySet();
 
@@ -328,7 +327,7 @@ public final class FakeFileOrigins {
   private FilePage list(InMemoryOrigin origin, ListFiles request) {
     listings.add(request);
     var prefix = request.directory().isEmpty() ? "" : request.directory() + "/";
-    var names = new TreeSet<>(TreeKeyOrder.INSTANCE);
+    var names = new TreeSet<>(Utf8Order.COMPARATOR);
     for (var path : origin.files.keySet()) {
       if (path.startsWith(prefix)
           && origin.unreadable.keySet().stream()
@@ -340,7 +339,7 @@ public final class FakeFileOrigins {
     }
     var page = new ArrayList<ListedFile>();
     for (var name : names) {
-      if (TreeKeyOrder.compare(name, request.after()) > 0) {
+      if (Utf8Order.compare(name, request.after()) > 0) {
         if (page.size() == request.max()) {
           return new FilePage(page, page.getLast().path(), unreadableDirectories(origin, prefix));
         }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.cache.CacheVerticle;
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.CacheContract.GetCache;
 import io.kintsugi.contract.TreeContract;
@@ -24,7 +25,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.StreamTransport;
-import io.kintsugi.federation.lookup.TreeKeyOrder;
 import io.kintsugi.testing.TestBusClient;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
@@ -269,7 +269,7 @@ class FederationVerticleTest {
   @DisplayName("B2: listings do not depend on the page size")
   void listingIsIndependentOfPageSize(long seed) {
     var random = new Random(seed);
-    var all = new TreeSet<>(TreeKeyOrder.INSTANCE);
+    var all = new TreeSet<>(Utf8Order.COMPARATOR);
     var sources = new ArrayList<Source>();
     for (var id : List.of("a", "b", "c")) {
       var origin = addOrigin(id);
@@ -284,7 +284,7 @@ class FederationVerticleTest {
     createTree("priority", sources.toArray(Source[]::new));
     for (var prefix : List.of("", "dir1", "dir1/", "dir2/1", "nothing")) {
       for (var delimiter : Arrays.asList(null, "/", "-")) {
-        var expected = new TreeSet<>(TreeKeyOrder.INSTANCE);
+        var expected = new TreeSet<>(Utf8Order.COMPARATOR);
         for (var key : all) {
           if (key.startsWith(prefix)) {
             int at = delimiter == null ? -1 : key.indexOf(delimiter, prefix.length());
@@ -306,7 +306,7 @@ class FederationVerticleTest {
       var page = list(prefix, delimiter, after, max);
       var rows = new ArrayList<>(keys(page));
       rows.addAll(page.commonPrefixes());
-      rows.sort(TreeKeyOrder.INSTANCE);
+      rows.sort(Utf8Order.COMPARATOR);
       assertThat(rows).hasSizeLessThanOrEqualTo(max);
       result.addAll(rows);
       after = page.next();

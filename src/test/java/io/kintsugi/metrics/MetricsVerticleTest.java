@@ -209,7 +209,7 @@ class MetricsVerticleTest {
     registerFakeSources();
     deploy();
     bus.publish(
-        MetricsContract.USAGE,
+        MetricsContract.USAGE_COUNTED,
         new Usage("s3", Map.of("requests_total{method=\"GET\",status=\"2xx\"}", 1L)));
     var text = scrapeUntil("kintsugi_s3_requests_total");
     var types = text.lines().filter(line -> line.startsWith("# TYPE ")).toList();
@@ -235,10 +235,12 @@ class MetricsVerticleTest {
     deploy();
     var series = "requests_total{method=\"GET\",status=\"2xx\"}";
     bus.publish(
-        MetricsContract.USAGE, new Usage("s3", Map.of(series, 2L, "received_bytes_total", 7L)));
-    bus.publish(MetricsContract.USAGE, new Usage("s3", Map.of(series, 3L)));
+        MetricsContract.USAGE_COUNTED,
+        new Usage("s3", Map.of(series, 2L, "received_bytes_total", 7L)));
+    bus.publish(MetricsContract.USAGE_COUNTED, new Usage("s3", Map.of(series, 3L)));
     bus.publish(
-        MetricsContract.USAGE, new Usage("s3", Map.of("x{a=\"\n\"}", 1L, "fine_total", -1L)));
+        MetricsContract.USAGE_COUNTED,
+        new Usage("s3", Map.of("x{a=\"\n\"}", 1L, "fine_total", -1L)));
     var text = scrapeUntil("kintsugi_usage_dropped_total 2");
     assertThat(text)
         .contains("kintsugi_s3_requests_total{method=\"GET\",status=\"2xx\"} 5")

@@ -38,13 +38,13 @@ class SlowOriginIT {
   private static final double HEDGE_BURST = 2 * 8;
 
   @TempDir private static Path data;
-  private static SshfsMount mount;
+  private static SlowSshfsMount mount;
   private static RunningNode node;
   private static NodeS3Client store;
 
   @BeforeAll
   static void startNode() throws Exception {
-    mount = SshfsMount.mount();
+    mount = SlowSshfsMount.mount();
     var toml = new StringBuilder();
     for (int disk = 1; disk <= 8; disk++) {
       var path =

@@ -34,7 +34,7 @@ class HedgedReadTest extends ObjectTestBase {
           .env()
           .bus()
           .subscribe(
-              MetricsContract.USAGE,
+              MetricsContract.USAGE_COUNTED,
               usage ->
                   usage
                       .increments()

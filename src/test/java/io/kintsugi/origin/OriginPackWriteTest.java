@@ -286,7 +286,7 @@ class OriginPackWriteTest {
   @Test
   void flushesAndRecordsAreCounted() throws Exception {
     var events = new CopyOnWriteArrayList<MetricsContract.Usage>();
-    fixture.subscribe(MetricsContract.USAGE, events::add);
+    fixture.subscribe(MetricsContract.USAGE_COUNTED, events::add);
     fixture.writeRecords("disk-1", small(1).record(0), small(2).record(0));
     await().untilAsserted(() -> assertThat(events).hasSize(1));
     assertThat(events.getFirst().source()).isEqualTo("origin");

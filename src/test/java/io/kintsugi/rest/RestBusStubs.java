@@ -335,7 +335,7 @@ public final class RestBusStubs {
     stub(HealContract.GET_HEAL, _ -> healed());
     stub(HealContract.LIST_HEALS, _ -> new HealRequestPage(List.of(healed(), queued()), null));
     stub(HealContract.CANCEL_HEAL, _ -> queued());
-    stub(HealContract.LIST_ACTIVE, _ -> new ActiveHeals(List.of(active())));
+    stub(HealContract.LIST_ACTIVE_HEALS, _ -> new ActiveHeals(List.of(active())));
   }
 
   static ActiveHeal active() {

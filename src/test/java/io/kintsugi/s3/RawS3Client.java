@@ -1,6 +1,6 @@
 package io.kintsugi.s3;
 
-import io.kintsugi.s3.auth.S3Credentials;
+import io.kintsugi.common.SigV4;
 import io.kintsugi.s3.auth.SigV4Signature;
 import io.kintsugi.s3.protocol.S3RequestHead;
 import java.io.ByteArrayOutputStream;
@@ -83,7 +83,7 @@ public final class RawS3Client implements AutoCloseable {
     var request =
         signature.canonicalRequest(
             S3RequestHead.parse(method, target, headers.entrySet()), payload);
-    var key = S3Credentials.derive(secret, date, "us-east-1");
+    var key = SigV4.signingKey(secret, date, "us-east-1");
     headers.put(
         "Authorization",
         "AWS4-HMAC-SHA256 Credential="
@@ -93,7 +93,7 @@ public final class RawS3Client implements AutoCloseable {
             + ", SignedHeaders="
             + String.join(";", signed)
             + ", Signature="
-            + SigV4Signature.sign(key, signature.stringToSign(request)));
+            + SigV4.sign(key, signature.stringToSign(request)));
     var text = new StringBuilder(method + " " + target + " HTTP/1.1\r\n");
     headers.forEach((name, value) -> text.append(name).append(": ").append(value).append("\r\n"));
     return text.append("\r\n").toString();

@@ -2,7 +2,7 @@ package io.kintsugi.s3;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.s3.protocol.Digests;
+import io.kintsugi.common.Digests;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.Map;

@@ -3,6 +3,7 @@ package io.kintsugi.s3;
 import static java.util.Objects.requireNonNull;
 import static java.util.concurrent.TimeUnit.SECONDS;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
@@ -18,7 +19,6 @@ import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.s3.protocol.ByteRange;
-import io.kintsugi.s3.protocol.Digests;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;

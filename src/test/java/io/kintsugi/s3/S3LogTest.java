@@ -81,7 +81,7 @@ class S3LogTest {
     var failed = new LinkedBlockingQueue<Usage>();
     var bus = VertxEnvironment.of(gateway.vertx, new JsonObject()).bus();
     bus.subscribe(
-        MetricsContract.USAGE,
+        MetricsContract.USAGE_COUNTED,
         usage -> {
           if (usage.increments().containsKey("requests_total{method=\"GET\",status=\"5xx\"}")) {
             failed.add(usage);

@@ -2,11 +2,10 @@ package io.kintsugi.s3;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.s3.auth.S3Credentials;
+import io.kintsugi.common.Digests;
+import io.kintsugi.common.SigV4;
 import io.kintsugi.s3.auth.SigV4Signature;
-import io.kintsugi.s3.protocol.Digests;
 import io.kintsugi.s3.protocol.S3RequestHead;
-import io.kintsugi.s3.protocol.UriEncoding;
 import java.io.IOException;
 import java.net.URI;
 import java.net.http.HttpClient;
@@ -120,16 +119,16 @@ class S3ReadsTest {
         "/b-1/%s?X-Amz-Algorithm=%s&X-Amz-Credential=%s&X-Amz-Date=%s&X-Amz-Expires=60&X-Amz-SignedHeaders=host&%s"
             .formatted(
                 key,
-                SigV4Signature.ALGORITHM,
-                UriEncoding.encode(S3GatewayFixture.ACCESS_KEY + "/" + scope, false),
+                SigV4.ALGORITHM,
+                SigV4.uriEncode(S3GatewayFixture.ACCESS_KEY + "/" + scope, false),
                 timestamp,
                 extraQuery);
     var headers = Map.of("host", "127.0.0.1:" + gateway.port);
     var unsigned = S3RequestHead.parse("PUT", target + "&X-Amz-Signature=x", headers.entrySet());
     var signature = SigV4Signature.parse(unsigned);
     var signed =
-        SigV4Signature.sign(
-            S3Credentials.derive(S3GatewayFixture.SECRET_KEY, date, "us-east-1"),
+        SigV4.sign(
+            SigV4.signingKey(S3GatewayFixture.SECRET_KEY, date, "us-east-1"),
             signature.stringToSign(signature.canonicalRequest(unsigned, "UNSIGNED-PAYLOAD")));
     try (var client = HttpClient.newHttpClient()) {
       var uri = URI.create(gateway.endpoint() + target + "&X-Amz-Signature=" + signed);

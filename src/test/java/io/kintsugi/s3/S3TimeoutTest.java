@@ -3,7 +3,7 @@ package io.kintsugi.s3;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.s3.protocol.Digests;
+import io.kintsugi.common.Digests;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.util.Map;

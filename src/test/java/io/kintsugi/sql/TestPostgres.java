@@ -1,5 +1,6 @@
 package io.kintsugi.sql;
 
+import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.sql.embedded.EmbeddedPgConfig;
 import io.kintsugi.sql.embedded.EmbeddedPgServer;
 import io.kintsugi.sql.embedded.PgBinaries;

@@ -30,7 +30,7 @@ class HttpRequestMetricsTest {
   void accumulatesSubMillisecondDurations() throws Exception {
     var time = new SimulatedTime(VertxEnvironment.of(vertx, new JsonObject()));
     var published = new LinkedBlockingQueue<Usage>();
-    time.bus().subscribe(MetricsContract.USAGE, published::add);
+    time.bus().subscribe(MetricsContract.USAGE_COUNTED, published::add);
     time.bus().registered().await();
     var metrics = new HttpRequestMetrics(time, "s3");
     long millis = 0;

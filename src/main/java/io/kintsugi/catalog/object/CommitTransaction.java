@@ -5,7 +5,6 @@ import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.catalog.db.SqlKeyOrder;
 import io.kintsugi.catalog.gc.PackDeletionFence;
 import io.kintsugi.catalog.object.CommitBatcher.Outcome;
 import io.kintsugi.catalog.object.CommitDecision.AlreadyCommitted;
@@ -18,6 +17,7 @@ import io.kintsugi.catalog.object.CommitDecision.Replace;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.ObjectRowMapper.BucketKey;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -177,7 +177,7 @@ public final class CommitTransaction {
     }
     indexes.sort(
         Comparator.<Integer, String>comparing(i -> requests.get(i).bucket())
-            .thenComparing(i -> requests.get(i).key(), SqlKeyOrder.BY_CODE_POINT));
+            .thenComparing(i -> requests.get(i).key(), Utf8Order.COMPARATOR));
     var keys = ObjectRowMapper.newHeadParameters();
     for (int i : indexes) {
       if (decisions.get(i) instanceof Create(var bucketId, var nullVersion)) {

@@ -6,10 +6,10 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.catalog.db.SqlKeyOrder;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
@@ -220,7 +220,7 @@ public final class DeletePlan {
     keys.entrySet().stream()
         .filter(entry -> entry.getValue().marker != null)
         .filter(entry -> (entry.getValue().head != null) == hadHead)
-        .sorted(Map.Entry.comparingByKey(SqlKeyOrder.BY_CODE_POINT))
+        .sorted(Map.Entry.comparingByKey(Utf8Order.COMPARATOR))
         .forEach(entry -> ObjectRowMapper.addHead(params, requireNonNull(entry.getValue().marker)));
     return params;
   }

@@ -3,9 +3,9 @@ package io.kintsugi.catalog.object;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.catalog.db.SqlKeyOrder;
 import io.kintsugi.catalog.db.TransactionConflictException;
 import io.kintsugi.catalog.gc.PackDeletionFence;
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
@@ -125,7 +125,7 @@ public final class MultipartUploadRepository {
     var afterKey = request.afterKey() == null ? "" : request.afterKey();
     SqlIds.requireText("key marker", afterKey);
     var afterId = request.afterId() == null ? null : SqlIds.uuidOrNull(request.afterId());
-    var upperBound = SqlKeyOrder.prefixUpperBound(request.prefix());
+    var upperBound = Utf8Order.prefixUpperBound(request.prefix());
     // A key marker without an upload id skips all uploads of that key.
     var defaultAfterId = request.afterKey() == null ? FIRST_ID : LAST_ID;
     return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())

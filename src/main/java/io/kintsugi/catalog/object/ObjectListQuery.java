@@ -2,7 +2,7 @@ package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.catalog.db.SqlKeyOrder;
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.CountObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
@@ -99,7 +99,7 @@ public final class ObjectListQuery {
   private Future<ObjectPage> queryPage(ListObjects request) {
     var prefix = request.prefix();
     var delimiter = request.delimiter();
-    var end = SqlKeyOrder.prefixUpperBound(prefix);
+    var end = Utf8Order.prefixUpperBound(prefix);
     var start = lowerBound(request);
     if (start == null) {
       return Future.succeededFuture(new ObjectPage(List.of(), List.of(), null));
@@ -125,22 +125,22 @@ public final class ObjectListQuery {
   public static @Nullable String lowerBound(ListObjects request) {
     var prefix = request.prefix();
     var after = request.after();
-    if (after == null || SqlKeyOrder.compare(after, prefix) < 0) {
+    if (after == null || Utf8Order.compare(after, prefix) < 0) {
       return prefix;
     }
     var delimiter = request.delimiter();
     if (delimiter != null && !delimiter.isEmpty() && after.startsWith(prefix)) {
       int index = after.indexOf(delimiter, prefix.length());
       if (index >= 0) {
-        return SqlKeyOrder.prefixUpperBound(after.substring(0, index + delimiter.length()));
+        return Utf8Order.prefixUpperBound(after.substring(0, index + delimiter.length()));
       }
     }
-    return SqlKeyOrder.successor(after);
+    return Utf8Order.successor(after);
   }
 
   static String delimiterSuccessor(String delimiter) {
     int last = delimiter.codePointBefore(delimiter.length());
-    var next = SqlKeyOrder.prefixUpperBound(Character.toString(last));
+    var next = Utf8Order.prefixUpperBound(Character.toString(last));
     if (next == null) {
       throw SqlIds.invalid("The delimiter must not end with U+10FFFF");
     }

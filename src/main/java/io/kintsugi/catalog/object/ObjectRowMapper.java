@@ -4,9 +4,9 @@ import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SqlKeyOrder;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -139,7 +139,7 @@ public final class ObjectRowMapper {
     keys.distinct()
         .sorted(
             Comparator.comparing(BucketKey::bucket)
-                .thenComparing(BucketKey::key, SqlKeyOrder.BY_CODE_POINT))
+                .thenComparing(BucketKey::key, Utf8Order.COMPARATOR))
         .forEach(key -> params.add(key.bucket(), key.key()));
     return params.values();
   }

@@ -3,7 +3,7 @@ package io.kintsugi.catalog.object;
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.catalog.db.SqlKeyOrder;
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
 import io.kintsugi.contract.catalog.CatalogContract.ListedVersion;
@@ -130,7 +130,7 @@ public final class VersionListQuery {
     if (start == null) {
       return Future.succeededFuture(emptyPage());
     }
-    var end = SqlKeyOrder.prefixUpperBound(request.prefix());
+    var end = Utf8Order.prefixUpperBound(request.prefix());
     // Fetch two extra entries: the marker key may yield nothing, and one more detects truncation.
     return db.query(
             PAGE,
@@ -151,7 +151,7 @@ public final class VersionListQuery {
       ListVersions request, String delimiter, @Nullable Long markerSeq) {
     var prefix = request.prefix();
     var key = request.afterKey();
-    if (markerSeq != null && key != null && SqlKeyOrder.compare(key, prefix) >= 0) {
+    if (markerSeq != null && key != null && Utf8Order.compare(key, prefix) >= 0) {
       boolean grouped =
           !delimiter.isEmpty()
               && key.startsWith(prefix)

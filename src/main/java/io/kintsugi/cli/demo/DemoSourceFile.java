@@ -1,7 +1,7 @@
 package io.kintsugi.cli.demo;
 
 import io.kintsugi.cli.CliException;
-import io.kintsugi.cli.CliRequestSigner;
+import io.kintsugi.common.Digests;
 import java.io.IOException;
 import java.nio.file.FileVisitOption;
 import java.nio.file.Files;
@@ -50,7 +50,7 @@ record DemoSourceFile(Path path, String bucket, String key, long bytes) {
   }
 
   String sha256() {
-    var digest = CliRequestSigner.newSha256();
+    var digest = Digests.newDigest("SHA-256");
     try (var in = Files.newInputStream(path)) {
       var buffer = new byte[BUFFER_BYTES];
       for (int n = in.read(buffer); n >= 0; n = in.read(buffer)) {

@@ -144,7 +144,10 @@ public final class MountCommand implements Callable<Integer> {
     var mountPoint = canonicalize(configured);
     ActiveMounts.find(mountPoint)
         .ifPresent(mount -> {
-          var hint = mount.isKintsugi() ? "; run 'kintsugi unmount " + mountPoint + "' first" : "";
+          var hint =
+              ActiveMounts.isKintsugi(mount)
+                  ? "; run 'kintsugi unmount " + mountPoint + "' first"
+                  : "";
           throw new CliException("USAGE", mount.source() + " is mounted at " + mountPoint + hint);
         });
     try (var content = Files.list(mountPoint)) {
@@ -309,7 +312,7 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   private static boolean isMounted(Path mountPoint) {
-    return ActiveMounts.find(mountPoint).filter(ActiveMounts.Mount::isKintsugi).isPresent();
+    return ActiveMounts.find(mountPoint).filter(ActiveMounts::isKintsugi).isPresent();
   }
 
   /// Keeps the cache if it contains files that were not uploaded.

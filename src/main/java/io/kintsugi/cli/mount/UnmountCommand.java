@@ -30,7 +30,7 @@ public final class UnmountCommand implements Callable<Integer> {
   public Integer call() {
     var mountPoint = MountCommand.canonicalize(directory);
     var mount = ActiveMounts.find(mountPoint);
-    if (mount.isEmpty() || !mount.get().isKintsugi()) {
+    if (mount.isEmpty() || !ActiveMounts.isKintsugi(mount.get())) {
       throw new CliException("USAGE", "no bucket is mounted at " + mountPoint);
     }
     var error = FuseTools.unmount(mountPoint, lazy);

@@ -26,7 +26,7 @@ public final class CatalogContract {
   public static final RpcMethod<ListBuckets, BucketList> LIST_BUCKETS =
       new RpcMethod<>("catalog.call.list-buckets.v1", ListBuckets.class, BucketList.class);
   public static final RpcMethod<UpdateBucket, Bucket> UPDATE_BUCKET =
-      new RpcMethod<>("catalog.call.change-bucket.v1", UpdateBucket.class, Bucket.class);
+      new RpcMethod<>("catalog.call.update-bucket.v1", UpdateBucket.class, Bucket.class);
   public static final RpcMethod<DeleteBucket, EmptyResponse> DELETE_BUCKET =
       new RpcMethod<>("catalog.call.delete-bucket.v1", DeleteBucket.class, EmptyResponse.class);
 
@@ -56,7 +56,7 @@ public final class CatalogContract {
   /// Has a long timeout because it aggregates over all shard locations.
   public static final RpcMethod<GetDurability, DurabilityReport> GET_DURABILITY =
       new RpcMethod<>(
-          "catalog.call.get-standing.v1", GetDurability.class, DurabilityReport.class, 60_000);
+          "catalog.call.get-durability.v1", GetDurability.class, DurabilityReport.class, 60_000);
 
   /// A bucket and its storage settings.
   ///

@@ -13,26 +13,27 @@ import org.jspecify.annotations.Nullable;
 /// (`what=lease`) unless it is the epoch of the current GC lease.
 public final class CatalogGcContract {
   public static final RpcMethod<AcquireGcLease, GcLeaseStatus> ACQUIRE_GC_LEASE =
-      new RpcMethod<>("catalog.call.hold-collection.v1", AcquireGcLease.class, GcLeaseStatus.class);
+      new RpcMethod<>(
+          "catalog.call.acquire-gc-lease.v1", AcquireGcLease.class, GcLeaseStatus.class);
   public static final RpcMethod<RetireSegments, SegmentsRetired> RETIRE_SEGMENTS =
       new RpcMethod<>(
           "catalog.call.retire-segments.v1", RetireSegments.class, SegmentsRetired.class, 60_000);
   public static final RpcMethod<ListGarbageShards, GarbageShardPage> LIST_GARBAGE_SHARDS =
       new RpcMethod<>(
-          "catalog.call.list-remnants.v1", ListGarbageShards.class, GarbageShardPage.class);
+          "catalog.call.list-garbage-shards.v1", ListGarbageShards.class, GarbageShardPage.class);
   public static final RpcMethod<ConfirmDeleted, EmptyResponse> CONFIRM_DELETED =
-      new RpcMethod<>("catalog.call.confirm-gone.v1", ConfirmDeleted.class, EmptyResponse.class);
+      new RpcMethod<>("catalog.call.confirm-deleted.v1", ConfirmDeleted.class, EmptyResponse.class);
   public static final RpcMethod<RecordPacks, EmptyResponse> RECORD_PACKS =
-      new RpcMethod<>("catalog.call.note-packs.v1", RecordPacks.class, EmptyResponse.class);
+      new RpcMethod<>("catalog.call.record-packs.v1", RecordPacks.class, EmptyResponse.class);
   public static final RpcMethod<RecordQuarantine, EmptyResponse> RECORD_QUARANTINE =
       new RpcMethod<>(
-          "catalog.call.note-quarantine.v1", RecordQuarantine.class, EmptyResponse.class);
+          "catalog.call.record-quarantine.v1", RecordQuarantine.class, EmptyResponse.class);
   public static final RpcMethod<ClassifyOrphans, OrphanClassification> CLASSIFY_ORPHANS =
       new RpcMethod<>(
-          "catalog.call.judge-names.v1", ClassifyOrphans.class, OrphanClassification.class);
+          "catalog.call.classify-orphans.v1", ClassifyOrphans.class, OrphanClassification.class);
   public static final RpcMethod<RecordOrphanResults, EmptyResponse> RECORD_ORPHAN_RESULTS =
       new RpcMethod<>(
-          "catalog.call.settle-names.v1", RecordOrphanResults.class, EmptyResponse.class);
+          "catalog.call.record-orphan-results.v1", RecordOrphanResults.class, EmptyResponse.class);
   public static final RpcMethod<FindSparsePacks, SparsePacks> FIND_SPARSE_PACKS =
       new RpcMethod<>(
           "catalog.call.find-sparse-packs.v1", FindSparsePacks.class, SparsePacks.class, 60_000);
@@ -40,14 +41,14 @@ public final class CatalogGcContract {
       new RpcMethod<>("catalog.call.move-records.v1", MoveRecords.class, RecordsMoved.class);
   public static final RpcMethod<GetGarbageStats, GarbageStats> GET_GARBAGE_STATS =
       new RpcMethod<>(
-          "catalog.call.get-litter.v1", GetGarbageStats.class, GarbageStats.class, 780_000);
+          "catalog.call.get-garbage-stats.v1", GetGarbageStats.class, GarbageStats.class, 780_000);
   public static final RpcMethod<RecordVerifyStats, EmptyResponse> RECORD_VERIFY_STATS =
       new RpcMethod<>(
-          "catalog.call.note-verdicts.v1", RecordVerifyStats.class, EmptyResponse.class);
+          "catalog.call.record-verify-stats.v1", RecordVerifyStats.class, EmptyResponse.class);
   public static final RpcMethod<GetVerifyStats, VerifyStats> GET_VERIFY_STATS =
-      new RpcMethod<>("catalog.call.list-verdicts.v1", GetVerifyStats.class, VerifyStats.class);
+      new RpcMethod<>("catalog.call.get-verify-stats.v1", GetVerifyStats.class, VerifyStats.class);
   public static final RpcMethod<SetSafeMode, EmptyResponse> SET_SAFE_MODE =
-      new RpcMethod<>("catalog.call.set-brake.v1", SetSafeMode.class, EmptyResponse.class);
+      new RpcMethod<>("catalog.call.set-safe-mode.v1", SetSafeMode.class, EmptyResponse.class);
 
   /// Acquires or renews the exclusive GC lease.
   ///

@@ -19,7 +19,7 @@ public final class CatalogHealContract {
       new RpcMethod<>("catalog.call.report-damage.v1", ReportDamage.class, DamageReported.class);
   public static final RpcMethod<CreateHealRequest, HealRequest> CREATE_HEAL_REQUEST =
       new RpcMethod<>(
-          "catalog.call.open-heal-request.v1", CreateHealRequest.class, HealRequest.class);
+          "catalog.call.create-heal-request.v1", CreateHealRequest.class, HealRequest.class);
   public static final RpcMethod<FindHealRequest, HealRequest> FIND_HEAL_REQUEST =
       new RpcMethod<>(
           "catalog.call.find-heal-request.v1", FindHealRequest.class, HealRequest.class);
@@ -36,12 +36,12 @@ public final class CatalogHealContract {
   public static final RpcMethod<MoveShards, ShardsMoved> MOVE_SHARDS =
       new RpcMethod<>("catalog.call.move-shards.v1", MoveShards.class, ShardsMoved.class);
   public static final RpcMethod<CompleteHeal, EmptyResponse> COMPLETE_HEAL =
-      new RpcMethod<>("catalog.call.settle-heal.v1", CompleteHeal.class, EmptyResponse.class);
+      new RpcMethod<>("catalog.call.complete-heal.v1", CompleteHeal.class, EmptyResponse.class);
   public static final RpcMethod<CompleteHeals, HealsCompleted> COMPLETE_HEALS =
-      new RpcMethod<>("catalog.call.mend-many.v1", CompleteHeals.class, HealsCompleted.class);
+      new RpcMethod<>("catalog.call.complete-heals.v1", CompleteHeals.class, HealsCompleted.class);
   public static final RpcMethod<ResetHealBackoff, HealBackoffReset> RESET_HEAL_BACKOFF =
       new RpcMethod<>(
-          "catalog.call.hasten-heals.v1", ResetHealBackoff.class, HealBackoffReset.class);
+          "catalog.call.reset-heal-backoff.v1", ResetHealBackoff.class, HealBackoffReset.class);
   public static final RpcMethod<ListActiveHeals, ActiveHeals> LIST_ACTIVE_HEALS =
       new RpcMethod<>(
           "catalog.call.list-active-heals.v1", ListActiveHeals.class, ActiveHeals.class);

@@ -15,11 +15,11 @@ import org.jspecify.annotations.Nullable;
 public final class CatalogJournalContract {
   /// A best-effort notification that the change log has new entries.
   public static final Topic<ChangesAvailable> CHANGES_AVAILABLE =
-      new Topic<>("catalog.event.changes-made.v1", ChangesAvailable.class);
+      new Topic<>("catalog.event.changes-available.v1", ChangesAvailable.class);
 
   /// Published when the catalog is fenced or unfenced.
   public static final Topic<FenceState> FENCE_CHANGED =
-      new Topic<>("catalog.event.guard-moved.v1", FenceState.class);
+      new Topic<>("catalog.event.fence-changed.v1", FenceState.class);
 
   public static final RpcMethod<GetJournalState, JournalState> GET_JOURNAL_STATE =
       new RpcMethod<>(
@@ -27,13 +27,16 @@ public final class CatalogJournalContract {
   public static final RpcMethod<ReadChanges, ChangePage> READ_CHANGES =
       new RpcMethod<>("catalog.call.read-changes.v1", ReadChanges.class, ChangePage.class);
   public static final RpcMethod<SetFence, FenceState> SET_FENCE =
-      new RpcMethod<>("catalog.call.set-guard.v1", SetFence.class, FenceState.class);
+      new RpcMethod<>("catalog.call.set-fence.v1", SetFence.class, FenceState.class);
 
   /// Copies all journaled tables in one transaction and returns the sequence number of that state.
   /// The snapshot is retained until the next one or [#TRUNCATE_CHANGES].
   public static final RpcMethod<CreateSnapshot, SnapshotCreated> CREATE_SNAPSHOT =
       new RpcMethod<>(
-          "catalog.call.make-snapshot.v1", CreateSnapshot.class, SnapshotCreated.class, 86_400_000);
+          "catalog.call.create-snapshot.v1",
+          CreateSnapshot.class,
+          SnapshotCreated.class,
+          86_400_000);
 
   public static final RpcMethod<ReadSnapshot, SnapshotPage> READ_SNAPSHOT =
       new RpcMethod<>("catalog.call.read-snapshot.v1", ReadSnapshot.class, SnapshotPage.class);
@@ -42,7 +45,10 @@ public final class CatalogJournalContract {
   /// that enough origins store a complete snapshot covering those changes.
   public static final RpcMethod<TruncateChanges, EmptyResponse> TRUNCATE_CHANGES =
       new RpcMethod<>(
-          "catalog.call.forget-changes.v1", TruncateChanges.class, EmptyResponse.class, 86_400_000);
+          "catalog.call.truncate-changes.v1",
+          TruncateChanges.class,
+          EmptyResponse.class,
+          86_400_000);
 
   /// Like all RPCs that write during a rebuild, fails with CONFLICT (`what=catalog`) unless the
   /// catalog is fenced.
@@ -63,13 +69,13 @@ public final class CatalogJournalContract {
   /// Finds the packs that may contain shards unknown to the catalog.
   public static final RpcMethod<FindPacksWithGaps, PacksWithGaps> FIND_PACKS_WITH_GAPS =
       new RpcMethod<>(
-          "catalog.call.find-gapped-packs.v1",
+          "catalog.call.find-packs-with-gaps.v1",
           FindPacksWithGaps.class,
           PacksWithGaps.class,
           120_000);
 
   public static final RpcMethod<ImportVersion, ImportResult> IMPORT_VERSION =
-      new RpcMethod<>("catalog.call.adopt-version.v1", ImportVersion.class, ImportResult.class);
+      new RpcMethod<>("catalog.call.import-version.v1", ImportVersion.class, ImportResult.class);
   public static final RpcMethod<FinishRebuild, CatalogContents> FINISH_REBUILD =
       new RpcMethod<>(
           "catalog.call.finish-rebuild.v1", FinishRebuild.class, CatalogContents.class, 86_400_000);

@@ -10,11 +10,11 @@ import org.jspecify.annotations.Nullable;
 /// excess copies are trimmed when it returns.
 public final class CatalogOutageContract {
   public static final RpcMethod<ListOutages, OutageList> LIST_OUTAGES =
-      new RpcMethod<>("catalog.call.list-absences.v1", ListOutages.class, OutageList.class);
+      new RpcMethod<>("catalog.call.list-outages.v1", ListOutages.class, OutageList.class);
   public static final RpcMethod<RecordOutages, OutageList> RECORD_OUTAGES =
-      new RpcMethod<>("catalog.call.note-absences.v1", RecordOutages.class, OutageList.class);
+      new RpcMethod<>("catalog.call.record-outages.v1", RecordOutages.class, OutageList.class);
   public static final RpcMethod<MarkLost, OutageList> MARK_LOST =
-      new RpcMethod<>("catalog.call.declare-lost.v1", MarkLost.class, OutageList.class);
+      new RpcMethod<>("catalog.call.mark-lost.v1", MarkLost.class, OutageList.class);
 
   /// Has a long timeout because it reads every location of an origin that is no longer needed.
   public static final RpcMethod<FindNeededOrigins, NeededOrigins> FIND_NEEDED_ORIGINS =
@@ -26,10 +26,13 @@ public final class CatalogOutageContract {
 
   public static final RpcMethod<EnqueueBackfills, BackfillsEnqueued> ENQUEUE_BACKFILLS =
       new RpcMethod<>(
-          "catalog.call.open-rebuilds.v1", EnqueueBackfills.class, BackfillsEnqueued.class, 60_000);
+          "catalog.call.enqueue-backfills.v1",
+          EnqueueBackfills.class,
+          BackfillsEnqueued.class,
+          60_000);
   public static final RpcMethod<EnqueueTrims, TrimsEnqueued> ENQUEUE_TRIMS =
       new RpcMethod<>(
-          "catalog.call.open-trims.v1", EnqueueTrims.class, TrimsEnqueued.class, 60_000);
+          "catalog.call.enqueue-trims.v1", EnqueueTrims.class, TrimsEnqueued.class, 60_000);
   public static final RpcMethod<TrimShards, ShardsTrimmed> TRIM_SHARDS =
       new RpcMethod<>("catalog.call.trim-shards.v1", TrimShards.class, ShardsTrimmed.class);
 

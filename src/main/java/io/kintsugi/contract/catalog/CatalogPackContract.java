@@ -13,14 +13,14 @@ public final class CatalogPackContract {
       new RpcMethod<>("catalog.call.list-packs.v1", ListPacks.class, PackPage.class);
   public static final RpcMethod<SummarizePacks, PackSummaries> SUMMARIZE_PACKS =
       new RpcMethod<>(
-          "catalog.call.sum-packs.v1", SummarizePacks.class, PackSummaries.class, 120_000);
+          "catalog.call.summarize-packs.v1", SummarizePacks.class, PackSummaries.class, 120_000);
   public static final RpcMethod<ListRecords, RecordRows> LIST_RECORDS =
       new RpcMethod<>("catalog.call.list-records.v1", ListRecords.class, RecordRows.class);
   public static final RpcMethod<FindShards, ShardRows> FIND_SHARDS =
       new RpcMethod<>("catalog.call.find-shards.v1", FindShards.class, ShardRows.class);
   public static final RpcMethod<RecordPacksVerified, EmptyResponse> RECORD_PACKS_VERIFIED =
       new RpcMethod<>(
-          "catalog.call.note-packs-verified.v1", RecordPacksVerified.class, EmptyResponse.class);
+          "catalog.call.record-packs-verified.v1", RecordPacksVerified.class, EmptyResponse.class);
 
   public record PackRef(String originId, String pack) {}
 

@@ -25,11 +25,11 @@ public final class CatalogRegistryContract {
       new RpcMethod<>("catalog.call.save-drain.v1", SaveDrain.class, DrainList.class, 60_000);
   public static final RpcMethod<EnqueueMoves, MovesEnqueued> ENQUEUE_MOVES =
       new RpcMethod<>(
-          "catalog.call.open-moves.v1", EnqueueMoves.class, MovesEnqueued.class, 780_000);
+          "catalog.call.enqueue-moves.v1", EnqueueMoves.class, MovesEnqueued.class, 780_000);
   public static final RpcMethod<EnqueueRemovedShards, RemovedShardsEnqueued>
       ENQUEUE_REMOVED_SHARDS =
           new RpcMethod<>(
-              "catalog.call.open-departed.v2",
+              "catalog.call.enqueue-removed-shards.v2",
               EnqueueRemovedShards.class,
               RemovedShardsEnqueued.class,
               60_000);
@@ -38,11 +38,11 @@ public final class CatalogRegistryContract {
 
   public static final RpcMethod<GetHealthOverride, HealthOverrideRow> GET_HEALTH_OVERRIDE =
       new RpcMethod<>(
-          "catalog.call.get-forced-health.v1", GetHealthOverride.class, HealthOverrideRow.class);
+          "catalog.call.get-health-override.v1", GetHealthOverride.class, HealthOverrideRow.class);
 
   public static final RpcMethod<HealthOverrideRow, EmptyResponse> SAVE_HEALTH_OVERRIDE =
       new RpcMethod<>(
-          "catalog.call.save-forced-health.v1", HealthOverrideRow.class, EmptyResponse.class);
+          "catalog.call.save-health-override.v1", HealthOverrideRow.class, EmptyResponse.class);
 
   /// The reserved origin id under which a rebalance is stored among the drains.
   public static final String REBALANCE = "*";

@@ -11,7 +11,10 @@ import org.jspecify.annotations.Nullable;
 public final class CatalogRestripeContract {
   public static final RpcMethod<EnqueueRestripes, RestripesEnqueued> ENQUEUE_RESTRIPES =
       new RpcMethod<>(
-          "catalog.call.open-relays.v1", EnqueueRestripes.class, RestripesEnqueued.class, 60_000);
+          "catalog.call.enqueue-restripes.v1",
+          EnqueueRestripes.class,
+          RestripesEnqueued.class,
+          60_000);
   public static final RpcMethod<SwapSegment, SegmentSwapped> SWAP_SEGMENT =
       new RpcMethod<>("catalog.call.swap-segment.v1", SwapSegment.class, SegmentSwapped.class);
 

@@ -24,16 +24,16 @@ public final class CatalogScanContract {
   public static final RpcMethod<ListIssues, IssuePage> LIST_ISSUES =
       new RpcMethod<>("catalog.call.list-issues.v1", ListIssues.class, IssuePage.class);
   public static final RpcMethod<ListPartitions, PartitionList> LIST_PARTITIONS =
-      new RpcMethod<>("catalog.call.list-extents.v1", ListPartitions.class, PartitionList.class);
+      new RpcMethod<>("catalog.call.list-partitions.v1", ListPartitions.class, PartitionList.class);
   public static final RpcMethod<GetHorizon, Horizon> GET_HORIZON =
       new RpcMethod<>("catalog.call.get-horizon.v1", GetHorizon.class, Horizon.class);
   public static final RpcMethod<ListShards, ShardRows> LIST_SHARDS =
       new RpcMethod<>("catalog.call.list-shards.v1", ListShards.class, ShardRows.class);
   public static final RpcMethod<RecordVerified, EmptyResponse> RECORD_VERIFIED =
-      new RpcMethod<>("catalog.call.note-verified.v2", RecordVerified.class, EmptyResponse.class);
+      new RpcMethod<>("catalog.call.record-verified.v2", RecordVerified.class, EmptyResponse.class);
   public static final RpcMethod<RecordOrphanCandidates, ConfirmedOrphans> RECORD_ORPHAN_CANDIDATES =
       new RpcMethod<>(
-          "catalog.call.note-unreferenced.v1",
+          "catalog.call.record-orphan-candidates.v1",
           RecordOrphanCandidates.class,
           ConfirmedOrphans.class);
 

@@ -21,12 +21,14 @@ public final class CatalogTreeVerificationContract {
           "catalog.call.load-verifications.v1", LoadVerifications.class, VerificationList.class);
 
   public static final RpcMethod<ListCorruptFiles, FileRecords> LIST_CORRUPT_FILES =
-      new RpcMethod<>("catalog.call.list-rotten.v1", ListCorruptFiles.class, FileRecords.class);
+      new RpcMethod<>(
+          "catalog.call.list-corrupt-files.v1", ListCorruptFiles.class, FileRecords.class);
 
   /// Stores the checksum of a file that was written but not read back. A later mismatch counts as
   /// corruption.
   public static final RpcMethod<SaveFileRecord, FileRecord> SAVE_EXPECTED_CHECKSUM =
-      new RpcMethod<>("catalog.call.expect-file.v1", SaveFileRecord.class, FileRecord.class);
+      new RpcMethod<>(
+          "catalog.call.save-expected-checksum.v1", SaveFileRecord.class, FileRecord.class);
 
   /// Saves the progress of a verification and acquires or renews its lease.
   ///

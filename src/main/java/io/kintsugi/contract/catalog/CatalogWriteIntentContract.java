@@ -16,39 +16,45 @@ public final class CatalogWriteIntentContract {
   /// Stores an intent, replacing the key's previous one. Idempotent by id. Fails with CONFLICT
   /// (`what=key-busy`) while another intent is in progress, or NOT_FOUND (`what=bucket`).
   public static final RpcMethod<OpenWriteIntent, WriteIntent> OPEN_WRITE_INTENT =
-      new RpcMethod<>("catalog.call.open-deed.v1", OpenWriteIntent.class, WriteIntent.class);
+      new RpcMethod<>(
+          "catalog.call.open-write-intent.v1", OpenWriteIntent.class, WriteIntent.class);
 
   /// Deletes a fully applied intent and stores the checksums of the written files. Has no effect if
   /// the intent was superseded.
   public static final RpcMethod<UpdateWriteIntent, EmptyResponse> COMPLETE_WRITE_INTENT =
-      new RpcMethod<>("catalog.call.settle-deed.v1", UpdateWriteIntent.class, EmptyResponse.class);
+      new RpcMethod<>(
+          "catalog.call.complete-write-intent.v1", UpdateWriteIntent.class, EmptyResponse.class);
 
   /// Retains an intent that took effect but still has pending replicas. Responds once it is
   /// journaled.
   public static final RpcMethod<UpdateWriteIntent, EmptyResponse> RETAIN_WRITE_INTENT =
-      new RpcMethod<>("catalog.call.keep-deed.v1", UpdateWriteIntent.class, EmptyResponse.class);
+      new RpcMethod<>(
+          "catalog.call.retain-write-intent.v1", UpdateWriteIntent.class, EmptyResponse.class);
 
   /// Discards an intent that did not take effect and restores the key's previous intent.
   public static final RpcMethod<UndoWriteIntent, EmptyResponse> UNDO_WRITE_INTENT =
-      new RpcMethod<>("catalog.call.undo-deed.v1", UndoWriteIntent.class, EmptyResponse.class);
+      new RpcMethod<>(
+          "catalog.call.undo-write-intent.v1", UndoWriteIntent.class, EmptyResponse.class);
 
   public static final RpcMethod<FindWriteIntents, WriteIntentList> FIND_WRITE_INTENTS =
-      new RpcMethod<>("catalog.call.find-deeds.v1", FindWriteIntents.class, WriteIntentList.class);
+      new RpcMethod<>(
+          "catalog.call.find-write-intents.v1", FindWriteIntents.class, WriteIntentList.class);
 
   /// Claims, for one minute, due intents that are open or have a pending replica on one of the
   /// given origins.
   public static final RpcMethod<ClaimWriteIntents, WriteIntentList> CLAIM_WRITE_INTENTS =
       new RpcMethod<>(
-          "catalog.call.claim-deeds.v1", ClaimWriteIntents.class, WriteIntentList.class);
+          "catalog.call.claim-write-intents.v1", ClaimWriteIntents.class, WriteIntentList.class);
 
   /// Makes the intents left open by a node's earlier processes claimable immediately.
   public static final RpcMethod<ReleaseWriteIntents, EmptyResponse> RELEASE_WRITE_INTENTS =
       new RpcMethod<>(
-          "catalog.call.release-deeds.v1", ReleaseWriteIntents.class, EmptyResponse.class);
+          "catalog.call.release-write-intents.v1", ReleaseWriteIntents.class, EmptyResponse.class);
 
   /// Lists the intents of one tree by key.
   public static final RpcMethod<ListWriteIntents, WriteIntentList> LIST_WRITE_INTENTS =
-      new RpcMethod<>("catalog.call.list-deeds.v1", ListWriteIntents.class, WriteIntentList.class);
+      new RpcMethod<>(
+          "catalog.call.list-write-intents.v1", ListWriteIntents.class, WriteIntentList.class);
 
   /// A replica to which an intent has not been applied yet.
   ///

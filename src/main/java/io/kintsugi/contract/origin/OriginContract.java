@@ -36,7 +36,7 @@ public final class OriginContract {
           "origin.call.replace-origin.v1", ReplaceOrigin.class, OriginState.class, 310_000);
 
   public static final RpcMethod<PlacementRequest, Placement> PLACE_SHARDS =
-      new RpcMethod<>("origin.call.place.v1", PlacementRequest.class, Placement.class);
+      new RpcMethod<>("origin.call.place-shards.v1", PlacementRequest.class, Placement.class);
 
   /// Writes one shard file and responds once it is durable. The call lasts as long as its stream,
   /// so callers must not use a fixed timeout.
@@ -63,7 +63,7 @@ public final class OriginContract {
 
   /// Lists the existing partitions in ascending order.
   public static final RpcMethod<ListPartitions, Partitions> LIST_PARTITIONS =
-      new RpcMethod<>("origin.call.list-leaves.v1", ListPartitions.class, Partitions.class);
+      new RpcMethod<>("origin.call.list-partitions.v1", ListPartitions.class, Partitions.class);
 
   /// Lists the existing packs, ordered by name.
   public static final RpcMethod<ListPacks, Packs> LIST_PACKS =
@@ -73,7 +73,7 @@ public final class OriginContract {
   /// be corrupt.
   public static final RpcMethod<ListPackedShards, PackedShards> LIST_PACKED_SHARDS =
       new RpcMethod<>(
-          "origin.call.list-packed.v1", ListPackedShards.class, PackedShards.class, 30_000);
+          "origin.call.list-packed-shards.v1", ListPackedShards.class, PackedShards.class, 30_000);
 
   /// Verifies the shards that the caller expects in one pack.
   public static final RpcMethod<VerifyRecords, RecordFindings> VERIFY_RECORDS =
@@ -84,7 +84,8 @@ public final class OriginContract {
   /// stream carries one JSON [ShardFinding] per line, ordered by name, and then a
   /// [PartitionSummary]. Spaces are sent as keepalives.
   public static final RpcMethod<VerifyPartition, EmptyResponse> VERIFY_PARTITION =
-      new RpcMethod<>("origin.call.verify-extent.v1", VerifyPartition.class, EmptyResponse.class);
+      new RpcMethod<>(
+          "origin.call.verify-partition.v1", VerifyPartition.class, EmptyResponse.class);
 
   /// A debounced batch of shard files that another process changed.
   ///

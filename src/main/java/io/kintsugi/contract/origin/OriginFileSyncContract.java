@@ -22,12 +22,12 @@ public final class OriginFileSyncContract {
   /// Fails with CONFLICT if the path is already being synced, and QUEUE_FULL if the origin is at
   /// its concurrency limit.
   public static final RpcMethod<SyncFile, EmptyResponse> SYNC_FILE =
-      new RpcMethod<>("origin.call.refresh-file.v1", SyncFile.class, EmptyResponse.class);
+      new RpcMethod<>("origin.call.sync-file.v1", SyncFile.class, EmptyResponse.class);
 
   /// Returns the chunk index of a file. Responds when the work starts. The ticket's stream carries
   /// keepalive spaces, one JSON [ChunkIndexStats] line and then the encoded index.
   public static final RpcMethod<GetChunkIndex, EmptyResponse> GET_CHUNK_INDEX =
-      new RpcMethod<>("origin.call.cut-file.v1", GetChunkIndex.class, EmptyResponse.class);
+      new RpcMethod<>("origin.call.get-chunk-index.v1", GetChunkIndex.class, EmptyResponse.class);
 
   /// Which cached chunk indexes may be used.
   public enum IndexTrust {

@@ -36,7 +36,7 @@ public final class OriginFileWriteContract {
   /// (`what=file-changed`) if the fingerprint differs. Succeeds if the file does not exist.
   public static final RpcMethod<QuarantineFile, EmptyResponse> QUARANTINE_FILE =
       new RpcMethod<>(
-          "origin.call.keep-file.v1", QuarantineFile.class, EmptyResponse.class, 45_000);
+          "origin.call.quarantine-file.v1", QuarantineFile.class, EmptyResponse.class, 45_000);
 
   /// Removes a file. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs. Succeeds
   /// if the file does not exist.

@@ -15,16 +15,16 @@ import org.jspecify.annotations.Nullable;
 public final class OriginGcContract {
   /// Deletes standalone shard files or quarantined files.
   public static final RpcMethod<PathBatch, PathResults> REMOVE_PATHS =
-      new RpcMethod<>("origin.call.remove-names.v1", PathBatch.class, PathResults.class, 300_000);
+      new RpcMethod<>("origin.call.remove-paths.v1", PathBatch.class, PathResults.class, 300_000);
 
   /// Moves standalone shard files and sealed packs to `quarantine/`, which is never read.
   public static final RpcMethod<PathBatch, PathResults> QUARANTINE_PATHS =
       new RpcMethod<>(
-          "origin.call.quarantine-names.v1", PathBatch.class, PathResults.class, 300_000);
+          "origin.call.quarantine-paths.v1", PathBatch.class, PathResults.class, 300_000);
 
   /// Moves quarantined files back to their original paths.
   public static final RpcMethod<PathBatch, PathResults> RESTORE_PATHS =
-      new RpcMethod<>("origin.call.restore-names.v1", PathBatch.class, PathResults.class, 300_000);
+      new RpcMethod<>("origin.call.restore-paths.v1", PathBatch.class, PathResults.class, 300_000);
 
   /// Verifies records of one pack and copies them to the active pack, leaving the originals
   /// unchanged. Responds once the copies are durable. Each record succeeds or fails independently.
@@ -37,7 +37,7 @@ public final class OriginGcContract {
 
   /// Enters or leaves safe mode, which blocks shard writes and deletions.
   public static final RpcMethod<SetSafeMode, OriginState> SET_SAFE_MODE =
-      new RpcMethod<>("origin.call.brake-origin.v1", SetSafeMode.class, OriginState.class);
+      new RpcMethod<>("origin.call.set-safe-mode.v1", SetSafeMode.class, OriginState.class);
 
   /// At most 256 files to remove, quarantine or restore.
   ///

@@ -46,7 +46,7 @@ public final class OriginRegistryContract {
 
   /// Addressed with `at(originId)`.
   public static final RpcMethod<GetIoCounters, IoCounters> GET_IO_COUNTERS =
-      new RpcMethod<>("origin.call.count-work.v1", GetIoCounters.class, IoCounters.class);
+      new RpcMethod<>("origin.call.get-io-counters.v1", GetIoCounters.class, IoCounters.class);
 
   public record CreateOrigin(OriginDefinition definition, OriginCredentials credentials) {}
 

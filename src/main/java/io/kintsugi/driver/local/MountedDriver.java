@@ -1,5 +1,6 @@
 package io.kintsugi.driver.local;
 
+import io.kintsugi.common.MountTable;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.support.ErrnoMapper;
@@ -37,7 +38,10 @@ public final class MountedDriver extends LocalDriver {
     return identity.key(
         mountPoint == null
             ? Optional.empty()
-            : MountTable.source(mountPoint)
+            : MountTable.mountsAt(mountPoint).stream()
+                .filter(mount -> !mount.type().equals("autofs"))
+                .findFirst()
+                .map(mount -> mount.type() + " " + mount.source() + " " + mount.root())
                 .map(source ->
                     // FUSE assigns inode numbers in lookup order, so they are not stable.
                     source.startsWith("fuse")
@@ -56,7 +60,8 @@ public final class MountedDriver extends LocalDriver {
   public RangeCopySupport rangeCopySupport() throws DriverException {
     boolean serverCopies =
         mountPoint != null
-            && ErrnoMapper.callIo("", () -> MountTable.supportsServerSideCopy(mountPoint));
+            && ErrnoMapper.callIo("", () -> MountTable.mountsAt(mountPoint)).stream()
+                .anyMatch(MountTable.Mount::supportsServerSideCopy);
     return serverCopies
         ? LocalFileAssembler.RANGE_COPY
         : new RangeCopySupport.Unsupported("server-side range copies require an NFS 4.2 mount");

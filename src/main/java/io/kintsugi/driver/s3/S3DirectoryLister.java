@@ -1,12 +1,12 @@
 package io.kintsugi.driver.s3;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver.Entry;
 import io.kintsugi.driver.StorageDriver.Kind;
 import io.kintsugi.driver.StorageDriver.Page;
 import io.kintsugi.driver.TempFileNames;
-import io.kintsugi.driver.Utf8NameOrder;
 import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.kintsugi.driver.s3.client.S3ResponseParser.ObjectSummary;
 import io.kintsugi.driver.support.ListingPageBuilder;
@@ -122,7 +122,7 @@ final class S3DirectoryLister {
     listing.prefixes().forEach(prefix -> add(page, prefix));
     page.removeIf(entry -> previousKeys.contains(entry.key()));
     page.forEach(entry -> lastResponseKeys.add(entry.key()));
-    page.sort((a, b) -> Utf8NameOrder.INSTANCE.compare(a.key(), b.key()));
+    page.sort((a, b) -> Utf8Order.compare(a.key(), b.key()));
     entries.addAll(page);
   }
 
@@ -146,7 +146,7 @@ final class S3DirectoryLister {
   }
 
   private void addIfAfterCursor(List<Entry> page, Entry entry) {
-    if (Utf8NameOrder.INSTANCE.compare(entry.key(), after) > 0) {
+    if (Utf8Order.compare(entry.key(), after) > 0) {
       page.add(entry);
     }
   }

@@ -1,9 +1,9 @@
 package io.kintsugi.driver.s3;
 
+import io.kintsugi.common.SigV4;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3RequestSigner;
 import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
@@ -39,8 +39,7 @@ final class S3MultipartUpload {
     this.sizeBytes = sizeBytes;
     key = bucket.key(name);
     sourceEtag = bucket.requireSuccess(base, bucket.head(base)).etag();
-    sourcePath =
-        "/" + bucket.settings().bucket() + "/" + S3RequestSigner.encode(bucket.key(base), true);
+    sourcePath = "/" + bucket.settings().bucket() + "/" + SigV4.uriEncode(bucket.key(base), true);
   }
 
   /// Returns the size of an uploaded part.

@@ -1,10 +1,10 @@
 package io.kintsugi.driver.s3;
 
+import io.kintsugi.common.SigV4;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.s3.client.S3ClientRequest;
 import io.kintsugi.driver.s3.client.S3ClientResponse;
-import io.kintsugi.driver.s3.client.S3RequestSigner;
 import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
@@ -41,8 +41,7 @@ final class S3ObjectMover {
 
   private S3ClientRequest copyRequest(String from, String to, S3ClientResponse source)
       throws DriverException {
-    var path =
-        "/" + bucket.settings().bucket() + "/" + S3RequestSigner.encode(bucket.key(from), true);
+    var path = "/" + bucket.settings().bucket() + "/" + SigV4.uriEncode(bucket.key(from), true);
     var request =
         S3ClientRequest.of(HttpMethod.PUT, bucket.key(to)).withHeader("x-amz-copy-source", path);
     return source.etag().isEmpty()

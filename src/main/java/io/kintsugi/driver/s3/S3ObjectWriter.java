@@ -1,5 +1,6 @@
 package io.kintsugi.driver.s3;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -38,7 +39,7 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   private final long partBytes;
   private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
   private final List<String> partEtags = new ArrayList<>();
-  private final MessageDigest md5 = S3ClientRequest.digest("MD5");
+  private final MessageDigest md5 = Digests.newDigest("MD5");
   private @Nullable String uploadId;
   private @Nullable S3RequestBody upload;
   private long partRemainingBytes;

@@ -1,10 +1,10 @@
 package io.kintsugi.driver.support;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver.Entry;
 import io.kintsugi.driver.StorageDriver.Page;
 import io.kintsugi.driver.TempFileNames;
-import io.kintsugi.driver.Utf8NameOrder;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.PriorityQueue;
@@ -58,7 +58,7 @@ public final class ListingPageBuilder<T> {
       }
       return name.equals(other.name)
           ? Boolean.compare(isDirectory(), other.isDirectory())
-          : Utf8NameOrder.INSTANCE.compare(name, other.name);
+          : Utf8Order.compare(name, other.name);
     }
   }
 

@@ -3,10 +3,10 @@ package io.kintsugi.driver.watch;
 import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.driver.DirectoryWalker;
 import io.kintsugi.driver.StorageDriver.Change;
 import io.kintsugi.driver.StorageDriver.Kind;
-import io.kintsugi.driver.Utf8NameOrder;
 import io.kintsugi.driver.watch.DirectoryWatchers.PollScope;
 import java.io.BufferedInputStream;
 import java.io.BufferedOutputStream;
@@ -98,7 +98,7 @@ final class DirectorySnapshot implements AutoCloseable {
     if (oldRow == null || newRow == null) {
       return oldRow == null ? 1 : -1;
     }
-    return Utf8NameOrder.INSTANCE.compare(oldRow.cursor(), newRow.cursor());
+    return Utf8Order.compare(oldRow.cursor(), newRow.cursor());
   }
 
   private static final class RowReader {

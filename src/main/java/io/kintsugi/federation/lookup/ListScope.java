@@ -1,5 +1,6 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.core.Pure;
@@ -43,14 +44,14 @@ public record ListScope(
         namePrefix.isEmpty()
             ? ""
             : namePrefix.substring(0, namePrefix.offsetByCodePoints(namePrefix.length(), -1));
-    if (after == null || TreeKeyOrder.isBefore(after, directory)) {
+    if (after == null || Utf8Order.isBefore(after, directory)) {
       return lowerBound;
     }
     if (!after.startsWith(directory)) {
       return null;
     }
     var relativePath = topLevelName(after.substring(directory.length()));
-    return TreeKeyOrder.isBefore(relativePath, lowerBound) ? lowerBound : relativePath;
+    return Utf8Order.isBefore(relativePath, lowerBound) ? lowerBound : relativePath;
   }
 
   /// In a non-recursive listing, shortens a nested path so that its directory is still listed.
@@ -69,11 +70,9 @@ public record ListScope(
 
   Position positionOf(String key) {
     if (!key.startsWith(prefix)) {
-      return TreeKeyOrder.isBefore(key, prefix) ? Position.BEFORE : Position.AFTER;
+      return Utf8Order.isBefore(key, prefix) ? Position.BEFORE : Position.AFTER;
     }
-    return after != null && TreeKeyOrder.compare(key, after) <= 0
-        ? Position.BEFORE
-        : Position.WITHIN;
+    return after != null && Utf8Order.compare(key, after) <= 0 ? Position.BEFORE : Position.WITHIN;
   }
 
   /// Returns the common prefix that the key is grouped under, or null if it is listed itself.

@@ -1,5 +1,6 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.core.Pure;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -51,7 +52,7 @@ final class SortedListMerger {
     String smallest = null;
     for (var buffer : buffers) {
       var item = buffer.items.peek();
-      if (item != null && (smallest == null || TreeKeyOrder.isBefore(item.key(), smallest))) {
+      if (item != null && (smallest == null || Utf8Order.isBefore(item.key(), smallest))) {
         smallest = item.key();
       }
     }

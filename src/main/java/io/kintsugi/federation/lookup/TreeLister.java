@@ -1,5 +1,6 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.ListEntries;
@@ -152,7 +153,7 @@ public final class TreeLister {
 
   /// Finds conflict aliases that may belong on this page although their keys sort before it.
   private Future<NavigableMap<String, Entry>> findAliasesOfEarlierKeys() {
-    NavigableMap<String, Entry> aliases = new TreeMap<>(TreeKeyOrder.INSTANCE);
+    NavigableMap<String, Entry> aliases = new TreeMap<>(Utf8Order.COMPARATOR);
     var candidateKeys = new ArrayList<String>();
     if (tree.conflicts().equals(FileContentVersion.KEEP_BOTH)) {
       if (scope.after() != null) {
@@ -186,8 +187,8 @@ public final class TreeLister {
       List<List<FileReplica>> found,
       Map<String, WriteIntent> intents,
       NavigableMap<String, Entry> aliases) {
-    var visible = new TreeMap<String, Entry>(TreeKeyOrder.INSTANCE);
-    var prefixes = new TreeMap<String, Boolean>(TreeKeyOrder.INSTANCE);
+    var visible = new TreeMap<String, Entry>(Utf8Order.COMPARATOR);
+    var prefixes = new TreeMap<String, Boolean>(Utf8Order.COMPARATOR);
     int index = 0;
     for (var row : rows) {
       if (row.items() == null) {
@@ -234,7 +235,7 @@ public final class TreeLister {
           visible.containsKey(alias.key())
               ? ConflictAliases.aliasFor(alias.key(), alias.originId(), visible::containsKey)
               : alias.key();
-      boolean withinBound = bound == null || TreeKeyOrder.isBefore(key, bound);
+      boolean withinBound = bound == null || Utf8Order.isBefore(key, bound);
       if (withinBound
           && scope.positionOf(key) == ListScope.Position.WITHIN
           && scope.commonPrefix(key) == null) {
@@ -252,7 +253,7 @@ public final class TreeLister {
       boolean hasMore) {
     var keys = new ArrayList<String>(visible.keySet());
     keys.addAll(prefixes.keySet());
-    keys.sort(TreeKeyOrder.INSTANCE);
+    keys.sort(Utf8Order.COMPARATOR);
     boolean truncated = hasMore || keys.size() > max;
     var pageKeys = keys.size() > max ? keys.subList(0, max) : keys;
     var entries = new ArrayList<Entry>();
@@ -276,7 +277,7 @@ public final class TreeLister {
   /// Returns the continuation key, skipping keys that were examined but are hidden.
   private String nextMarker(List<String> pageKeys, boolean full) {
     var lastExamined = rows.size() > max ? rows.get(max - 1).key() : rows.getLast().key();
-    return full || (!pageKeys.isEmpty() && TreeKeyOrder.isBefore(lastExamined, pageKeys.getLast()))
+    return full || (!pageKeys.isEmpty() && Utf8Order.isBefore(lastExamined, pageKeys.getLast()))
         ? pageKeys.getLast()
         : lastExamined;
   }

@@ -2,6 +2,7 @@ package io.kintsugi.federation.lookup;
 
 import com.github.benmanes.caffeine.cache.Cache;
 import com.github.benmanes.caffeine.cache.Caffeine;
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
@@ -175,7 +176,7 @@ public final class TreeMetadataCache {
     var cacheKey = new CacheKey(tree, key);
     if (startSequence >= minValidSequence
         && changeSequences.getOrDefault(cacheKey, 0L) <= startSequence) {
-      keysByTree.computeIfAbsent(tree, _ -> new TreeSet<>(TreeKeyOrder.INSTANCE)).add(key);
+      keysByTree.computeIfAbsent(tree, _ -> new TreeSet<>(Utf8Order.COMPARATOR)).add(key);
       cache.put(cacheKey, value);
     }
   }
@@ -186,7 +187,7 @@ public final class TreeMetadataCache {
   void update(long startSequence, Tree tree, ListEntries request, EntryPage page) {
     var scope = ListScope.of(request);
     if (page.complete() && request.max() > 0) {
-      var listed = new TreeSet<>(TreeKeyOrder.INSTANCE);
+      var listed = new TreeSet<>(Utf8Order.COMPARATOR);
       listed.addAll(page.commonPrefixes());
       page.entries().forEach(entry -> listed.add(entry.key()));
       var next = page.next();
@@ -195,7 +196,7 @@ public final class TreeMetadataCache {
           tree,
           scope,
           (row, _) -> {
-            boolean covered = next == null || TreeKeyOrder.isBefore(row, next);
+            boolean covered = next == null || Utf8Order.isBefore(row, next);
             if (covered && !isListed(listed, row)) {
               absent.add(row);
             }
@@ -220,7 +221,7 @@ public final class TreeMetadataCache {
   private void evictRow(Tree tree, ListScope scope, String row) {
     evictAbsent(tree, row);
     if (row.endsWith("/") || row.equals(scope.commonPrefix(row))) {
-      var treeKeys = keysByTree.getOrDefault(tree.name(), new TreeSet<>(TreeKeyOrder.INSTANCE));
+      var treeKeys = keysByTree.getOrDefault(tree.name(), new TreeSet<>(Utf8Order.COMPARATOR));
       for (var key = treeKeys.ceiling(row);
           key != null && key.startsWith(row);
           key = treeKeys.ceiling(row)) {
@@ -244,7 +245,7 @@ public final class TreeMetadataCache {
     }
     var after = scope.after();
     var key =
-        after == null || TreeKeyOrder.isBefore(after, scope.prefix())
+        after == null || Utf8Order.isBefore(after, scope.prefix())
             ? treeKeys.ceiling(scope.prefix())
             : treeKeys.higher(after);
     while (key != null && scope.positionOf(key) == ListScope.Position.WITHIN) {
@@ -255,7 +256,7 @@ public final class TreeMetadataCache {
         return;
       }
       var last = common == null ? key : common + LAST_CHARACTER;
-      key = treeKeys.higher(TreeKeyOrder.isBefore(last, key) ? key : last);
+      key = treeKeys.higher(Utf8Order.isBefore(last, key) ? key : last);
     }
   }
 

@@ -44,7 +44,7 @@ public final class TreeWriteMetrics {
     if (!counts.isEmpty()) {
       var snapshot = counts;
       counts = new HashMap<>();
-      env.bus().publish(MetricsContract.USAGE, new MetricsContract.Usage("tree", snapshot));
+      env.bus().publish(MetricsContract.USAGE_COUNTED, new MetricsContract.Usage("tree", snapshot));
     }
   }
 }

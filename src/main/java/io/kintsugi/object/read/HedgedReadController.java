@@ -43,7 +43,7 @@ public final class HedgedReadController {
 
   private void publish() {
     if (!counters.isEmpty()) {
-      env.bus().publish(MetricsContract.USAGE, new Usage("object", Map.copyOf(counters)));
+      env.bus().publish(MetricsContract.USAGE_COUNTED, new Usage("object", Map.copyOf(counters)));
       counters.clear();
     }
   }

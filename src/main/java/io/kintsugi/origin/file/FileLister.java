@@ -1,5 +1,6 @@
 package io.kintsugi.origin.file;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.origin.OriginFileReadContract.FilePage;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
@@ -13,7 +14,6 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileNames;
-import io.kintsugi.driver.Utf8NameOrder;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
@@ -175,8 +175,7 @@ public final class FileLister {
       }
       for (var skipped : batch.unreadable()) {
         // The walker that restarts after a reserved directory will report later paths again.
-        boolean willRevisit =
-            restarted != null && Utf8NameOrder.INSTANCE.compare(skipped.path(), next) > 0;
+        boolean willRevisit = restarted != null && Utf8Order.compare(skipped.path(), next) > 0;
         if (!willRevisit && !UserFilePaths.isReserved(skipped.path())) {
           unreadable.add(
               new UnreadablePath(

@@ -41,6 +41,6 @@ final class PackMetrics {
   private void publish() {
     var snapshot = counts;
     counts = new HashMap<>();
-    env.bus().publish(MetricsContract.USAGE, new Usage("origin", snapshot));
+    env.bus().publish(MetricsContract.USAGE_COUNTED, new Usage("origin", snapshot));
   }
 }

@@ -112,7 +112,7 @@ public final class HealResource {
       return Future.succeededFuture(new JsonArray());
     }
     return env.bus()
-        .request(HealContract.LIST_ACTIVE, new ListActiveHeals(request.max()))
+        .request(HealContract.LIST_ACTIVE_HEALS, new ListActiveHeals(request.max()))
         .map(active -> {
           var heals = new JsonArray();
           active.heals().forEach(heal -> heals.add(toJson(heal)));

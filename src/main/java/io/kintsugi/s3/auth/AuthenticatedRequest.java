@@ -1,6 +1,6 @@
 package io.kintsugi.s3.auth;
 
-import io.kintsugi.s3.protocol.Digests;
+import io.kintsugi.common.Digests;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;

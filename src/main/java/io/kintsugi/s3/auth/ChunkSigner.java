@@ -1,7 +1,8 @@
 package io.kintsugi.s3.auth;
 
+import io.kintsugi.common.Digests;
+import io.kintsugi.common.SigV4;
 import io.kintsugi.core.Pure;
-import io.kintsugi.s3.protocol.Digests;
 
 /// Computes the SigV4 signatures of an `aws-chunked` body. Each signature is chained to the
 /// previous one, starting from the request signature.
@@ -25,7 +26,7 @@ public final class ChunkSigner {
   }
 
   public String signChunk(String previous, String sha256Hex) {
-    return SigV4Signature.sign(
+    return SigV4.sign(
         signingKey,
         "AWS4-HMAC-SHA256-PAYLOAD\n"
             + timestamp
@@ -40,7 +41,7 @@ public final class ChunkSigner {
   }
 
   public String signTrailer(String previous, String sha256Hex) {
-    return SigV4Signature.sign(
+    return SigV4.sign(
         signingKey,
         "AWS4-HMAC-SHA256-TRAILER\n"
             + timestamp

@@ -1,6 +1,6 @@
 package io.kintsugi.s3.auth;
 
-import io.kintsugi.s3.protocol.Digests;
+import io.kintsugi.common.SigV4;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
@@ -29,15 +29,8 @@ public final class S3Credentials {
   }
 
   byte[] signingKey(String date, String region) {
-    return signingKeys.computeIfAbsent(date + "/" + region, _ -> derive(secret, date, region));
-  }
-
-  public static byte[] derive(String secret, String date, String region) {
-    var dateKey =
-        Digests.hmacSha256(
-            ("AWS4" + secret).getBytes(java.nio.charset.StandardCharsets.UTF_8), date);
-    var regionKey = Digests.hmacSha256(dateKey, region);
-    return Digests.hmacSha256(Digests.hmacSha256(regionKey, "s3"), "aws4_request");
+    return signingKeys.computeIfAbsent(
+        date + "/" + region, _ -> SigV4.signingKey(secret, date, region));
   }
 
   @Override

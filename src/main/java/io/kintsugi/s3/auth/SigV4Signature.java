@@ -1,11 +1,11 @@
 package io.kintsugi.s3.auth;
 
+import io.kintsugi.common.Digests;
+import io.kintsugi.common.SigV4;
 import io.kintsugi.core.Pure;
-import io.kintsugi.s3.protocol.Digests;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
-import io.kintsugi.s3.protocol.UriEncoding;
 import java.time.DateTimeException;
 import java.time.Duration;
 import java.time.Instant;
@@ -15,7 +15,6 @@ import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.HexFormat;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -40,11 +39,9 @@ public record SigV4Signature(
     String signature,
     boolean presigned,
     long expiresSeconds) {
-  public static final String ALGORITHM = "AWS4-HMAC-SHA256";
+
   static final Duration MAX_CLOCK_SKEW = Duration.ofMinutes(15);
   private static final long MAX_EXPIRES_SECONDS = Duration.ofDays(7).toSeconds();
-  private static final DateTimeFormatter TIMESTAMP_FORMAT =
-      DateTimeFormatter.ofPattern("uuuuMMdd'T'HHmmss'Z'", Locale.ROOT);
 
   /// The `x-amz-` headers that may be unsigned. The signature already covers the payload hash and
   /// the date, and the user agent has no effect.
@@ -84,13 +81,13 @@ public record SigV4Signature(
   }
 
   private static SigV4Signature fromHeader(S3RequestHead head, String authorization) {
-    if (!authorization.startsWith(ALGORITHM + " ")) {
+    if (!authorization.startsWith(SigV4.ALGORITHM + " ")) {
       throw unsupported();
     }
     String credential = null;
     String signedHeaders = null;
     String signature = null;
-    for (var field : authorization.substring(ALGORITHM.length()).split(",", -1)) {
+    for (var field : authorization.substring(SigV4.ALGORITHM.length()).split(",", -1)) {
       var nameAndValue = field.strip().split("=", 2);
       if (nameAndValue.length == 2) {
         switch (nameAndValue[0]) {
@@ -111,14 +108,14 @@ public record SigV4Signature(
     return S3GatewayException.of(
         S3ErrorCode.INVALID_REQUEST,
         "The authorization mechanism that you have provided is not supported. Please use "
-            + ALGORITHM
+            + SigV4.ALGORITHM
             + " (signature_version = s3v4).");
   }
 
   private static SigV4Signature fromQuery(S3RequestHead head) {
     var algorithm = head.param("X-Amz-Algorithm");
-    if (algorithm == null || !algorithm.equals(ALGORITHM)) {
-      throw malformed(true, "X-Amz-Algorithm only supports " + ALGORITHM);
+    if (algorithm == null || !algorithm.equals(SigV4.ALGORITHM)) {
+      throw malformed(true, "X-Amz-Algorithm only supports " + SigV4.ALGORITHM);
     }
     var credential = head.param("X-Amz-Credential");
     var signedHeaders = head.param("X-Amz-SignedHeaders");
@@ -259,7 +256,7 @@ public record SigV4Signature(
 
   void checkSignature(S3RequestHead head, String payload, byte[] signingKey) {
     var request = canonicalRequest(head, payload);
-    var expected = sign(signingKey, stringToSign(request));
+    var expected = SigV4.sign(signingKey, stringToSign(request));
     if (!Digests.constantTimeEquals(expected, signature)) {
       // Like S3, return the canonical request to help clients debug their signing.
       throw new S3GatewayException(
@@ -269,47 +266,18 @@ public record SigV4Signature(
     }
   }
 
-  public static String sign(byte[] signingKey, String stringToSign) {
-    return HexFormat.of().formatHex(Digests.hmacSha256(signingKey, stringToSign));
-  }
-
   public String stringToSign(String canonicalRequest) {
-    return ALGORITHM + "\n" + timestamp + "\n" + scope + "\n" + Digests.sha256Hex(canonicalRequest);
+    return SigV4.stringToSign(timestamp, scope, canonicalRequest);
   }
 
   public String canonicalRequest(S3RequestHead head, String payload) {
-    var text = new StringBuilder(512);
-    text.append(head.method()).append('\n');
-    text.append(UriEncoding.encode(head.path(), true)).append('\n');
-    text.append(canonicalQuery(head)).append('\n');
-    for (var name : signedHeaders) {
-      var value = head.header(name);
-      text.append(name).append(':').append(value == null ? "" : collapseSpaces(value)).append('\n');
-    }
-    text.append('\n').append(String.join(";", signedHeaders)).append('\n').append(payload);
-    return text.toString();
-  }
-
-  private static String canonicalQuery(S3RequestHead head) {
-    var pairs = new ArrayList<String[]>();
-    for (var param : head.params()) {
-      if (!param.name().equals("X-Amz-Signature")) {
-        pairs.add(
-            new String[] {
-              UriEncoding.encode(param.name(), false), UriEncoding.encode(param.value(), false)
-            });
-      }
-    }
-    pairs.sort((a, b) -> a[0].equals(b[0]) ? a[1].compareTo(b[1]) : a[0].compareTo(b[0]));
-    var text = new StringBuilder();
-    for (var pair : pairs) {
-      text.append(text.isEmpty() ? "" : "&").append(pair[0]).append('=').append(pair[1]);
-    }
-    return text.toString();
-  }
-
-  private static String collapseSpaces(String value) {
-    return value.strip().replaceAll(" {2,}", " ");
+    var params =
+        head.params().stream()
+            .filter(param -> !param.name().equals("X-Amz-Signature"))
+            .map(param -> Map.entry(param.name(), param.value()));
+    var path = SigV4.uriEncode(head.path(), true);
+    return SigV4.canonicalRequest(
+        head.method(), path, SigV4.canonicalQuery(params), signedHeaders, head::header, payload);
   }
 
   private static String timestampOf(S3RequestHead head) {
@@ -323,7 +291,7 @@ public record SigV4Signature(
           S3ErrorCode.ACCESS_DENIED,
           "AWS authentication requires a valid Date or x-amz-date header.");
     }
-    return TIMESTAMP_FORMAT.format(date.atOffset(ZoneOffset.UTC));
+    return SigV4.TIMESTAMP_FORMAT.format(date.atOffset(ZoneOffset.UTC));
   }
 
   /// Returns null if the date is missing or malformed.
@@ -340,7 +308,7 @@ public record SigV4Signature(
 
   private static Instant parseTimestamp(String timestamp, boolean presigned) {
     try {
-      return LocalDateTime.parse(timestamp, TIMESTAMP_FORMAT).toInstant(ZoneOffset.UTC);
+      return LocalDateTime.parse(timestamp, SigV4.TIMESTAMP_FORMAT).toInstant(ZoneOffset.UTC);
     } catch (DateTimeException e) {
       throw presigned
           ? malformed(true, "X-Amz-Date must look like 20260102T030405Z")

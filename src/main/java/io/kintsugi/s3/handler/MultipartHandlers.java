@@ -1,5 +1,6 @@
 package io.kintsugi.s3.handler;
 
+import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.auth.PayloadSigningMode;
@@ -10,7 +11,6 @@ import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.S3Operation;
-import io.kintsugi.s3.protocol.UriEncoding;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
@@ -93,7 +93,7 @@ public final class MultipartHandlers {
         "http://"
             + (host == null ? "" : host)
             + "/"
-            + UriEncoding.encode(complete.bucket() + "/" + complete.key(), true);
+            + SigV4.uriEncode(complete.bucket() + "/" + complete.key(), true);
     return XmlWriter.document("CompleteMultipartUploadResult")
         .put("Location", location)
         .put("Bucket", complete.bucket())

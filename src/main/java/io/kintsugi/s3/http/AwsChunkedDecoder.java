@@ -1,8 +1,8 @@
 package io.kintsugi.s3.http;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.core.Pure;
 import io.kintsugi.s3.auth.ChunkSigner;
-import io.kintsugi.s3.protocol.Digests;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import java.security.MessageDigest;

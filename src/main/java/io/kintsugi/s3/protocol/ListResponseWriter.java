@@ -1,5 +1,6 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
@@ -18,7 +19,7 @@ public final class ListResponseWriter {
 
   /// URL-encodes a key or prefix if requested. A space becomes `%20`, which all clients decode.
   public static @Nullable String encodeKey(@Nullable String value, boolean urlEncoded) {
-    return value == null || !urlEncoded ? value : UriEncoding.encode(value, true);
+    return value == null || !urlEncoded ? value : SigV4.uriEncode(value, true);
   }
 
   static String encodeToken(String after) {

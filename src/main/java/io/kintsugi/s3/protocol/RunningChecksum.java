@@ -1,5 +1,6 @@
 package io.kintsugi.s3.protocol;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.core.Pure;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;

@@ -6,37 +6,11 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
 
-/// Percent-encodes and decodes URI components as SigV4 requires.
+/// Decodes percent-encoded URI components, rejecting malformed input with `InvalidURI`.
 @Pure
 public final class UriEncoding {
-  private static final HexFormat HEX = HexFormat.of().withUpperCase();
 
   private UriEncoding() {}
-
-  /// Encodes everything except letters, digits, `-._~` and optionally `/`.
-  public static String encode(String text, boolean keepSlash) {
-    var bytes = text.getBytes(StandardCharsets.UTF_8);
-    var out = new StringBuilder(bytes.length + 16);
-    for (byte b : bytes) {
-      char c = (char) (b & 0xff);
-      if (isUnreserved(c) || (keepSlash && c == '/')) {
-        out.append(c);
-      } else {
-        out.append('%').append(HEX.toHighHexDigit(b)).append(HEX.toLowHexDigit(b));
-      }
-    }
-    return out.toString();
-  }
-
-  private static boolean isUnreserved(char c) {
-    return (c >= 'a' && c <= 'z')
-        || (c >= 'A' && c <= 'Z')
-        || (c >= '0' && c <= '9')
-        || c == '-'
-        || c == '.'
-        || c == '_'
-        || c == '~';
-  }
 
   /// Decodes percent escapes, which must form valid UTF-8.
   static String decode(String encoded, boolean plusIsSpace) {

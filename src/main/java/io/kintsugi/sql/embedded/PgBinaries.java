@@ -1,7 +1,7 @@
 package io.kintsugi.sql.embedded;
 
+import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.sql.DatabaseSetupException;
-import io.kintsugi.sql.OwnerOnlyFiles;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;

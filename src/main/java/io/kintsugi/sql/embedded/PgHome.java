@@ -1,8 +1,8 @@
 package io.kintsugi.sql.embedded;
 
+import io.kintsugi.common.OwnerOnlyFiles;
 import io.kintsugi.sql.DatabaseSetupException;
 import io.kintsugi.sql.DatabaseSetupException.Code;
-import io.kintsugi.sql.OwnerOnlyFiles;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.net.InetAddress;

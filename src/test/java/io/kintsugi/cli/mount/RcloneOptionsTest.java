@@ -2,6 +2,7 @@ package io.kintsugi.cli.mount;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.MountTable;
 import io.kintsugi.core.Secret;
 import java.net.URI;
 import java.nio.file.Files;
@@ -76,24 +77,10 @@ class RcloneOptionsTest {
   }
 
   @Test
-  void parsesMountInfo() {
-    var list =
-        """
-        22 28 0:20 / /proc rw,nosuid shared:5 - proc proc rw
-        91 28 0:52 / /mnt/my\\040photos ro,nosuid - fuse.rclone kintsugi:photos ro,user_id=0
-        92 28 0:53 / /mnt/box rw shared:9 master:1 - fuse.sshfs box:/ rw
-        93 28 0:54 / /mnt/box rw - fuse.rclone other:box rw
-        """;
-    assertThat(ActiveMounts.find(list, "/mnt/my photos"))
-        .hasValueSatisfying(mount -> {
-          assertThat(mount.isKintsugi()).isTrue();
-          assertThat(mount.source()).isEqualTo("kintsugi:photos");
-        });
-    assertThat(ActiveMounts.find(list, "/mnt/box"))
-        .hasValueSatisfying(mount -> {
-          assertThat(mount.source()).isEqualTo("other:box");
-          assertThat(mount.isKintsugi()).isFalse();
-        });
-    assertThat(ActiveMounts.find(list, "/mnt")).isEmpty();
+  void recognizesOwnMounts() {
+    assertThat(new MountTable.Mount("fuse.rclone", "kintsugi:photos", "/", "ro"))
+        .matches(ActiveMounts::isKintsugi);
+    assertThat(ActiveMounts.isKintsugi(new MountTable.Mount("fuse.rclone", "other:box", "/", "rw")))
+        .isFalse();
   }
 }

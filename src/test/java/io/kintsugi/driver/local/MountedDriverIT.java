@@ -2,6 +2,7 @@ package io.kintsugi.driver.local;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.MountTable;
 import io.kintsugi.driver.DirectoryWalker;
 import io.kintsugi.driver.DriverConformance;
 import io.kintsugi.driver.DriverError;

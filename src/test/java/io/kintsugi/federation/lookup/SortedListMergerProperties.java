@@ -2,6 +2,7 @@ package io.kintsugi.federation.lookup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import java.nio.charset.StandardCharsets;
@@ -37,7 +38,7 @@ class SortedListMergerProperties {
   }
 
   private static List<String> keys(Random random) {
-    var keys = new TreeSet<>(TreeKeyOrder.INSTANCE);
+    var keys = new TreeSet<>(Utf8Order.COMPARATOR);
     for (int i = random.nextInt(60); i > 0; i--) {
       var key = new StringBuilder();
       for (int j = 1 + random.nextInt(4); j > 0; j--) {

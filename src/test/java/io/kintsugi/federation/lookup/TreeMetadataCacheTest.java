@@ -2,6 +2,7 @@ package io.kintsugi.federation.lookup;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
@@ -68,7 +69,7 @@ class TreeMetadataCacheTest {
       assertThat(page.asOf()).isEqualTo(AT);
       var rows = new ArrayList<>(page.entries().stream().map(Entry::key).toList());
       rows.addAll(page.commonPrefixes());
-      rows.sort(TreeKeyOrder.INSTANCE);
+      rows.sort(Utf8Order.COMPARATOR);
       assertThat(rows).isNotEmpty().hasSizeLessThanOrEqualTo(max);
       result.addAll(rows);
       after = page.next();
@@ -81,14 +82,14 @@ class TreeMetadataCacheTest {
   @DisplayName("B7: cached listings do not depend on the page size")
   void listingIsIndependentOfPageSize(long seed) {
     var random = new Random(seed);
-    var all = new TreeSet<>(TreeKeyOrder.INSTANCE);
+    var all = new TreeSet<>(Utf8Order.COMPARATOR);
     for (int i = 0; i < 60; i++) {
       all.add("dir" + random.nextInt(4) + (random.nextBoolean() ? "/" : "-") + random.nextInt(30));
     }
     cacheListing(all.toArray(String[]::new));
     for (var prefix : List.of("", "dir1", "dir1/", "dir2/1", "nothing")) {
       for (var delimiter : Arrays.asList(null, "/", "-")) {
-        var expected = new TreeSet<>(TreeKeyOrder.INSTANCE);
+        var expected = new TreeSet<>(Utf8Order.COMPARATOR);
         for (var key : all) {
           if (key.startsWith(prefix)) {
             int at = delimiter == null ? -1 : key.indexOf(delimiter, prefix.length());

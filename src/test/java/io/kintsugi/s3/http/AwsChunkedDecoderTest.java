@@ -3,8 +3,8 @@ package io.kintsugi.s3.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.SigV4;
 import io.kintsugi.s3.auth.ChunkSigner;
-import io.kintsugi.s3.auth.S3Credentials;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import java.io.ByteArrayOutputStream;
@@ -18,7 +18,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 /// Tests `aws-chunked` decoding against the examples that AWS publishes (F6).
 class AwsChunkedDecoderTest {
   private static final byte[] KEY =
-      S3Credentials.derive("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", "20130524", "us-east-1");
+      SigV4.signingKey("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", "20130524", "us-east-1");
   private static final int LENGTH = 66_560;
   private static final String PLAIN_SEED =
       "4f232c4386841ef735655705268965c44a0e4690baa4adea153f7db9fa80a0a9";

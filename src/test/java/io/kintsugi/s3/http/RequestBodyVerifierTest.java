@@ -3,9 +3,9 @@ package io.kintsugi.s3.http;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.s3.auth.PayloadSigningMode;
 import io.kintsugi.s3.protocol.Crc64Nvme;
-import io.kintsugi.s3.protocol.Digests;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;

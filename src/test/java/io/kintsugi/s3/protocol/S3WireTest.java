@@ -2,13 +2,14 @@ package io.kintsugi.s3.protocol;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.common.Digests;
+import io.kintsugi.common.SigV4;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.RawS3Client;
 import io.kintsugi.s3.S3FakeStorage;
 import io.kintsugi.s3.S3GatewayFixture;
 import io.kintsugi.s3.auth.ChunkSigner;
-import io.kintsugi.s3.auth.S3Credentials;
 import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.util.Arrays;
@@ -342,7 +343,7 @@ class S3WireTest {
       var date = timestamp.substring(0, 8);
       var signer =
           new ChunkSigner(
-              S3Credentials.derive(S3GatewayFixture.SECRET_KEY, date, "us-east-1"),
+              SigV4.signingKey(S3GatewayFixture.SECRET_KEY, date, "us-east-1"),
               timestamp,
               date + "/us-east-1/s3/aws4_request",
               seed);
@@ -364,7 +365,7 @@ class S3WireTest {
         VertxEnvironment.of(gateway.vertx, new JsonObject())
             .bus()
             .subscribe(
-                MetricsContract.USAGE,
+                MetricsContract.USAGE_COUNTED,
                 usage -> {
                   if (usage
                       .increments()

@@ -1,9 +1,8 @@
 package io.kintsugi.driver.s3.client;
 
+import io.kintsugi.common.Digests;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.SortedMap;
@@ -25,10 +24,10 @@ public record S3ClientRequest(
     @Nullable Buffer body,
     String payloadHash) {
   static final String UNSIGNED = "UNSIGNED-PAYLOAD";
-  private static final String EMPTY_SHA256 = sha256Hex(new byte[0]);
 
   public static S3ClientRequest of(HttpMethod method, String key) {
-    return new S3ClientRequest(method, key, new TreeMap<>(), new TreeMap<>(), null, EMPTY_SHA256);
+    return new S3ClientRequest(
+        method, key, new TreeMap<>(), new TreeMap<>(), null, Digests.EMPTY_SHA256);
   }
 
   public S3ClientRequest withQuery(String param, String value) {
@@ -68,15 +67,7 @@ public record S3ClientRequest(
   }
 
   public static byte[] digest(String algorithm, byte[] bytes) {
-    return digest(algorithm).digest(bytes);
-  }
-
-  public static MessageDigest digest(String algorithm) {
-    try {
-      return MessageDigest.getInstance(algorithm);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException(algorithm + " is not available in this JDK", e);
-    }
+    return Digests.newDigest(algorithm).digest(bytes);
   }
 
   static String sha256Hex(byte[] bytes) {

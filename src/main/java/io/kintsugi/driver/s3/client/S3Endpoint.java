@@ -1,5 +1,6 @@
 package io.kintsugi.driver.s3.client;
 
+import io.kintsugi.common.SigV4;
 import java.net.URI;
 import org.jspecify.annotations.Nullable;
 
@@ -25,7 +26,7 @@ record S3Endpoint(boolean tls, String host, int port, String bucketPath) {
   String path(String key) {
     return key.isEmpty() && !bucketPath.isEmpty()
         ? bucketPath
-        : bucketPath + "/" + S3RequestSigner.encode(key, true);
+        : bucketPath + "/" + SigV4.uriEncode(key, true);
   }
 
   /// Returns the value of the `Host` header.

@@ -1,5 +1,7 @@
 package io.kintsugi.driver.s3.client;
 
+import io.kintsugi.common.SigV4;
+import io.kintsugi.common.SigV4Signer;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -49,7 +51,7 @@ public final class S3HttpClient {
   private final Vertx vertx;
   private final S3DriverSettings settings;
   private final Clock clock;
-  private final S3RequestSigner signer;
+  private final SigV4Signer signer;
   private final HttpClient http;
 
   /// All network callbacks run on this context, in order.
@@ -65,8 +67,7 @@ public final class S3HttpClient {
     this.vertx = vertx;
     this.settings = settings;
     this.clock = clock;
-    signer =
-        new S3RequestSigner(settings.accessKey(), settings.secretKey(), settings.sessionToken());
+    signer = new SigV4Signer(settings.accessKey(), settings.secretKey(), settings.sessionToken());
     target = S3Endpoint.of(settings);
     region = settings.region();
     http = vertx.createHttpClient(options(settings), poolOptions(settings));
@@ -269,7 +270,7 @@ public final class S3HttpClient {
   private RequestOptions options(S3ClientRequest request) {
     var endpoint = target;
     var path = endpoint.path(request.key());
-    var query = S3RequestSigner.canonicalQuery(request.query());
+    var query = SigV4.canonicalQuery(request.query().entrySet().stream());
     var signed =
         signer.sign(
             request.method().name(),

@@ -1,5 +1,4 @@
-/// A minimal S3 client on Vert.x HTTP: request signing, streamed bodies, XML parsing and error
-/// mapping.
+/// A minimal S3 client on Vert.x HTTP, with streamed bodies, XML parsing and error mapping.
 @NullMarked
 package io.kintsugi.driver.s3.client;
 

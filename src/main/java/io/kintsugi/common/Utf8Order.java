@@ -1,4 +1,4 @@
-package io.kintsugi.catalog.db;
+package io.kintsugi.common;
 
 import io.kintsugi.core.Pure;
 import java.util.Comparator;
@@ -7,13 +7,13 @@ import org.jspecify.annotations.Nullable;
 /// Compares keys and computes range bounds in UTF-8 byte order, which equals code point order.
 /// `String.compareTo` differs for surrogates versus characters from U+E000.
 @Pure
-public final class SqlKeyOrder {
-  public static final Comparator<String> BY_CODE_POINT = SqlKeyOrder::compare;
+public final class Utf8Order {
+  public static final Comparator<String> COMPARATOR = Utf8Order::compare;
 
   private static final int FIRST_SURROGATE = 0xD800;
   private static final int FIRST_AFTER_SURROGATES = 0xE000;
 
-  private SqlKeyOrder() {}
+  private Utf8Order() {}
 
   public static int compare(String a, String b) {
     int length = Math.min(a.length(), b.length());
@@ -27,6 +27,10 @@ public final class SqlKeyOrder {
       }
     }
     return Integer.compare(a.length(), b.length());
+  }
+
+  public static boolean isBefore(String a, String b) {
+    return compare(a, b) < 0;
   }
 
   /// Returns the smallest string greater than all strings with this prefix, or null if there is

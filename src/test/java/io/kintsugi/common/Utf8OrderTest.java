@@ -1,4 +1,4 @@
-package io.kintsugi.catalog.db;
+package io.kintsugi.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -15,7 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /// Tests key order, listing bounds and default bucket layouts.
-class SqlKeyOrderTest {
+class Utf8OrderTest {
   private static final List<String> LETTERS =
       List.of("\u0001", "a", "b", "\uD7FF", "\uE000", "\uFFFF", "\uD800\uDC00", "\uDBFF\uDFFF");
 
@@ -38,7 +38,7 @@ class SqlKeyOrderTest {
     for (int i = 0; i < 20_000; i++) {
       var a = randomKey(random, 3);
       var b = randomKey(random, 3);
-      assertThat(Integer.signum(SqlKeyOrder.compare(a, b)))
+      assertThat(Integer.signum(Utf8Order.compare(a, b)))
           .isEqualTo(Integer.signum(compareUtf8(a, b)));
     }
   }
@@ -49,13 +49,13 @@ class SqlKeyOrderTest {
     for (int i = 0; i < 20_000; i++) {
       var prefix = randomKey(random, 2);
       var key = randomKey(random, 4);
-      var upperBound = SqlKeyOrder.prefixUpperBound(prefix);
+      var upperBound = Utf8Order.prefixUpperBound(prefix);
       boolean between =
           compareUtf8(key, prefix) >= 0 && (upperBound == null || compareUtf8(key, upperBound) < 0);
       assertThat(between).as("%s %s", prefix, key).isEqualTo(key.startsWith(prefix));
     }
-    assertThat(SqlKeyOrder.prefixUpperBound("")).isNull();
-    assertThat(SqlKeyOrder.prefixUpperBound("\uDBFF\uDFFF")).isNull();
+    assertThat(Utf8Order.prefixUpperBound("")).isNull();
+    assertThat(Utf8Order.prefixUpperBound("\uDBFF\uDFFF")).isNull();
   }
 
   @ParameterizedTest

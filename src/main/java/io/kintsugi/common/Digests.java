@@ -1,15 +1,12 @@
-package io.kintsugi.s3.protocol;
+package io.kintsugi.common;
 
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
-import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
-import javax.crypto.Mac;
-import javax.crypto.spec.SecretKeySpec;
 
-/// Helpers for the digest and HMAC algorithms that every JDK provides.
+/// Helpers for the digest algorithms that every JDK provides.
 @Pure
 public final class Digests {
   public static final String EMPTY_SHA256 =
@@ -28,16 +25,6 @@ public final class Digests {
   public static String sha256Hex(String text) {
     return HexFormat.of()
         .formatHex(newDigest("SHA-256").digest(text.getBytes(StandardCharsets.UTF_8)));
-  }
-
-  public static byte[] hmacSha256(byte[] key, String text) {
-    try {
-      var mac = Mac.getInstance("HmacSHA256");
-      mac.init(new SecretKeySpec(key, "HmacSHA256"));
-      return mac.doFinal(text.getBytes(StandardCharsets.UTF_8));
-    } catch (GeneralSecurityException e) {
-      throw new IllegalStateException("this JDK lacks HmacSHA256", e);
-    }
   }
 
   public static boolean constantTimeEquals(String expected, String actual) {

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 ///
 /// The mount point is in a private temporary directory, because any process that accesses a frozen
 /// mount hangs.
-public final class SshfsMount implements AutoCloseable {
+public final class SlowSshfsMount implements AutoCloseable {
   private static final String SERVER = "/usr/lib/openssh/sftp-server";
   private static final int CHUNK_BYTES = 64 * 1024;
   private static final int POLL_MILLIS = 20;
@@ -54,7 +54,7 @@ public final class SshfsMount implements AutoCloseable {
     }
   }
 
-  private SshfsMount(Path directory) throws IOException, InterruptedException {
+  private SlowSshfsMount(Path directory) throws IOException, InterruptedException {
     this.directory = directory;
     path = Files.createDirectory(directory.resolve("mount"));
     var source = Files.createDirectory(directory.resolve("source"));
@@ -80,8 +80,8 @@ public final class SshfsMount implements AutoCloseable {
   }
 
   /// Mounts an empty directory.
-  public static SshfsMount mount() throws IOException, InterruptedException {
-    return new SshfsMount(Files.createTempDirectory("kintsugi-sshfs"));
+  public static SlowSshfsMount mount() throws IOException, InterruptedException {
+    return new SlowSshfsMount(Files.createTempDirectory("kintsugi-sshfs"));
   }
 
   public Path path() {

@@ -1,4 +1,4 @@
-package io.kintsugi.sql;
+package io.kintsugi.common;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
@@ -32,7 +32,7 @@ public final class OwnerOnlyFiles {
   public static void write(Path file, String text) throws IOException {
     var temporary = file.resolveSibling(file.getFileName() + ".draft");
     Files.deleteIfExists(temporary);
-    try (var channel = openOrCreate(temporary)) {
+    try (var channel = open(temporary, StandardOpenOption.CREATE_NEW)) {
       var bytes = ByteBuffer.wrap(text.getBytes(UTF_8));
       while (bytes.hasRemaining()) {
         channel.write(bytes);
@@ -44,10 +44,14 @@ public final class OwnerOnlyFiles {
 
   /// Opens a file for reading and writing. A new file has mode 0600 from the moment it is created.
   public static FileChannel openOrCreate(Path file) throws IOException {
+    return open(file, StandardOpenOption.CREATE);
+  }
+
+  private static FileChannel open(Path file, StandardOpenOption creation) throws IOException {
     var permissions = PosixFilePermissions.fromString("rw-------");
     return FileChannel.open(
         file,
-        Set.of(StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE),
+        Set.of(creation, StandardOpenOption.READ, StandardOpenOption.WRITE),
         PosixFilePermissions.asFileAttribute(permissions));
   }
 

@@ -1,10 +1,9 @@
-package io.kintsugi.driver.s3.client;
+package io.kintsugi.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.core.Secret;
 import java.net.URI;
-import java.nio.charset.StandardCharsets;
 import java.time.Clock;
 import java.time.Instant;
 import java.time.ZoneOffset;
@@ -20,15 +19,15 @@ import software.amazon.awssdk.http.auth.aws.signer.AwsV4HttpSigner;
 import software.amazon.awssdk.http.auth.spi.signer.HttpSigner;
 import software.amazon.awssdk.identity.spi.AwsCredentialsIdentity;
 
-class S3RequestSignerTest {
+class SigV4SignerTest {
   private static final String ACCESS_KEY = "AKIAIOSFODNN7EXAMPLE";
   private static final String SECRET_KEY = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
   private static final Instant TIME = Instant.parse("2013-05-24T00:00:00Z");
   private static final String EMPTY =
       "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
-  private final S3RequestSigner signer =
-      new S3RequestSigner(new Secret(ACCESS_KEY), new Secret(SECRET_KEY), null);
+  private final SigV4Signer signer =
+      new SigV4Signer(new Secret(ACCESS_KEY), new Secret(SECRET_KEY), null);
 
   /// The examples from the S3 documentation.
   @ParameterizedTest
@@ -52,8 +51,7 @@ class S3RequestSignerTest {
 
   @Test
   void matchesDocumentedExampleWithBody() {
-    var payload =
-        S3ClientRequest.sha256Hex("Welcome to Amazon S3.".getBytes(StandardCharsets.UTF_8));
+    var payload = Digests.sha256Hex("Welcome to Amazon S3.");
     var headers =
         new TreeMap<>(
             Map.of(
@@ -63,7 +61,7 @@ class S3RequestSignerTest {
                 "Fri, 24 May 2013 00:00:00 GMT",
                 "x-amz-storage-class",
                 "REDUCED_REDUNDANCY"));
-    var path = "/" + S3RequestSigner.encode("test$file.text", true);
+    var path = "/" + SigV4.uriEncode("test$file.text", true);
     var signed = signer.sign("PUT", path, "", headers, payload, "us-east-1", TIME);
     assertThat(signed.get("authorization"))
         .endsWith("Signature=98ad721746da40c64f1a55b78f14c238d841ea1380cd77a1b5971af0ece108bd");
@@ -80,9 +78,9 @@ class S3RequestSignerTest {
         "quote\"<>&#?"
       })
   void matchesAwsSdkForSpecialKeys(String key) {
-    var path = "/bucket/" + S3RequestSigner.encode(key, true);
+    var path = "/bucket/" + SigV4.uriEncode(key, true);
     var params = new TreeMap<>(Map.of("prefix", key, "list-type", "2", "uploads", ""));
-    var query = S3RequestSigner.canonicalQuery(params);
+    var query = SigV4.canonicalQuery(params.entrySet().stream());
     var request =
         SdkHttpRequest.builder()
             .method(SdkHttpMethod.GET)
@@ -107,7 +105,7 @@ class S3RequestSignerTest {
   @Test
   void signsSessionToken() {
     var tokenSigner =
-        new S3RequestSigner(new Secret(ACCESS_KEY), new Secret(SECRET_KEY), new Secret("token"));
+        new SigV4Signer(new Secret(ACCESS_KEY), new Secret(SECRET_KEY), new Secret("token"));
     var headers = new TreeMap<>(Map.of("host", "h"));
     var signed = tokenSigner.sign("GET", "/", "", headers, EMPTY, "us-east-1", TIME);
     assertThat(signed).containsEntry("x-amz-security-token", "token");
