@@ -5,6 +5,10 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.bus.RpcMethod;
@@ -22,9 +26,8 @@ public final class HealContract {
   public static final Topic<DamageReported> DAMAGE_REPORTED =
       new Topic<>("heal.event.damage-reported.v1", DamageReported.class);
 
-  /// Queues an object for verification and repair. Fails with INVALID_REQUEST for a bad mode or
-  /// retry count, NOT_FOUND for an unknown object, and UNAVAILABLE until the heal policy has been
-  /// loaded.
+  /// Queues an object for verification and repair. Fails with INVALID_REQUEST for a bad retry
+  /// count, NOT_FOUND for an unknown object, and UNAVAILABLE until the heal policy has been loaded.
   public static final RpcMethod<RequestHeal, HealRequest> REQUEST_HEAL =
       new RpcMethod<>("heal.call.request-heal.v1", RequestHeal.class, HealRequest.class);
 
@@ -51,28 +54,27 @@ public final class HealContract {
       String bucket,
       String key,
       String writeId,
-      String outcome,
+      HealOutcome outcome,
       @Nullable HealResult result,
       @Nullable String reason,
       Instant at) {}
 
-  public record DamageReported(String cause, int segments) {}
+  public record DamageReported(HealCause cause, int segments) {}
 
   /// Identifies the object to verify and repair.
   ///
-  /// @param mode RealTime, Background, OnDemand or Emergency
   /// @param maxRetries 0 to 100
   public record RequestHeal(
       String bucket,
       String key,
       @Nullable String versionId,
       Priority priority,
-      String mode,
+      HealMode mode,
       int maxRetries) {}
 
   public record HealId(String requestId) {}
 
-  public record ListHeals(@Nullable String status, @Nullable String after, int max) {}
+  public record ListHeals(@Nullable HealStatus status, @Nullable String after, int max) {}
 
   public record GetHealStats() {}
 

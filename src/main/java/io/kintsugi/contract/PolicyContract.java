@@ -1,6 +1,7 @@
 package io.kintsugi.contract;
 
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -42,7 +43,7 @@ public final class PolicyContract {
   /// @param priorityBuckets buckets that are scanned first
   public record ScanPolicy(
       long version,
-      String defaultScanMode,
+      ScanMode defaultScanMode,
       long defaultScanIntervalMillis,
       double deepScanProbability,
       long bandwidthLimitMbps,
@@ -126,7 +127,7 @@ public final class PolicyContract {
   ///   current version
   public record ChangeScanPolicy(
       @Nullable Long expectedVersion,
-      @Nullable String defaultScanMode,
+      @Nullable ScanMode defaultScanMode,
       @Nullable Long defaultScanIntervalMillis,
       @Nullable Double deepScanProbability,
       @Nullable Long bandwidthLimitMbps,
@@ -167,7 +168,7 @@ public final class PolicyContract {
   public record StartSystem(
       @Nullable Integer eventBufferSize,
       @Nullable Integer maxConcurrentOperations,
-      @Nullable String defaultScanMode,
+      @Nullable ScanMode defaultScanMode,
       @Nullable Long scanIntervalMillis,
       @Nullable Integer maxWorkers,
       @Nullable Integer queueCapacity) {}

@@ -2,6 +2,9 @@ package io.kintsugi.contract;
 
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -21,8 +24,8 @@ public final class ScanContract {
   public static final Topic<ScanEnded> SCAN_ENDED =
       new Topic<>("scan.event.scan-ended.v1", ScanEnded.class);
 
-  /// Creates a scan; not idempotent. Fails with INVALID_REQUEST for a bad strategy, mode or limit,
-  /// and with NOT_FOUND for an unknown bucket.
+  /// Creates a scan; not idempotent. Fails with INVALID_REQUEST for a bad strategy or limit, and
+  /// with NOT_FOUND for an unknown bucket.
   public static final RpcMethod<StartScan, ScanStarted> START_SCAN =
       new RpcMethod<>("scan.call.start-scan.v1", StartScan.class, ScanStarted.class);
 
@@ -42,17 +45,17 @@ public final class ScanContract {
 
   public record IssueFound(String scanId, Issue issue) {}
 
-  public record ScanEnded(String scanId, String status, Progress progress) {}
+  public record ScanEnded(String scanId, ScanState status, Progress progress) {}
 
   /// Parameters of an on-demand scan.
   ///
   /// @param strategy Full; Incremental, Smart and Targeted are not implemented and are rejected
-  /// @param mode Quick, Normal or Deep, or null for the policy's default
+  /// @param mode null for the policy's default
   /// @param buckets the buckets to scan, or empty for all
   /// @param maxObjects the maximum number of objects to scan, or null for no limit
   public record StartScan(
-      String strategy,
-      @Nullable String mode,
+      ScanStrategy strategy,
+      @Nullable ScanMode mode,
       List<String> buckets,
       boolean includeSystemObjects,
       @Nullable Long maxObjects,
@@ -63,7 +66,7 @@ public final class ScanContract {
   }
 
   public record ScanStarted(
-      String scanId, String status, long estimatedMillis, long estimatedObjects) {}
+      String scanId, ScanState status, long estimatedMillis, long estimatedObjects) {}
 
   public record ScanId(String scanId) {}
 
@@ -72,10 +75,10 @@ public final class ScanContract {
   /// @param unreachableOrigins origins that hold shards the scan could not verify
   public record ScanStatus(
       String scanId,
-      String strategy,
-      String mode,
+      ScanStrategy strategy,
+      ScanMode mode,
       Priority priority,
-      String status,
+      ScanState status,
       Progress progress,
       Instant created,
       @Nullable Instant ended,
@@ -88,7 +91,7 @@ public final class ScanContract {
     /// Returns whether the scan finished and verified every shard in scope. Only then does a result
     /// without issues mean that the data is intact.
     public boolean complete() {
-      return status.equals("Completed") && progress.unreachableShards() == 0;
+      return status == ScanState.COMPLETED && progress.unreachableShards() == 0;
     }
   }
 
@@ -114,7 +117,7 @@ public final class ScanContract {
       @Nullable Long remainingMillis,
       long unreachableShards) {}
 
-  public record ListScans(@Nullable String status, @Nullable String after, int max) {}
+  public record ListScans(@Nullable ScanState status, @Nullable String after, int max) {}
 
   public record ScanList(List<ScanStatus> scans, @Nullable String nextAfter) {
     public ScanList {

@@ -21,6 +21,7 @@ import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListRecords;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
@@ -295,11 +296,14 @@ final class PackCompactor {
 
   private Future<?> reportDamage(List<Damage> damages) {
     return env.bus()
-        .request(CatalogHealContract.REPORT_DAMAGE, new ReportDamage(damages, "scan", null, null))
+        .request(
+            CatalogHealContract.REPORT_DAMAGE,
+            new ReportDamage(damages, HealCause.SCAN, null, null))
         .onSuccess(response ->
             env.bus()
                 .publish(
-                    HealContract.DAMAGE_REPORTED, new DamageReported("scan", response.reported())));
+                    HealContract.DAMAGE_REPORTED,
+                    new DamageReported(HealCause.SCAN, response.reported())));
   }
 
   /// Stops compaction when the origin cannot write copies.

@@ -14,18 +14,15 @@ import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListHealRequests;
+import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.heal.queue.HealClaim;
 import io.vertx.core.Future;
-import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /// Validates and handles the calls of [HealContract] and [OutageContract].
 final class HealRequestHandler {
-  static final List<String> MODES = List.of("RealTime", "Background", "OnDemand", "Emergency");
 
   private static final int MAX_RETRIES = 100;
   private static final int MAX_PER_PAGE = 1000;
@@ -64,10 +61,7 @@ final class HealRequestHandler {
   }
 
   private Future<HealRequest> requestHeal(RequestHeal request) {
-    var mode = parseMode(request.mode());
-    if (mode == null) {
-      return rejectField("mode", "mode must be one of " + MODES + ", not " + request.mode());
-    }
+    var mode = request.mode();
     if (request.maxRetries() < 0 || request.maxRetries() > MAX_RETRIES) {
       return rejectField(
           "max_retries",
@@ -80,7 +74,7 @@ final class HealRequestHandler {
               FailureCode.UNAVAILABLE,
               "Cannot queue the heal: the heal policy has not been loaded yet. Retry shortly."));
     }
-    var priority = mode.equals(HealClaim.EMERGENCY) ? Priority.EMERGENCY : request.priority();
+    var priority = mode == HealMode.EMERGENCY ? Priority.EMERGENCY : request.priority();
     var catalogRequest =
         new CreateHealRequest(
             request.bucket(),
@@ -93,15 +87,6 @@ final class HealRequestHandler {
     return env.bus()
         .request(CatalogHealContract.CREATE_HEAL_REQUEST, catalogRequest)
         .onSuccess(_ -> scheduler.wake());
-  }
-
-  private static @Nullable String parseMode(String name) {
-    for (String mode : MODES) {
-      if (mode.equalsIgnoreCase(name)) {
-        return mode;
-      }
-    }
-    return null;
   }
 
   private Future<HealRequestPage> list(ListHeals request) {

@@ -10,6 +10,8 @@ import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -150,7 +152,7 @@ final class HealScheduler {
   /// any urgent task among them.
   private void onDamageReported(DamageReported report) {
     batchClaimPolicy.onDamageReported();
-    if (report.cause().equals("scan")) {
+    if (report.cause() == HealCause.SCAN) {
       claimTasks();
     } else {
       wake();
@@ -162,7 +164,7 @@ final class HealScheduler {
   private void onSessionChanged() {
     for (var repair : List.copyOf(running.values())) {
       if (!repair.claim().owner().equals(session.id())) {
-        repair.abort(RepairOutcome.of(RepairOutcome.LOST, "the write session was lost"));
+        repair.abort(RepairOutcome.of(HealOutcome.CLAIM_LOST, "the write session was lost"));
       }
     }
     wake();
@@ -256,7 +258,7 @@ final class HealScheduler {
   }
 
   private void abortAll(String reason) {
-    var outcome = RepairOutcome.of(RepairOutcome.INTERRUPTED, reason);
+    var outcome = RepairOutcome.of(HealOutcome.INTERRUPTED, reason);
     List.copyOf(running.values()).forEach(repair -> repair.abort(outcome));
   }
 
@@ -340,7 +342,7 @@ final class HealScheduler {
         batchable.add(repair);
       }
       if (isStopped() || closed) {
-        repair.abort(RepairOutcome.of(RepairOutcome.INTERRUPTED, "healing was stopped"));
+        repair.abort(RepairOutcome.of(HealOutcome.INTERRUPTED, "healing was stopped"));
       }
     }
     if (batchRequested && !claimed.tasks().isEmpty()) {
@@ -360,7 +362,7 @@ final class HealScheduler {
 
   private void releaseIfNotStarted(SegmentRepair repair) {
     if (backlog.remove(repair)) {
-      repair.abort(RepairOutcome.of(RepairOutcome.INTERRUPTED, "no worker became available"));
+      repair.abort(RepairOutcome.of(HealOutcome.INTERRUPTED, "no worker became available"));
       repair.run().onSuccess(outcome -> reportOutcome(repair, outcome));
     }
   }

@@ -20,6 +20,7 @@ import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -104,7 +105,7 @@ final class MetricsCollector {
     poll(
         "scans",
         ScanContract.LIST_SCANS,
-        new ListScans("Scanning", null, MAX_SCANS),
+        new ListScans(ScanState.SCANNING, null, MAX_SCANS),
         this::recordScans);
   }
 
@@ -199,7 +200,7 @@ final class MetricsCollector {
               Severity.LOW, MetricDefinition.ISSUES_LOW));
 
   private void onScanEnded(ScanEnded event) {
-    if (event.status().equals("Completed")) {
+    if (event.status() == ScanState.COMPLETED) {
       set(MetricDefinition.SCANS_COMPLETED, get(MetricDefinition.SCANS_COMPLETED) + 1);
     }
   }

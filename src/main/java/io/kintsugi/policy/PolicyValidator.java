@@ -8,6 +8,7 @@ import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.PolicyContract.SystemState;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 import java.time.Instant;
@@ -21,7 +22,7 @@ import org.jspecify.annotations.Nullable;
 /// Defines the default policies, merges partial updates into them and validates the result.
 @Pure
 final class PolicyValidator {
-  static final Set<String> MODES = Set.of("Quick", "Normal", "Deep");
+
   static final Set<String> BUCKET_CLASSES =
       Set.of("critical_buckets", "important_buckets", "standard_buckets");
   private static final long MIN_INTERVAL_MILLIS = Duration.ofMinutes(1).toMillis();
@@ -37,7 +38,8 @@ final class PolicyValidator {
 
   static Policies defaults(String systemId, Instant now) {
     return new Policies(
-        new ScanPolicy(1, "Normal", Duration.ofHours(24).toMillis(), 0.1, 0, 4, false, List.of()),
+        new ScanPolicy(
+            1, ScanMode.NORMAL, Duration.ofHours(24).toMillis(), 0.1, 0, 4, false, List.of()),
         new HealPolicy(
             1,
             8,
@@ -144,7 +146,7 @@ final class PolicyValidator {
 
   static List<Violation> validate(ScanPolicy policy) {
     var violations = new ArrayList<Violation>();
-    checkMode(violations, policy.defaultScanMode());
+
     checkInterval(violations, "default_scan_interval", policy.defaultScanIntervalMillis());
     double probability = policy.deepScanProbability();
     check(
@@ -214,14 +216,6 @@ final class PolicyValidator {
         1,
         1_000_000);
     return violations;
-  }
-
-  private static void checkMode(List<Violation> violations, String mode) {
-    check(
-        violations,
-        MODES.contains(mode),
-        "default_scan_mode",
-        "must be Quick, Normal or Deep, not " + mode);
   }
 
   private static void checkInterval(List<Violation> violations, String field, long millis) {

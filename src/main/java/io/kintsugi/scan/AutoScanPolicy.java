@@ -2,6 +2,7 @@ package io.kintsugi.scan;
 
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.Pure;
 import io.kintsugi.scan.task.ScanSpec;
 import java.time.Instant;
@@ -20,12 +21,14 @@ public final class AutoScanPolicy {
   /// Returns whether a replacement scan exists that has not started and will thus cover all data.
   public static boolean isReplacementScanPending(Collection<OpenScan> openScans) {
     return openScans.stream()
-        .anyMatch(scan -> scan.notStarted() && scan.spec().cause().equals(ScanSpec.REPLACE));
+        .anyMatch(
+            scan -> scan.notStarted() && scan.spec().cause() == ScanSpec.Trigger.ORIGIN_REPLACED);
   }
 
   /// All shards of a replaced origin are missing, so a quick scan finds them.
   public static DueScan afterOriginReplaced() {
-    return new DueScan(ScanSpec.fullScan("Quick", true, ScanSpec.REPLACE), Priority.HIGH);
+    return new DueScan(
+        ScanSpec.fullScan(ScanMode.QUICK, true, ScanSpec.Trigger.ORIGIN_REPLACED), Priority.HIGH);
   }
 
   /// Returns the periodic scan to start, or null if none is due.
@@ -42,8 +45,8 @@ public final class AutoScanPolicy {
     if (now.isBefore(dueAt) || openScans.stream().anyMatch(scan -> scan.spec().isFullScan())) {
       return null;
     }
-    var mode = random < policy.deepScanProbability() ? "Deep" : policy.defaultScanMode();
-    var spec = ScanSpec.fullScan(mode, !policy.skipSystemObjects(), ScanSpec.INTERVAL);
+    var mode = random < policy.deepScanProbability() ? ScanMode.DEEP : policy.defaultScanMode();
+    var spec = ScanSpec.fullScan(mode, !policy.skipSystemObjects(), ScanSpec.Trigger.INTERVAL);
     return new DueScan(spec, Priority.LOW);
   }
 }

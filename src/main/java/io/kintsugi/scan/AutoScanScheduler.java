@@ -111,7 +111,8 @@ final class AutoScanScheduler {
     env.bus()
         .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
         .compose(units -> coordinator.createScan(due.spec(), due.priority(), units.objects()))
-        .onSuccess(_ -> replacementScanDue = replacementScanDue && !cause.equals(ScanSpec.REPLACE))
+        .onSuccess(_ ->
+            replacementScanDue = replacementScanDue && cause != ScanSpec.Trigger.ORIGIN_REPLACED)
         .onFailure(failure ->
             LOG.atWarn()
                 .addKeyValue("code", KintsugiException.from(failure).code())

@@ -7,7 +7,10 @@ import io.kintsugi.contract.ScanContract.StartScan;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.FilesChanged;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
@@ -132,7 +135,8 @@ final class ExternalChangeVerifier {
     var batch = damages;
     damages = new ArrayList<>();
     env.bus()
-        .request(CatalogHealContract.REPORT_DAMAGE, new ReportDamage(batch, "read", null, null))
+        .request(
+            CatalogHealContract.REPORT_DAMAGE, new ReportDamage(batch, HealCause.READ, null, null))
         .onSuccess(response -> {
           if (response.reported() > 0) {
             LOG.info(
@@ -141,7 +145,8 @@ final class ExternalChangeVerifier {
                 response.reported());
             env.bus()
                 .publish(
-                    HealContract.DAMAGE_REPORTED, new DamageReported("read", response.reported()));
+                    HealContract.DAMAGE_REPORTED,
+                    new DamageReported(HealCause.READ, response.reported()));
           }
         })
         .onFailure(cause ->
@@ -160,7 +165,7 @@ final class ExternalChangeVerifier {
     env.bus()
         .request(
             ScanContract.START_SCAN,
-            new StartScan("Full", "Quick", List.of(), true, null, Priority.HIGH))
+            new StartScan(ScanStrategy.FULL, ScanMode.QUICK, List.of(), true, null, Priority.HIGH))
         .onFailure(cause ->
             LOG.warn("Failed to start scan error={}", KintsugiException.from(cause).text()));
   }

@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -167,7 +168,7 @@ final class ScanCoordinator {
 
   Future<ScanStatus> cancel(ScanRun run) {
     run.abortTasks();
-    return finish(run, ScanStateMachine.CANCELLED, null).map(_ -> run.status());
+    return finish(run, ScanState.CANCELLED, null).map(_ -> run.status());
   }
 
   private void load() {
@@ -303,7 +304,7 @@ final class ScanCoordinator {
     return switch (step.action()) {
       case ScanStateMachine.Action.Wait() -> false;
       case ScanStateMachine.Action.Finish() -> {
-        finish(run, ScanStateMachine.COMPLETED, null);
+        finish(run, ScanState.COMPLETED, null);
         yield false;
       }
       case ScanStateMachine.Action.RunUnit action -> {
@@ -378,7 +379,7 @@ final class ScanCoordinator {
     if (!isTransient && failures >= MAX_CONSECUTIVE_FAILURES) {
       run.setPlanning(false);
       run.abortTasks();
-      finish(run, ScanStateMachine.FAILED, failure.text());
+      finish(run, ScanState.FAILED, failure.text());
       return;
     }
     var delay = FIRST_BACKOFF.multipliedBy(1L << Math.min(failures, MAX_BACKOFF_DOUBLINGS));
@@ -390,7 +391,7 @@ final class ScanCoordinator {
         });
   }
 
-  private Future<Void> finish(ScanRun run, String status, @Nullable String reason) {
+  private Future<Void> finish(ScanRun run, ScanState status, @Nullable String reason) {
     run.setActive(false);
     run.setState(ScanStateMachine.end(run.state(), status, reason, run.activeMillis()));
     return run.save()
@@ -398,7 +399,7 @@ final class ScanCoordinator {
         .onFailure(cause -> abandon(run, cause));
   }
 
-  private void onFinished(ScanRun run, String status) {
+  private void onFinished(ScanRun run, ScanState status) {
     if (!runs.remove(run.scanId(), run)) {
       return;
     }
@@ -407,7 +408,7 @@ final class ScanCoordinator {
         .addKeyValue("task", run.scanId())
         .log(
             "Scan ended status={} unreachableOrigins={}", status, finalStatus.unreachableOrigins());
-    if (status.equals(ScanStateMachine.COMPLETED) && run.spec().isFullScan()) {
+    if (status == ScanState.COMPLETED && run.spec().isFullScan()) {
       autoScheduler.onFullScanEnded(env.clock().instant());
       lastError = null;
     }

@@ -6,8 +6,8 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.scan.task.ScanStateMachine;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -72,7 +72,7 @@ final class ScanHistory {
         request.after(),
         request.max(),
         MAX_PAGES,
-        row -> status == null || row.status().equalsIgnoreCase(status));
+        row -> status == null || row.status() == status);
   }
 
   Future<LastFullScan> findLastFullScan() {
@@ -93,7 +93,7 @@ final class ScanHistory {
   }
 
   private static boolean isCompletedFullScan(ScanRow row) {
-    return row.status().equals(ScanStateMachine.COMPLETED) && ScanRun.decodeSpec(row).isFullScan();
+    return row.status() == ScanState.COMPLETED && ScanRun.decodeSpec(row).isFullScan();
   }
 
   private Future<Page> collect(

@@ -12,13 +12,15 @@ import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.scan.task.ScanEstimator;
 import io.kintsugi.scan.task.ScanSpec;
-import io.kintsugi.scan.task.ScanStateMachine;
 import io.vertx.core.Future;
 import java.util.HashMap;
 import java.util.List;
@@ -51,41 +53,39 @@ final class ScanRequestHandler {
     bus.handle(ScanContract.LIST_SCANS, this::list);
     bus.handle(
         ScanContract.PAUSE_SCAN,
-        request -> changeState(request, ScanStateMachine.PAUSED, coordinator::pause));
+        request -> changeState(request, ScanState.PAUSED, coordinator::pause));
     bus.handle(
         ScanContract.RESUME_SCAN,
-        request -> changeState(request, ScanStateMachine.SCANNING, coordinator::resume));
+        request -> changeState(request, ScanState.SCANNING, coordinator::resume));
     bus.handle(
         ScanContract.CANCEL_SCAN,
-        request -> changeState(request, ScanStateMachine.CANCELLED, coordinator::cancel));
+        request -> changeState(request, ScanState.CANCELLED, coordinator::cancel));
     bus.handle(ScanContract.STATUS, _ -> Future.succeededFuture(coordinator.subsystemStatus()));
   }
 
   private Future<ScanStarted> start(StartScan request) {
-    if (!request.strategy().equalsIgnoreCase(ScanSpec.FULL)) {
-      return rejectField("strategy", unsupportedStrategyMessage(request.strategy()));
+    if (request.strategy() != ScanStrategy.FULL) {
+      return rejectField(
+          "strategy", "strategy " + request.strategy() + " is not available yet; use Full");
     }
     var policies = coordinator.policies();
-    var modeName = request.mode();
-    if (modeName == null) {
-      modeName = policies == null ? "Normal" : policies.scan().defaultScanMode();
-    }
-    var mode = ScanSpec.parseMode(modeName);
+    var mode = request.mode();
     if (mode == null) {
-      return rejectField("mode", "mode must be Quick, Normal or Deep, not " + modeName);
+      mode = policies == null ? ScanMode.NORMAL : policies.scan().defaultScanMode();
     }
+
     var maxObjects = request.maxObjects();
     if (maxObjects != null && maxObjects < 1) {
       return rejectField("max_objects", "max_objects must be at least 1, not " + maxObjects);
     }
     var spec =
         new ScanSpec(
-            ScanSpec.FULL,
+            ScanStrategy.FULL,
             mode,
             request.buckets(),
             request.includeSystemObjects(),
             maxObjects,
-            ScanSpec.ON_DEMAND);
+            ScanSpec.Trigger.ON_DEMAND);
     long limit = policies == null ? 0 : policies.scan().bandwidthLimitMbps() * BYTES_PER_MEGABYTE;
     return requireBucketsExist(spec.buckets())
         .compose(_ -> estimateSize(spec))
@@ -95,19 +95,10 @@ final class ScanRequestHandler {
                 .map(run ->
                     new ScanStarted(
                         run.scanId(),
-                        ScanStateMachine.STARTED,
+                        ScanState.STARTED,
                         ScanEstimator.durationMillis(
                             spec.depth(), size.objects(), size.bytes(), limit),
                         size.objects())));
-  }
-
-  private static String unsupportedStrategyMessage(String strategy) {
-    for (String planned : ScanSpec.PLANNED_STRATEGIES) {
-      if (planned.equalsIgnoreCase(strategy)) {
-        return "strategy " + planned + " is not available yet; use Full";
-      }
-    }
-    return "strategy must be Full, not " + strategy;
   }
 
   /// Scanning a nonexistent bucket would misleadingly report no issues.
@@ -124,7 +115,7 @@ final class ScanRequestHandler {
           var details = new HashMap<>(failure.details());
           details.put("hint", "use 'trees verify' to check the files of a federated bucket");
           return Future.failedFuture(
-              new KintsugiException(failure.code(), failure.text(), details));
+              new KintsugiException(failure.code(), failure.text(), details).withCause(cause));
         });
   }
 
@@ -171,7 +162,7 @@ final class ScanRequestHandler {
 
   /// Applies a transition to an open scan. Succeeds if the scan already ended in the target state.
   private Future<ScanStatus> changeState(
-      ScanId request, String targetStatus, Function<ScanRun, Future<ScanStatus>> transition) {
+      ScanId request, ScanState targetStatus, Function<ScanRun, Future<ScanStatus>> transition) {
     var run = coordinator.find(request.scanId());
     if (run != null) {
       return transition.apply(run);
@@ -189,7 +180,7 @@ final class ScanRequestHandler {
         });
   }
 
-  private static KintsugiException alreadyEnded(String scanId, String status) {
+  private static KintsugiException alreadyEnded(String scanId, ScanState status) {
     return KintsugiException.of(
         FailureCode.CONFLICT,
         "Cannot change scan " + scanId + ": it is already " + status,

@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -68,7 +69,7 @@ final class ScanRun {
   static ScanRun restore(RuntimeEnvironment env, ScanRow row) {
     var checkpoint = decodeCheckpoint(row);
     var waiting = new ScanStateMachine.Waiting(checkpoint);
-    boolean paused = row.status().equals(ScanStateMachine.PAUSED);
+    boolean paused = row.status() == ScanState.PAUSED;
     return new ScanRun(
         env, row, decodeSpec(row), paused ? new ScanStateMachine.Paused(waiting) : waiting);
   }
@@ -88,7 +89,7 @@ final class ScanRun {
   static ScanStatus status(ScanRow row) {
     var spec = decodeSpec(row);
     var checkpoint = decodeCheckpoint(row);
-    boolean completed = row.status().equals(ScanStateMachine.COMPLETED);
+    boolean completed = row.status() == ScanState.COMPLETED;
     return new ScanStatus(
         row.scanId(),
         spec.strategy(),
@@ -219,7 +220,7 @@ final class ScanRun {
             fraction,
             checkpoint.objectsTotal(),
             activeMillis(),
-            status.equals(ScanStateMachine.COMPLETED)),
+            status == ScanState.COMPLETED),
         created,
         null,
         checkpoint.reason(),
@@ -228,9 +229,9 @@ final class ScanRun {
 
   /// Hides a final status until it is saved. Otherwise a client could miss unsaved issues or see
   /// the status revert after a crash.
-  private String visibleStatus() {
+  private ScanState visibleStatus() {
     return state instanceof ScanStateMachine.Ended && !isSaved()
-        ? ScanStateMachine.SCANNING
+        ? ScanState.SCANNING
         : ScanStateMachine.statusOf(state);
   }
 

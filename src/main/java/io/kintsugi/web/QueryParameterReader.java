@@ -1,5 +1,6 @@
 package io.kintsugi.web;
 
+import io.kintsugi.contract.model.EnumLabels;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.MultiMap;
 import java.util.Arrays;
@@ -65,6 +66,11 @@ public final class QueryParameterReader {
     }
     errors.add(name, "must be one of " + String.join(", ", allowed) + ", not '" + text + "'");
     return null;
+  }
+
+  public <E extends Enum<E>> @Nullable E choice(String name, Class<E> type) {
+    var label = choice(name, EnumLabels.all(type));
+    return label == null ? null : EnumLabels.parse(type, label);
   }
 
   public long longValue(String name, long min, long max, long defaultValue) {

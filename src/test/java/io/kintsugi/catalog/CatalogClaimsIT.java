@@ -30,6 +30,10 @@ import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.FailureCode;
@@ -89,7 +93,7 @@ class CatalogClaimsIT {
             ShardStatus.MISSING,
             false,
             "gone");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", "scan-1", null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, "scan-1", null));
   }
 
   private static List<HealTask> claim(String owner, int max) {
@@ -97,7 +101,7 @@ class CatalogClaimsIT {
   }
 
   private static CompleteHeal completion(
-      HealTask task, String owner, String outcome, long retryMillis) {
+      HealTask task, String owner, HealOutcome outcome, long retryMillis) {
     return new CompleteHeal(
         task.taskId(), task.attempt(), owner, outcome, null, "because", retryMillis, false);
   }
@@ -134,7 +138,7 @@ class CatalogClaimsIT {
     for (int round = 0; round < 2; round++) {
       var renewal = new RenewHeal(task.taskId(), task.attempt(), oldSession, LEASE_MILLIS);
       assertThat(catalog.expectFailure(RENEW_HEAL, renewal).detail("what")).isEqualTo("claim");
-      var completion = completion(task, oldSession, "healed", 0);
+      var completion = completion(task, oldSession, HealOutcome.HEALED, 0);
       assertThat(catalog.expectFailure(COMPLETE_HEAL, completion).detail("what"))
           .isEqualTo("claim");
       var move =
@@ -222,7 +226,7 @@ class CatalogClaimsIT {
     catalog.sql("UPDATE heal_task SET due = now()");
     var next = claim(newSession, 1).getFirst();
     assertThat(next.attempt()).isEqualTo(task.attempt() + 1);
-    catalog.call(COMPLETE_HEAL, completion(next, newSession, "retry", 0));
+    catalog.call(COMPLETE_HEAL, completion(next, newSession, HealOutcome.RETRY, 0));
     claim(newSession, 1);
     openSession(HOLDER, "life-8");
     assertThat(backoffSeconds()).as("a completed claim resets the backoff").isZero();
@@ -238,8 +242,8 @@ class CatalogClaimsIT {
     var task = claim(owner, 1).getFirst();
     assertThat(task.attempt()).isEqualTo(4);
     assertThat(task.failures()).isZero();
-    catalog.call(COMPLETE_HEAL, completion(task, owner, "retry", 0));
-    catalog.call(COMPLETE_HEAL, completion(task, owner, "retry", 0));
+    catalog.call(COMPLETE_HEAL, completion(task, owner, HealOutcome.RETRY, 0));
+    catalog.call(COMPLETE_HEAL, completion(task, owner, HealOutcome.RETRY, 0));
     assertThat(claim(owner, 1).getFirst().failures()).isEqualTo(1);
   }
 
@@ -249,12 +253,12 @@ class CatalogClaimsIT {
     var request =
         catalog.call(
             CREATE_HEAL_REQUEST,
-            new CreateHealRequest(bucket, "k", null, Priority.HIGH, "OnDemand", 0, 1000));
+            new CreateHealRequest(bucket, "k", null, Priority.HIGH, HealMode.ON_DEMAND, 0, 1000));
     var task = claim("me", 1).getFirst();
-    catalog.call(COMPLETE_HEAL, completion(task, "me", "interrupted", 0));
-    catalog.call(COMPLETE_HEAL, completion(task, "me", "interrupted", 0));
+    catalog.call(COMPLETE_HEAL, completion(task, "me", HealOutcome.INTERRUPTED, 0));
+    catalog.call(COMPLETE_HEAL, completion(task, "me", HealOutcome.INTERRUPTED, 0));
     assertThat(catalog.call(FIND_HEAL_REQUEST, new FindHealRequest(request.requestId())).status())
-        .isEqualTo("Queued");
+        .isEqualTo(HealStatus.QUEUED);
     assertThat(catalog.call(GET_HEAL_QUEUE, new GetHealQueue()).failed()).isZero();
     assertThat(claim("me", 1).getFirst().failures()).isZero();
   }
@@ -288,10 +292,10 @@ class CatalogClaimsIT {
     assertThat(active)
         .extracting(heal -> heal.taskId() + " " + heal.bucket() + "/" + heal.key())
         .containsExactly(task.taskId() + " " + bucket + "/a");
-    assertThat(active.getFirst().cause()).isEqualTo("scan");
-    assertThat(active.getFirst().mode()).isEqualTo("Background");
+    assertThat(active.getFirst().cause()).isEqualTo(HealCause.SCAN);
+    assertThat(active.getFirst().mode()).isEqualTo(HealMode.BACKGROUND);
     assertThat(active.getFirst().attempt()).isEqualTo(1);
-    catalog.call(COMPLETE_HEAL, completion(task, "me", "retry", 60_000));
+    catalog.call(COMPLETE_HEAL, completion(task, "me", HealOutcome.RETRY, 60_000));
     assertThat(catalog.call(LIST_ACTIVE_HEALS, new ListActiveHeals(9)).heals()).isEmpty();
   }
 
@@ -300,7 +304,7 @@ class CatalogClaimsIT {
     putDamaged("a");
     putDamaged("b");
     for (var task : claim("me", 2)) {
-      catalog.call(COMPLETE_HEAL, completion(task, "me", "unrecoverable", 3_600_000));
+      catalog.call(COMPLETE_HEAL, completion(task, "me", HealOutcome.UNRECOVERABLE, 3_600_000));
     }
     putDamaged("running");
     claim("me", 1);

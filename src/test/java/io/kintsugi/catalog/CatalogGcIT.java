@@ -69,6 +69,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -277,7 +278,7 @@ class CatalogGcIT {
     var damage =
         new Damage(
             segment.writeId(), 1, old.attemptId(), "o1", ShardStatus.CORRUPT, false, "flipped");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     var task =
         catalog.call(CLAIM_HEALS, new ClaimHeals("me", 1, 60_000, false, null)).tasks().getFirst();
     var newLocation = new ShardLocation(1, catalog.nextId(session), "o3", INCARNATION, true);
@@ -303,7 +304,7 @@ class CatalogGcIT {
     var damage =
         new Damage(
             segment.writeId(), 1, old.attemptId(), "o1", ShardStatus.CORRUPT, false, "flipped");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     var claim = new ClaimHeals("me", 1, 60_000, false, null);
     var task = catalog.call(CLAIM_HEALS, claim).tasks().getFirst();
     var newLocation = new ShardLocation(1, catalog.nextId(session), "o3", INCARNATION, true);
@@ -509,7 +510,7 @@ class CatalogGcIT {
     var lost = segment.locations().get(1);
     var damage =
         new Damage(segment.writeId(), 1, lost.attemptId(), "o1", ShardStatus.MISSING, false, "");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     var task =
         catalog.call(CLAIM_HEALS, new ClaimHeals("me", 1, 60_000, false, null)).tasks().getFirst();
     var upload =
@@ -807,13 +808,13 @@ class CatalogGcIT {
             ShardStatus.CORRUPT,
             false,
             "flipped");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "read", null, null));
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "read", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.READ, null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.READ, null, null));
     var missing = segment.locations().get(2);
     var gone =
         new Damage(
             segment.writeId(), 2, missing.attemptId(), "o2", ShardStatus.MISSING, false, "gone");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(gone), "read", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(gone), HealCause.READ, null, null));
     assertThat(catalog.call(GET_VERIFY_STATS, new GetVerifyStats("o1")).samples())
         .containsExactly(new VerifySample("o1", 1, 1));
     assertThat(catalog.call(GET_VERIFY_STATS, new GetVerifyStats("o2")).samples()).isEmpty();

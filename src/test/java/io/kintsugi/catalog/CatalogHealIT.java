@@ -39,6 +39,10 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.Segment;
@@ -116,7 +120,7 @@ class CatalogHealIT {
   }
 
   private static int report(@Nullable Priority priority, Damage... damages) {
-    var request = new ReportDamage(List.of(damages), "scan", "scan-1", priority);
+    var request = new ReportDamage(List.of(damages), HealCause.SCAN, "scan-1", priority);
     return catalog.call(REPORT_DAMAGE, request).reported();
   }
 
@@ -124,7 +128,7 @@ class CatalogHealIT {
     return catalog.call(CLAIM_HEALS, new ClaimHeals(owner, max, LEASE_MILLIS, false, null)).tasks();
   }
 
-  private static void complete(HealTask task, String outcome, @Nullable HealResult result) {
+  private static void complete(HealTask task, HealOutcome outcome, @Nullable HealResult result) {
     catalog.call(
         COMPLETE_HEAL,
         new CompleteHeal(
@@ -138,7 +142,8 @@ class CatalogHealIT {
   private HealRequest request(String key, int maxRetries) {
     return catalog.call(
         CREATE_HEAL_REQUEST,
-        new CreateHealRequest(bucket, key, null, Priority.HIGH, "OnDemand", maxRetries, 1000));
+        new CreateHealRequest(
+            bucket, key, null, Priority.HIGH, HealMode.ON_DEMAND, maxRetries, 1000));
   }
 
   private static HealRequest reload(HealRequest request) {
@@ -191,7 +196,7 @@ class CatalogHealIT {
   private static ShardStatus claimEvidence(@Nullable Long absentAfterMillis) {
     var request = new ClaimHeals("me", 1, LEASE_MILLIS, false, null, null, absentAfterMillis);
     var task = catalog.call(CLAIM_HEALS, request).tasks().getFirst();
-    complete(task, "interrupted", null);
+    complete(task, HealOutcome.INTERRUPTED, null);
     return task.knownDamage().getFirst().evidence();
   }
 
@@ -226,8 +231,8 @@ class CatalogHealIT {
         CatalogFixture.commitRequest(
             session, bucket, "k", WritePrecondition.NONE, List.of(segment)));
     var task = claim("me", 1).getFirst();
-    assertThat(task.cause()).isEqualTo("write");
-    assertThat(task.mode()).isEqualTo("RealTime");
+    assertThat(task.cause()).isEqualTo(HealCause.WRITE);
+    assertThat(task.mode()).isEqualTo(HealMode.REAL_TIME);
     assertThat(task.knownDamage()).extracting(Damage::shardIndex).containsExactly(3);
     assertThat(task.segment().locations().get(3).durable()).isFalse();
   }
@@ -276,7 +281,8 @@ class CatalogHealIT {
     assertThat(second.attempt()).isEqualTo(2);
     var renewal = new RenewHeal(first.taskId(), first.attempt(), "me", LEASE_MILLIS);
     assertThat(catalog.expectFailure(RENEW_HEAL, renewal).code()).isEqualTo(FailureCode.CONFLICT);
-    var completion = new CompleteHeal(first.taskId(), 1, "me", "healed", null, null, 0, false);
+    var completion =
+        new CompleteHeal(first.taskId(), 1, "me", HealOutcome.HEALED, null, null, 0, false);
     assertThat(catalog.expectFailure(COMPLETE_HEAL, completion).detail("what")).isEqualTo("claim");
     var move = new MoveShards(session, first.taskId(), 1, first.segment().writeId(), List.of());
     assertThat(catalog.expectFailure(MOVE_SHARDS, move).detail("what")).isEqualTo("claim");
@@ -362,12 +368,12 @@ class CatalogHealIT {
     report(null, damage(segment, 0));
     var task = claim("me", 1).getFirst();
     report(null, damage(segment, 1));
-    complete(task, "healed", healResult(1, "ParityShardRepair"));
-    complete(task, "healed", healResult(1, "ParityShardRepair"));
+    complete(task, HealOutcome.HEALED, healResult(1, "ParityShardRepair"));
+    complete(task, HealOutcome.HEALED, healResult(1, "ParityShardRepair"));
     var next = claim("me", 1).getFirst();
     assertThat(next.taskId()).isEqualTo(task.taskId());
     assertThat(next.knownDamage()).containsExactly(damage(segment, 1));
-    complete(next, "healed", healResult(1, "ParityShardRepair"));
+    complete(next, HealOutcome.HEALED, healResult(1, "ParityShardRepair"));
     assertThat(claim("me", 1)).isEmpty();
     assertThat(queue()).isEqualTo(new HealQueueStats(0, 0, 0, 0, 2, 0));
   }
@@ -380,17 +386,17 @@ class CatalogHealIT {
     report(Priority.HIGH, damage(segment("other"), 0));
     var request = request("k", 3);
     assertThat(request.requestId()).matches("heal-[0-9]+");
-    assertThat(request.status()).isEqualTo("Queued");
+    assertThat(request.status()).isEqualTo(HealStatus.QUEUED);
     assertThat(request.queuePosition()).isIn(1, 2);
     assertThat(request.estimatedStart()).isNotNull();
     var onDemand =
         catalog.call(CLAIM_HEALS, new ClaimHeals("me", 9, LEASE_MILLIS, true, null)).tasks();
     assertThat(onDemand).extracting(HealTask::key).containsExactly("k");
-    assertThat(reload(request).status()).isEqualTo("Running");
+    assertThat(reload(request).status()).isEqualTo(HealStatus.RUNNING);
     assertThat(reload(request).queuePosition()).isNull();
-    complete(onDemand.getFirst(), "healed", healResult(1, "ParityShardRepair"));
+    complete(onDemand.getFirst(), HealOutcome.HEALED, healResult(1, "ParityShardRepair"));
     var done = reload(request);
-    assertThat(done.status()).isEqualTo("Completed");
+    assertThat(done.status()).isEqualTo(HealStatus.COMPLETED);
     assertThat(done.result()).isEqualTo(healResult(1, "ParityShardRepair"));
     assertThat(done.ended()).isNotNull();
   }
@@ -399,22 +405,24 @@ class CatalogHealIT {
   void requestReusesOnlyRecentHealAfterLatestScan() {
     var segment = put("k");
     report(null, damage(segment, 0));
-    complete(claim("me", 1).getFirst(), "healed", healResult(1, "ParityShardRepair"));
-    assertThat(request("k", 3).status()).as("no scan").isEqualTo("Queued");
-    complete(claim("me", 1).getFirst(), "healthy", null);
+    complete(claim("me", 1).getFirst(), HealOutcome.HEALED, healResult(1, "ParityShardRepair"));
+    assertThat(request("k", 3).status()).as("no scan").isEqualTo(HealStatus.QUEUED);
+    complete(claim("me", 1).getFirst(), HealOutcome.HEALTHY, null);
     catalog.call(CREATE_SCAN, new CreateScan("{}", Priority.NORMAL));
     var fresh = request("k", 3);
-    assertThat(fresh.status()).as("the scan started after the heal").isEqualTo("Queued");
+    assertThat(fresh.status()).as("the scan started after the heal").isEqualTo(HealStatus.QUEUED);
     var task = claim("me", 1).getFirst();
     assertThat(task.knownDamage()).isEmpty();
-    complete(task, "healthy", null);
+    complete(task, HealOutcome.HEALTHY, null);
     assertThat(reload(fresh).result()).isEqualTo(new HealResult(true, 0, 3, 0, null, List.of()));
     var joined = request("k", 3);
-    assertThat(joined.status()).as("completed after the scan started").isEqualTo("Completed");
+    assertThat(joined.status())
+        .as("completed after the scan started")
+        .isEqualTo(HealStatus.COMPLETED);
     assertThat(queue().due()).isZero();
     catalog.sql("UPDATE heal_task SET completed = completed - interval '10 minutes'");
     catalog.sql("UPDATE scan SET created = created - interval '1 hour'");
-    assertThat(request("k", 3).status()).as("the result is too old").isEqualTo("Queued");
+    assertThat(request("k", 3).status()).as("the result is too old").isEqualTo(HealStatus.QUEUED);
   }
 
   @Test
@@ -425,11 +433,11 @@ class CatalogHealIT {
     for (int attempt = 1; attempt <= 2; attempt++) {
       var task = claim("me", 1).getFirst();
       assertThat(task.attempt()).isEqualTo(attempt);
-      complete(task, "retry", null);
+      complete(task, HealOutcome.RETRY, null);
       assertThat(claim("me", 1)).as("it backs off").isEmpty();
       catalog.sql("UPDATE heal_task SET due = now()");
     }
-    assertThat(reload(request).status()).isEqualTo("Failed");
+    assertThat(reload(request).status()).isEqualTo(HealStatus.FAILED);
     assertThat(reload(request).retries()).isEqualTo(2);
     assertThat(reload(request).reason()).isEqualTo("because");
     assertThat(catalog.call(CLAIM_HEALS, new ClaimHeals("me", 1, LEASE_MILLIS, true, null)).tasks())
@@ -443,12 +451,12 @@ class CatalogHealIT {
     var segment = put("k");
     report(null, damage(segment, 0), damage(segment, 1));
     var request = request("k", 3);
-    complete(claim("me", 1).getFirst(), "unrecoverable", null);
-    assertThat(reload(request).status()).isEqualTo("Unrecoverable");
+    complete(claim("me", 1).getFirst(), HealOutcome.UNRECOVERABLE, null);
+    assertThat(reload(request).status()).isEqualTo(HealStatus.UNRECOVERABLE);
     assertThat(queue()).isEqualTo(new HealQueueStats(0, 0, 0, 1, 0, 1));
     report(null, damage(segment, 0));
     assertThat(claim("me", 1)).as("known damage does not reset the backoff").isEmpty();
-    assertThat(request("k", 3).status()).isEqualTo("Queued");
+    assertThat(request("k", 3).status()).isEqualTo(HealStatus.QUEUED);
     assertThat(claim("me", 1)).as("a request resets the backoff").hasSize(1);
   }
 
@@ -456,10 +464,10 @@ class CatalogHealIT {
   void interruptedAttemptKeepsUnrecoverableFlag() {
     var segment = put("k");
     report(null, damage(segment, 0), damage(segment, 1));
-    complete(claim("me", 1).getFirst(), "unrecoverable", null);
+    complete(claim("me", 1).getFirst(), HealOutcome.UNRECOVERABLE, null);
     catalog.sql("UPDATE heal_task SET due = now()");
 
-    complete(claim("me", 1).getFirst(), "interrupted", null);
+    complete(claim("me", 1).getFirst(), HealOutcome.INTERRUPTED, null);
 
     assertThat(queue().unrecoverable()).isEqualTo(1);
   }
@@ -469,7 +477,7 @@ class CatalogHealIT {
     report(null, damage(put("k"), 0));
     var request = request("k", 3);
     put("k");
-    assertThat(reload(request).status()).isEqualTo("Cancelled");
+    assertThat(reload(request).status()).isEqualTo(HealStatus.CANCELLED);
     assertThat(claim("me", 1)).isEmpty();
     assertThat(queue().due()).isZero();
   }
@@ -479,7 +487,7 @@ class CatalogHealIT {
     report(null, damage(put("k"), 0));
     var request = request("k", 3);
     var cancel = new CancelHealRequest(request.requestId());
-    assertThat(catalog.call(CANCEL_HEAL_REQUEST, cancel).status()).isEqualTo("Cancelled");
+    assertThat(catalog.call(CANCEL_HEAL_REQUEST, cancel).status()).isEqualTo(HealStatus.CANCELLED);
     assertThat(catalog.expectFailure(CANCEL_HEAL_REQUEST, cancel).code())
         .isEqualTo(FailureCode.CONFLICT);
     assertThat(
@@ -500,14 +508,18 @@ class CatalogHealIT {
         .extracting(HealRequest::requestId)
         .containsExactly(second.requestId());
     var rest =
-        catalog.call(LIST_HEAL_REQUESTS, new ListHealRequests("Queued", page.nextAfter(), 1));
+        catalog.call(
+            LIST_HEAL_REQUESTS, new ListHealRequests(HealStatus.QUEUED, page.nextAfter(), 1));
     assertThat(rest.requests())
         .extracting(HealRequest::requestId)
         .containsExactly(first.requestId());
     assertThat(rest.nextAfter()).isNull();
-    assertThat(catalog.call(LIST_HEAL_REQUESTS, new ListHealRequests("Failed", null, 9)).requests())
+    assertThat(
+            catalog
+                .call(LIST_HEAL_REQUESTS, new ListHealRequests(HealStatus.FAILED, null, 9))
+                .requests())
         .isEmpty();
-    var full = new CreateHealRequest(bucket, "k", null, Priority.LOW, "OnDemand", 0, 2);
+    var full = new CreateHealRequest(bucket, "k", null, Priority.LOW, HealMode.ON_DEMAND, 0, 2);
     assertThat(catalog.expectFailure(CREATE_HEAL_REQUEST, full).code())
         .isEqualTo(FailureCode.QUEUE_FULL);
   }

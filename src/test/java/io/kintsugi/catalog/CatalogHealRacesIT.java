@@ -19,6 +19,9 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogScanContract.GetHorizon;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.vertx.core.Future;
@@ -63,7 +66,7 @@ class CatalogHealRacesIT {
     var request =
         catalog.call(
             CREATE_HEAL_REQUEST,
-            new CreateHealRequest("b-1", "k", null, Priority.HIGH, "OnDemand", 0, 1000));
+            new CreateHealRequest("b-1", "k", null, Priority.HIGH, HealMode.ON_DEMAND, 0, 1000));
     var tasks = catalog.call(CLAIM_HEALS, new ClaimHeals("me", 9, 60_000, false, null)).tasks();
     assertThat(tasks).hasSize(2);
     var completions = new ArrayList<Future<EmptyResponse>>();
@@ -75,7 +78,7 @@ class CatalogHealRacesIT {
       for (var task : tasks) {
         var completion =
             new CompleteHeal(
-                task.taskId(), task.attempt(), "me", "healed", null, "because", 0, false);
+                task.taskId(), task.attempt(), "me", HealOutcome.HEALED, null, "because", 0, false);
         completions.add(catalog.bus.request(COMPLETE_HEAL, completion));
       }
       catalog.awaitLockWaiters(2);
@@ -83,7 +86,7 @@ class CatalogHealRacesIT {
     }
     completions.forEach(CatalogFixture::await);
     assertThat(catalog.call(FIND_HEAL_REQUEST, new FindHealRequest(request.requestId())).status())
-        .isEqualTo("Completed");
+        .isEqualTo(HealStatus.COMPLETED);
   }
 
   /// Sends a request while `blockingSql` holds its locks, and commits once the request is waiting.
@@ -121,7 +124,8 @@ class CatalogHealRacesIT {
   @DisplayName("A7: cancelling a request does not affect a concurrent request for the same task")
   void cancelKeepsTaskRequestedByConcurrentRequest() throws SQLException {
     catalog.put(session, "b-1", "k");
-    var request = new CreateHealRequest("b-1", "k", null, Priority.HIGH, "OnDemand", 0, 1000);
+    var request =
+        new CreateHealRequest("b-1", "k", null, Priority.HIGH, HealMode.ON_DEMAND, 0, 1000);
     var first = catalog.call(CREATE_HEAL_REQUEST, request).requestId();
     var cancelled = new ArrayList<Future<?>>();
     runWhileBlocked(

@@ -45,6 +45,8 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -163,7 +165,8 @@ class CatalogOutageIT {
   private static void complete(HealTask task) {
     catalog.call(
         COMPLETE_HEAL,
-        new CompleteHeal(task.taskId(), task.attempt(), "me", "healed", null, null, 0, false));
+        new CompleteHeal(
+            task.taskId(), task.attempt(), "me", HealOutcome.HEALED, null, null, 0, false));
   }
 
   @Test
@@ -174,7 +177,7 @@ class CatalogOutageIT {
     assertThat(result).isEqualTo(new BackfillsEnqueued(1, 0, 0, null));
     assertThat(catalog.sql("SELECT redundancy FROM heal_task")).isZero();
     var task = claim();
-    assertThat(task.cause()).isEqualTo("absent");
+    assertThat(task.cause()).isEqualTo(HealCause.BACKFILL);
     assertThat(task.knownDamage()).extracting(Damage::evidence).containsExactly(ShardStatus.ABSENT);
     var copy = newLocation(1, "o5");
     assertThat(catalog.call(MOVE_SHARDS, addCopiesRequest(task, copy)).movedIndexes())
@@ -285,7 +288,7 @@ class CatalogOutageIT {
     assertThat(catalog.call(ENQUEUE_TRIMS, new EnqueueTrims(null, 1_000)).enqueued()).isEqualTo(1);
     assertThat(catalog.call(ENQUEUE_TRIMS, new EnqueueTrims(null, 1_000)).enqueued()).isZero();
     var trim = claim();
-    assertThat(trim.cause()).isEqualTo("surplus");
+    assertThat(trim.cause()).isEqualTo(HealCause.TRIM);
     markOut("o1");
     assertThat(trim(trim, added, original)).as("the kept copy's origin is out").isEmpty();
     catalog.call(RECORD_OUTAGES, new RecordOutages(List.of(), List.of("o1")));
@@ -341,7 +344,7 @@ class CatalogOutageIT {
             ShardStatus.CORRUPT,
             false,
             "");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
   }
 
   private static List<String> trim(HealTask task, ShardLocation drop, ShardLocation keep) {
@@ -388,7 +391,7 @@ class CatalogOutageIT {
     assertThat(catalog.call(ENQUEUE_RESTRIPES, new EnqueueRestripes(5, null, 1_000)).enqueued())
         .isEqualTo(1);
     var task = claim();
-    assertThat(task.cause()).isEqualTo("relay");
+    assertThat(task.cause()).isEqualTo(HealCause.RESTRIPE);
     var wide = catalog.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var swap = new SwapSegment(session, task.taskId(), task.attempt(), old.writeId(), wide);
     assertThat(catalog.call(SWAP_SEGMENT, swap).swapped()).isTrue();
@@ -494,7 +497,8 @@ class CatalogOutageIT {
           var key = "k" + i;
           puts.add(() -> missingShard(put(key)));
         }
-        catalog.call(REPORT_DAMAGE, new ReportDamage(runAll(executor, puts), "scan", null, null));
+        catalog.call(
+            REPORT_DAMAGE, new ReportDamage(runAll(executor, puts), HealCause.SCAN, null, null));
         var claim = new ClaimHeals("me", THREADS, 60_000, false, null);
         var races = new ArrayList<Callable<Integer>>();
         for (var task : catalog.call(CLAIM_HEALS, claim).tasks()) {

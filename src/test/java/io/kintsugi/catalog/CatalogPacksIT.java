@@ -35,6 +35,7 @@ import io.kintsugi.contract.catalog.CatalogPackContract.SummarizePacks;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -269,7 +270,7 @@ class CatalogPacksIT {
     var damage =
         new Damage(
             mixed.writeId(), 1, lost.attemptId(), lost.originId(), ShardStatus.MISSING, false, "");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     var task =
         catalog.call(CLAIM_HEALS, new ClaimHeals("me", 1, 60_000, false, null)).tasks().getFirst();
     var location =

@@ -79,6 +79,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -357,7 +358,7 @@ class CatalogRebuildIT {
                       ShardStatus.MISSING,
                       false,
                       "gone")),
-              "scan",
+              HealCause.SCAN,
               null,
               null));
       var tasks =
@@ -393,7 +394,7 @@ class CatalogRebuildIT {
                       ShardStatus.ABSENT,
                       false,
                       "away")),
-              "absent",
+              HealCause.BACKFILL,
               null,
               null));
       return catalog

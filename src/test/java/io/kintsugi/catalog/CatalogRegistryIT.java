@@ -47,6 +47,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -115,7 +116,9 @@ class CatalogRegistryIT {
 
   private long enqueueDrain(int candidates) {
     return catalog
-        .call(ENQUEUE_MOVES, new EnqueueMoves("drain", List.of("o0"), candidates(candidates), 100))
+        .call(
+            ENQUEUE_MOVES,
+            new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(candidates), 100))
         .enqueued();
   }
 
@@ -166,7 +169,7 @@ class CatalogRegistryIT {
             .call(CLAIM_HEALS, new ClaimHeals(session, 1, 60_000, false, null))
             .tasks()
             .getFirst();
-    assertThat(task.cause()).isEqualTo("drain");
+    assertThat(task.cause()).isEqualTo(HealCause.DRAIN);
     assertThat(task.knownDamage()).isEmpty();
     var old = segment.locations().getFirst();
     var copy =
@@ -199,7 +202,8 @@ class CatalogRegistryIT {
     put("k");
     catalog.call(SAVE_DRAIN, new SaveDrain("o0", "running", null));
     var none =
-        catalog.call(ENQUEUE_MOVES, new EnqueueMoves("drain", List.of("o0"), candidates(3), 100));
+        catalog.call(
+            ENQUEUE_MOVES, new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(3), 100));
     assertThat(none.enqueued()).isZero();
     assertThat(none.waiting()).isEqualTo(1);
     assertThat(enqueueDrain(4)).isEqualTo(1);
@@ -217,7 +221,7 @@ class CatalogRegistryIT {
       put("k" + i);
     }
     catalog.call(SAVE_DRAIN, new SaveDrain("o0", "running", null));
-    var page = new EnqueueMoves("drain", List.of("o0"), candidates(4), 10);
+    var page = new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(4), 10);
     var enqueued = new ArrayList<Long>();
     for (int i = 0; i < 5; i++) {
       enqueued.add(catalog.call(ENQUEUE_MOVES, page).enqueued());
@@ -258,14 +262,14 @@ class CatalogRegistryIT {
     catalog.call(SAVE_DRAIN, new SaveDrain("o3", null, null));
     var damage =
         new Damage(segment.writeId(), 0, copy.attemptId(), "o3", ShardStatus.CORRUPT, false, "");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     assertThat(segmentsLeft()).containsExactly(1L);
     assertThat(catalog.expectFailure(DROP_ORIGIN, new DropOrigin("o0", false)).detail("segments"))
         .isEqualTo("1");
   }
 
   private long enqueueDrainWithMinReplicas(int copies) {
-    var request = new EnqueueMoves("drain", List.of("o0"), candidates(3), 100, copies);
+    var request = new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(3), 100, copies);
     return catalog.call(ENQUEUE_MOVES, request).enqueued();
   }
 
@@ -331,7 +335,7 @@ class CatalogRegistryIT {
             ShardStatus.CORRUPT,
             false,
             "");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     assertThat(catalog.sql("SELECT redundancy FROM heal_task WHERE task_id = " + task.taskId()))
         .as("one intact replica remains")
         .isZero();
@@ -341,7 +345,7 @@ class CatalogRegistryIT {
   @DisplayName("C6: fully replicated segments are not rebalanced")
   void replicatedSegmentsAreNotRebalanced() {
     putReplicated();
-    var request = new EnqueueMoves("rebalance", List.of("o0"), candidates(4), 100);
+    var request = new EnqueueMoves(HealCause.REBALANCE, List.of("o0"), candidates(4), 100);
     assertThat(catalog.call(ENQUEUE_MOVES, request).enqueued()).isZero();
     put("k");
     assertThat(catalog.call(ENQUEUE_MOVES, request).enqueued()).isEqualTo(1);
@@ -381,7 +385,7 @@ class CatalogRegistryIT {
             .call(CLAIM_HEALS, new ClaimHeals(session, 9, 60_000, false, null))
             .tasks()
             .getFirst();
-    assertThat(task.cause()).isEqualTo("relay");
+    assertThat(task.cause()).isEqualTo(HealCause.RESTRIPE);
     assertThat(task.key()).isEqualTo("all");
   }
 
@@ -412,7 +416,7 @@ class CatalogRegistryIT {
     var damage =
         new Damage(
             segment.writeId(), 1, location.attemptId(), "o1", ShardStatus.CORRUPT, false, "rot");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, replaceRequest("o2")).detail("segments"))
         .isEqualTo("1");
     assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state()).isEqualTo("new");

@@ -45,8 +45,10 @@ import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.ShardStatus;
@@ -111,14 +113,16 @@ class CatalogScanIT {
     var orphanA = issue(IssueType.ORPHAN_SHARDS, Severity.LOW, "a", null, null);
     var orphanB = issue(IssueType.ORPHAN_SHARDS, Severity.LOW, "b", null, null);
     var save =
-        new SaveScan(first.scanId(), 1, "Scanning", "{\"at\":5}", List.of(issue, orphanA, orphanB));
+        new SaveScan(
+            first.scanId(), 1, ScanState.SCANNING, "{\"at\":5}", List.of(issue, orphanA, orphanB));
     var saved = catalog.call(SAVE_SCAN, save);
     assertThat(saved.version()).isEqualTo(2);
     assertThat(catalog.call(SAVE_SCAN, save)).isEqualTo(saved);
-    var other = new SaveScan(first.scanId(), 1, "Scanning", "{}", List.of());
+    var other = new SaveScan(first.scanId(), 1, ScanState.SCANNING, "{}", List.of());
     assertThat(catalog.expectFailure(SAVE_SCAN, other).code()).isEqualTo(FailureCode.CONFLICT);
     var ended =
-        catalog.call(SAVE_SCAN, new SaveScan(first.scanId(), 2, "Completed", "{}", List.of(issue)));
+        catalog.call(
+            SAVE_SCAN, new SaveScan(first.scanId(), 2, ScanState.COMPLETED, "{}", List.of(issue)));
     assertThat(ended.ended()).isNotNull();
     assertThat(catalog.call(FIND_SCAN, new FindScan(first.scanId()))).isEqualTo(ended);
 
@@ -327,7 +331,7 @@ class CatalogScanIT {
             ShardStatus.CORRUPT,
             false,
             "bad");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", null, null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
   }
 
   private BucketDurability durability(String bucket) {

@@ -28,6 +28,7 @@ import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
+import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -260,7 +261,8 @@ class CatalogVersionsIT {
   }
 
   private static CreateHealRequest heal(@Nullable String version) {
-    return new CreateHealRequest("watched", "k", version, Priority.NORMAL, "OnDemand", 1, 1000);
+    return new CreateHealRequest(
+        "watched", "k", version, Priority.NORMAL, HealMode.ON_DEMAND, 1, 1000);
   }
 
   private static boolean isScanned(CommitResult version) {

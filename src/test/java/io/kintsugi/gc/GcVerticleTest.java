@@ -18,6 +18,7 @@ import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordRow;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
@@ -229,7 +230,7 @@ class GcVerticleTest {
     addGarbage("a", 3);
     addGarbage("b", 3);
     store.verifyStats.put("a", List.of(new VerifySample("a", 1000, 101)));
-    bus.publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 101));
+    bus.publish(HealContract.DAMAGE_REPORTED, new DamageReported(HealCause.SCAN, 101));
     awaitCondition(() -> !safeModeEvents.isEmpty());
     var reason = "101 of the last 1000 verified shards were corrupt or stale";
     assertThat(safeModeEvents).containsExactly(new SafeModeState("a", reason));

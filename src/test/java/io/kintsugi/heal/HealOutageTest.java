@@ -31,6 +31,9 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.UsageList;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -176,7 +179,7 @@ class HealOutageTest {
         services.catalog.healResults.poll(20, SECONDS), "no heal has ended");
   }
 
-  private void queueTask(StoredSegment stored, String cause, List<Damage> damages) {
+  private void queueTask(StoredSegment stored, HealCause cause, List<Damage> damages) {
     services.catalog.dueTasks.add(
         new HealTask(
             ++lastTaskId,
@@ -188,7 +191,7 @@ class HealOutageTest {
             services.catalog.segment(stored),
             damages,
             Priority.NORMAL,
-            "Background",
+            HealMode.BACKGROUND,
             cause,
             null));
   }
@@ -236,9 +239,9 @@ class HealOutageTest {
     EnqueueBackfills request = services.catalog.outages.rebuilds.poll(10, SECONDS);
     assertThat(Objects.requireNonNull(request).outOriginIds()).containsExactly("disk-c");
     assertThat(request.outCount()).isEqualTo(1);
-    queueTask(stored, "absent", HealFixture.damages(stored, ShardStatus.ABSENT, 2));
+    queueTask(stored, HealCause.BACKFILL, HealFixture.damages(stored, ShardStatus.ABSENT, 2));
     var result = awaitResult();
-    assertThat(result.outcome()).isEqualTo("healed");
+    assertThat(result.outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(services.catalog.moves).hasSize(1);
     assertThat(services.catalog.moves.getFirst().moves().getFirst().oldAttemptId()).isNull();
     var copies =
@@ -254,11 +257,13 @@ class HealOutageTest {
     var stored = services.store(HealFixture.segment(new ErasureLayout(6, 2), SIZE, 1));
     services.origins.disk("disk-c").onBadSectors.add(stored.name(2));
     advance(CHECK_INTERVAL);
-    queueTask(stored, "read", HealFixture.damages(stored, ShardStatus.UNREACHABLE, 2));
-    assertThat(awaitResult().outcome()).as("the error may be transient").isEqualTo("retry");
+    queueTask(stored, HealCause.READ, HealFixture.damages(stored, ShardStatus.UNREACHABLE, 2));
+    assertThat(awaitResult().outcome())
+        .as("the error may be transient")
+        .isEqualTo(HealOutcome.RETRY);
     assertThat(services.catalog.moves).isEmpty();
-    queueTask(stored, "read", HealFixture.damages(stored, ShardStatus.ABSENT, 2));
-    assertThat(awaitResult().outcome()).isEqualTo("healed");
+    queueTask(stored, HealCause.READ, HealFixture.damages(stored, ShardStatus.ABSENT, 2));
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(services.catalog.moves.getFirst().moves().getFirst().oldAttemptId()).isNull();
     var copies =
         services.catalog.segment(stored).locations().stream()
@@ -275,8 +280,8 @@ class HealOutageTest {
     services.origins.disk("disk-c").onBadSectors.add(stored.name(2));
     services.origins.disk("disk-c").full = true;
     advance(CHECK_INTERVAL);
-    queueTask(stored, "read", HealFixture.damages(stored, ShardStatus.ABSENT, 2));
-    assertThat(awaitResult().outcome()).isEqualTo("retry");
+    queueTask(stored, HealCause.READ, HealFixture.damages(stored, ShardStatus.ABSENT, 2));
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(services.catalog.moves).isEmpty();
   }
 
@@ -306,9 +311,9 @@ class HealOutageTest {
     Objects.requireNonNull(services.catalog.outages.rebuilds.poll(10, SECONDS));
     var report = advance(Duration.ofSeconds(10));
     assertThat(report.code()).isEqualTo("TOO_MANY_ABSENT");
-    queueTask(stored, "absent", HealFixture.damages(stored, ShardStatus.ABSENT, 0, 1, 2));
+    queueTask(stored, HealCause.BACKFILL, HealFixture.damages(stored, ShardStatus.ABSENT, 0, 1, 2));
     var result = awaitResult();
-    assertThat(result.outcome()).as("the origins may return").isEqualTo("retry");
+    assertThat(result.outcome()).as("the origins may return").isEqualTo(HealOutcome.RETRY);
     assertThat(services.catalog.moves).isEmpty();
   }
 
@@ -323,13 +328,15 @@ class HealOutageTest {
     for (int index : new int[] {0, 5}) {
       services.origins.disk("disk-" + (char) ('a' + index)).flipBit(stored.name(index), 100_000);
     }
-    queueTask(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 5));
-    assertThat(awaitResult().outcome()).isEqualTo("retry");
+    queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 5));
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.RETRY);
     services.origins.disk("disk-d").flipBit(stored.name(3), 100_000);
     services.origins.disk("disk-c").down = false;
     advanceUntil("disk-c", "here");
-    queueTask(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 3, 5));
-    assertThat(awaitResult().outcome()).as("corruption exceeds parity").isEqualTo("unrecoverable");
+    queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 3, 5));
+    assertThat(awaitResult().outcome())
+        .as("corruption exceeds parity")
+        .isEqualTo(HealOutcome.UNRECOVERABLE);
     assertThat(services.catalog.moves).isEmpty();
   }
 
@@ -345,9 +352,9 @@ class HealOutageTest {
     var report = advance(Duration.ofSeconds(10));
     assertThat(report.code()).isEqualTo("NO_SPARE_DOMAIN");
     assertThat(report.segments()).isEqualTo(1);
-    queueTask(stored, "absent", HealFixture.damages(stored, ShardStatus.ABSENT, 2));
+    queueTask(stored, HealCause.BACKFILL, HealFixture.damages(stored, ShardStatus.ABSENT, 2));
     var result = awaitResult();
-    assertThat(result.outcome()).isEqualTo("healthy");
+    assertThat(result.outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(result.reason()).startsWith("NO_SPARE_DOMAIN");
     assertThat(services.catalog.moves).isEmpty();
     var codes = new ArrayList<@Nullable String>();
@@ -401,8 +408,8 @@ class HealOutageTest {
     var stored = storeSegment();
     addCopy(stored);
     advance(CHECK_INTERVAL);
-    queueTask(stored, "surplus", List.of());
-    assertThat(awaitResult().outcome()).isEqualTo("healthy");
+    queueTask(stored, HealCause.TRIM, List.of());
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(services.catalog.segment(stored).locations())
         .containsExactlyElementsOf(stored.segment().locations());
     assertThat(services.origins.disk("disk-h").files).as("the file is left for GC").hasSize(1);
@@ -417,9 +424,9 @@ class HealOutageTest {
     setRebuildAfter(Duration.ofSeconds(10));
     advanceUntil("disk-d", "absent");
     Objects.requireNonNull(services.catalog.outages.rebuilds.poll(10, SECONDS));
-    queueTask(stored, "absent", HealFixture.damages(stored, ShardStatus.ABSENT, 3));
+    queueTask(stored, HealCause.BACKFILL, HealFixture.damages(stored, ShardStatus.ABSENT, 3));
     var result = awaitResult();
-    assertThat(result.outcome()).as("%s", result.reason()).isEqualTo("healed");
+    assertThat(result.outcome()).as("%s", result.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(services.catalog.segment(stored).locations())
         .filteredOn(location -> location.originId().equals("disk-h"))
         .extracting(ShardLocation::index)
@@ -431,8 +438,8 @@ class HealOutageTest {
   void healsBeforeRestriping() throws Exception {
     var stored = storeSegment();
     services.origins.disk("disk-b").files.put(stored.name(1), HealFixture.forge(stored, 1));
-    queueTask(stored, "relay", List.of());
-    assertThat(awaitResult().outcome()).isEqualTo("healed");
+    queueTask(stored, HealCause.RESTRIPE, List.of());
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
     var segment = Objects.requireNonNull(restripeRequests.poll()).segment();
     assertThat(segment).isEqualTo(services.catalog.segment(stored));
     for (var location : segment.locations()) {
@@ -457,8 +464,8 @@ class HealOutageTest {
           .files
           .put(stored.name(index), HealFixture.forge(stored, index));
     }
-    queueTask(stored, "relay", List.of());
-    assertThat(awaitResult().outcome()).isEqualTo("unrecoverable");
+    queueTask(stored, HealCause.RESTRIPE, List.of());
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.UNRECOVERABLE);
     assertThat(restripeRequests).isEmpty();
   }
 
@@ -466,8 +473,8 @@ class HealOutageTest {
   @DisplayName("T9: an intact segment is restriped without a repair")
   void restripesIntactSegment() throws Exception {
     var stored = storeSegment();
-    queueTask(stored, "relay", List.of());
-    assertThat(awaitResult().outcome()).isEqualTo("healthy");
+    queueTask(stored, HealCause.RESTRIPE, List.of());
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(Objects.requireNonNull(restripeRequests.poll()).segment())
         .isEqualTo(stored.segment());
     assertThat(services.catalog.moves).isEmpty();
@@ -484,14 +491,14 @@ class HealOutageTest {
     advanceUntil("disk-h", "returning");
     services.origins.disk("disk-c").flipBit(stored.name(2), 100_000);
     var damage = HealFixture.damages(stored, ShardStatus.CORRUPT, 2);
-    queueTask(stored, "scan", damage);
+    queueTask(stored, HealCause.SCAN, damage);
     assertThat(awaitResult().outcome())
         .as("the intact copy's origin may fail again")
-        .isEqualTo("retry");
+        .isEqualTo(HealOutcome.RETRY);
     assertThat(services.catalog.outages.trims).isEmpty();
     advanceUntil("disk-h", "here");
-    queueTask(stored, "scan", damage);
-    assertThat(awaitResult().outcome()).isEqualTo("healthy");
+    queueTask(stored, HealCause.SCAN, damage);
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(services.catalog.segment(stored).locations())
         .filteredOn(location -> location.index() == 2)
         .containsExactly(added);
@@ -507,12 +514,12 @@ class HealOutageTest {
     services.origins.disk("disk-c").flipBit(stored.name(2), 100_000);
     services.origins.disk("disk-f").down = true;
     advanceUntil("disk-f", "away");
-    queueTask(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
-    assertThat(awaitResult().outcome()).as("one shard unreachable").isEqualTo("retry");
+    queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
+    assertThat(awaitResult().outcome()).as("one shard unreachable").isEqualTo(HealOutcome.RETRY);
     services.origins.disk("disk-f").down = false;
     advanceUntil("disk-f", "here");
-    queueTask(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
-    assertThat(awaitResult().outcome()).as("all shards reachable").isEqualTo("retry");
+    queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
+    assertThat(awaitResult().outcome()).as("all shards reachable").isEqualTo(HealOutcome.RETRY);
     assertThat(services.catalog.outages.trims).hasSize(2);
   }
 
@@ -524,7 +531,7 @@ class HealOutageTest {
     services.origins.disk("disk-c").flipBit(stored.name(2), 100_000);
     services.origins.disk("disk-c").down = true;
     advanceUntil("disk-c", "away");
-    queueTask(stored, "scan", HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
-    assertThat(awaitResult().outcome()).isEqualTo("retry");
+    queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.RETRY);
   }
 }

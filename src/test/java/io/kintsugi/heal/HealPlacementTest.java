@@ -14,6 +14,9 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueMoves;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -99,7 +102,8 @@ class HealPlacementTest {
   }
 
   private CompleteHeal heal(
-      StoredSegment stored, String cause, String strategy, List<Damage> damages) throws Exception {
+      StoredSegment stored, HealCause cause, String strategy, List<Damage> damages)
+      throws Exception {
     services.catalog.dueTasks.add(
         new HealTask(
             1,
@@ -111,7 +115,7 @@ class HealPlacementTest {
             services.catalog.segment(stored),
             damages,
             Priority.NORMAL,
-            "Background",
+            HealMode.BACKGROUND,
             cause,
             strategy));
     if (services.origins.draining.isEmpty()) {
@@ -142,8 +146,8 @@ class HealPlacementTest {
     services.origins.disk("disk-b").full = true;
     services.origins.disk("disk-b").files.clear();
     var completion =
-        heal(stored, "scan", strategy, HealFixture.damages(stored, ShardStatus.MISSING, 1));
-    assertThat(completion.outcome()).isEqualTo("healed");
+        heal(stored, HealCause.SCAN, strategy, HealFixture.damages(stored, ShardStatus.MISSING, 1));
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(lastPlacementRequest().strategy()).isEqualTo(strategy);
     assertThat(lastPlacementRequest().repair()).isTrue();
     assertThat(lastPlacementRequest().sizeBytes()).as("same as for the original write").isNull();
@@ -156,7 +160,11 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(1, 2), SMALL);
     services.origins.disk("disk-b").full = true;
     services.origins.disk("disk-b").files.clear();
-    heal(stored, "scan", "ConsistentHash", HealFixture.damages(stored, ShardStatus.MISSING, 1));
+    heal(
+        stored,
+        HealCause.SCAN,
+        "ConsistentHash",
+        HealFixture.damages(stored, ShardStatus.MISSING, 1));
     assertThat(lastPlacementRequest().strategy()).isEqualTo("ConsistentHash");
     assertThat(lastPlacementRequest().seed()).isEqualTo(PlacementHash.of("photos", "key-1", 0));
     assertThat(lastPlacementRequest().sizeBytes()).as("small segments use size zero").isZero();
@@ -169,8 +177,8 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(1, 3), size);
     services.origins.minCopies = 3;
     drain("disk-b");
-    var completion = heal(stored, "drain", "Replicated", List.of());
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healthy");
+    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-c", "disk-d");
     var trim = services.catalog.outages.trims.getFirst().trims().getFirst();
     assertThat(trim.shardIndex()).isEqualTo(1);
@@ -191,8 +199,8 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(1, 3), SMALL);
     services.origins.minCopies = 4;
     drain("disk-b");
-    var completion = heal(stored, "drain", "Replicated", List.of());
-    assertThat(completion.outcome()).isEqualTo("retry");
+    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(completion.reason()).contains("3 copies would remain, but 4 are required");
     assertThat(services.catalog.outages.trims).isEmpty();
   }
@@ -204,8 +212,8 @@ class HealPlacementTest {
     services.origins.disk("disk-a").flipBit(stored.name(0), 100_000);
     services.origins.minCopies = 3;
     drain("disk-b");
-    var completion = heal(stored, "drain", "Replicated", List.of());
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-c", "disk-d");
     assertThat(services.catalog.moves).hasSize(1);
     assertThat(services.catalog.outages.trims).hasSize(1);
@@ -218,8 +226,8 @@ class HealPlacementTest {
     services.origins.minCopies = 1;
     drain("disk-b");
     services.origins.disk("disk-d").down = true;
-    var completion = heal(stored, "drain", "Replicated", List.of());
-    assertThat(completion.outcome()).isEqualTo("retry");
+    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(services.catalog.outages.trims).isEmpty();
   }
 
@@ -229,8 +237,8 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(1, 2), SIZE);
     services.origins.minCopies = 1;
     drain("disk-b");
-    var completion = heal(stored, "drain", "Replicated", List.of());
-    assertThat(completion.outcome()).isEqualTo("healed");
+    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-d", "disk-c");
     assertThat(services.catalog.outages.trims).isEmpty();
   }
@@ -242,8 +250,8 @@ class HealPlacementTest {
     services.origins.disk("disk-b").flipBit(stored.name(1), 100_000);
     drain("disk-b");
     var damage = HealFixture.damages(stored, ShardStatus.CORRUPT, 1);
-    var completion = heal(stored, "scan", "RoundRobin", damage);
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    var completion = heal(stored, HealCause.SCAN, "RoundRobin", damage);
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-b", "disk-c", "disk-d");
   }
 
@@ -252,7 +260,8 @@ class HealPlacementTest {
   void retriesMoveWithoutDestination() throws Exception {
     var stored = store(new ErasureLayout(2, 2), SIZE);
     drain("disk-b");
-    assertThat(heal(stored, "drain", "RoundRobin", List.of()).outcome()).isEqualTo("retry");
+    assertThat(heal(stored, HealCause.DRAIN, "RoundRobin", List.of()).outcome())
+        .isEqualTo(HealOutcome.RETRY);
   }
 
   @Test
@@ -270,8 +279,8 @@ class HealPlacementTest {
             WriteId.parse(stored.writeId()), 1, WriteId.parse(added.attemptId()));
     services.origins.disk("disk-d").files.put(name, stored.files().get(1));
     drain("disk-b");
-    var completion = heal(stored, "surplus", "RoundRobin", List.of());
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healthy");
+    var completion = heal(stored, HealCause.TRIM, "RoundRobin", List.of());
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-c", "disk-d");
   }
 
@@ -292,8 +301,8 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(2, 1), SIZE);
     services.origins.disk("disk-b").unreadable = true;
     drain("disk-b");
-    var completion = heal(stored, "drain", "RoundRobin", List.of());
-    assertThat(completion.outcome()).isEqualTo("retry");
+    var completion = heal(stored, HealCause.DRAIN, "RoundRobin", List.of());
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(completion.reason()).contains("cannot be read now");
     assertThat(services.origins.verified).filteredOn(check -> check.startsWith("DEEP")).hasSize(1);
   }
@@ -305,8 +314,12 @@ class HealPlacementTest {
     services.origins.disk("disk-b").onBadSectors.add(stored.name(1));
     drain("disk-b");
     var completion =
-        heal(stored, "scan", "RoundRobin", HealFixture.damages(stored, ShardStatus.ABSENT, 1));
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+        heal(
+            stored,
+            HealCause.SCAN,
+            "RoundRobin",
+            HealFixture.damages(stored, ShardStatus.ABSENT, 1));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(originIds(stored)).containsExactlyInAnyOrder("disk-a", "disk-b", "disk-c", "disk-d");
   }
 
@@ -316,8 +329,8 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(2, 2), SIZE);
     services.origins.disk("disk-b").onBadSectors.add(stored.name(1));
     var damage = HealFixture.damages(stored, ShardStatus.UNREACHABLE, 1);
-    var completion = heal(stored, "rebalance", "RoundRobin", damage);
-    assertThat(completion.outcome()).isEqualTo("retry");
+    var completion = heal(stored, HealCause.REBALANCE, "RoundRobin", damage);
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(completion.retryMillis()).isPositive();
   }
 
@@ -329,8 +342,8 @@ class HealPlacementTest {
     services.catalog.rows.put(
         stored.writeId(),
         InMemoryCatalog.withLocations(row, row.segment().locations().subList(1, 3)));
-    var completion = heal(stored, "request", "Replicated", List.of());
-    assertThat(completion.outcome()).isEqualTo("healthy");
+    var completion = heal(stored, HealCause.REQUEST, "Replicated", List.of());
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(completion.verified()).isTrue();
     assertThat(Objects.requireNonNull(completion.result()).totalShards()).isEqualTo(2);
   }

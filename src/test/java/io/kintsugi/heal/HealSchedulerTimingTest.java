@@ -11,6 +11,8 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
@@ -84,7 +86,7 @@ class HealSchedulerTimingTest {
     return await(verticle.advance(time));
   }
 
-  private StoredSegment storeDamaged(int counter, String mode) {
+  private StoredSegment storeDamaged(int counter, HealMode mode) {
     var stored = services.store(HealFixture.segment(new ErasureLayout(4, 2), SIZE, counter));
     services.origins.disk("disk-a").files.remove(stored.name(0));
     services.catalog.queueHeal(stored, mode, HealFixture.damages(stored, ShardStatus.MISSING, 0));
@@ -92,7 +94,7 @@ class HealSchedulerTimingTest {
   }
 
   private void startOnHangingHeal() throws Exception {
-    var stored = storeDamaged(1, "Background");
+    var stored = storeDamaged(1, HealMode.BACKGROUND);
     services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
     await(vertx.deployVerticle(verticle));
     int running = 0;
@@ -123,7 +125,7 @@ class HealSchedulerTimingTest {
   void skipsBatchSearchWhileOnlyLargeSegmentsAreQueued() throws Exception {
     services.policy.heal = new HealPolicy(1, 1, 300_000, true, true, Map.of(), 1, 100);
     for (int i = 1; i <= 6; i++) {
-      storeDamaged(i, "Background");
+      storeDamaged(i, HealMode.BACKGROUND);
     }
     await(vertx.deployVerticle(verticle));
     for (int i = 1; i <= 6; i++) {
@@ -179,13 +181,13 @@ class HealSchedulerTimingTest {
   @DisplayName("A9: under load a heal is throttled but still progresses")
   void throttlesHealUnderLoad() throws Exception {
     startUnderLoad();
-    var stored = storeDamaged(1, "Background");
+    var stored = storeDamaged(1, HealMode.BACKGROUND);
     advance(Duration.ofSeconds(2));
     assertThat(services.catalog.healResults.poll(500, MILLISECONDS))
         .as("no progress while the clock is stopped")
         .isNull();
     var result = advanceUntilResult(Duration.ofMillis(50), MAX_STEPS);
-    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo("healed");
+    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(services.catalog.segment(stored).locations().getFirst().attemptId())
         .isNotEqualTo(stored.segment().locations().getFirst().attemptId());
   }
@@ -194,10 +196,10 @@ class HealSchedulerTimingTest {
   @DisplayName("an emergency heal ignores the rate limit")
   void emergencyHealIsNotThrottled() throws Exception {
     startUnderLoad();
-    storeDamaged(1, "Emergency");
+    storeDamaged(1, HealMode.EMERGENCY);
     advance(Duration.ofSeconds(2));
     var result = services.catalog.healResults.poll(10, SECONDS);
-    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo("healed");
+    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.HEALED);
   }
 
   @Test
@@ -210,7 +212,7 @@ class HealSchedulerTimingTest {
         services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
       }
       services.catalog.queueHeal(
-          stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+          stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     }
     await(vertx.deployVerticle(verticle));
     for (int step = 0; step < MAX_STEPS && services.catalog.dueTasks.size() >= 30 - 6 - 4; step++) {
@@ -218,11 +220,11 @@ class HealSchedulerTimingTest {
     }
 
     var result = advanceUntilResult(Duration.ofMillis(50), 200);
-    while (result != null && result.outcome().equals("healed")) {
+    while (result != null && result.outcome() == HealOutcome.HEALED) {
       result = advanceUntilResult(Duration.ofMillis(50), 200);
     }
 
-    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo("interrupted");
+    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.INTERRUPTED);
     assertThat(result.reason()).isEqualTo("no worker became available");
   }
 }

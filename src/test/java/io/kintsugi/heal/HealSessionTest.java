@@ -9,6 +9,8 @@ import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -68,7 +70,7 @@ class HealSessionTest {
     var stored = services.store(HealFixture.segment(new ErasureLayout(4, 2), SIZE, counter));
     services.origins.disk("disk-a").files.remove(stored.name(0));
     services.catalog.queueHeal(
-        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+        stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     return stored;
   }
 
@@ -88,7 +90,7 @@ class HealSessionTest {
     services.catalog.sessions.put("00000000000000aa", new OpenSession("node-1/heal", "life-1"));
     services.catalog.activeClaims.put(task.taskId(), new ActiveClaim("00000000000000aa", task));
     deploy("life-2");
-    assertThat(awaitResult().outcome()).isEqualTo("healed");
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(services.catalog.closedSessions).containsExactly("00000000000000aa");
     assertThat(services.catalog.segment(stored).locations().getFirst().attemptId())
         .isNotEqualTo(stored.segment().locations().getFirst().attemptId());
@@ -102,7 +104,7 @@ class HealSessionTest {
     services.catalog.activeClaims.put(task.taskId(), new ActiveClaim("00000000000000aa", task));
     var other = storeDamaged(2);
     deploy("life-2");
-    assertThat(awaitResult().outcome()).isEqualTo("healed");
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(services.catalog.closedSessions).isEmpty();
     assertThat(services.catalog.activeClaims).containsOnlyKeys(task.taskId());
     assertThat(sessionOfFirstShard(other)).isNotEqualTo("00000000000000aa");
@@ -121,7 +123,7 @@ class HealSessionTest {
     var stored = storeDamaged(1);
     deploy("life-1");
     var result = awaitResult();
-    assertThat(result.outcome()).as("%s", result.reason()).isEqualTo("healed");
+    assertThat(result.outcome()).as("%s", result.reason()).isEqualTo(HealOutcome.HEALED);
     var lost = Objects.requireNonNull(refused.poll());
     assertThat(services.catalog.moves)
         .hasSize(1)
@@ -146,7 +148,7 @@ class HealSessionTest {
     disk.hangOnRead.clear();
     services.catalog.closeSession(claim.owner());
     var result = awaitResult();
-    assertThat(result.outcome()).isEqualTo("healed");
+    assertThat(result.outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(result.owner()).isNotEqualTo(claim.owner());
     assertThat(services.catalog.moves)
         .extracting(MoveShards::sessionId)
@@ -190,14 +192,14 @@ class HealSessionTest {
     services.origins.disk("disk-b").files.remove(stored.name(1));
     services.origins.disk("disk-d").down = true;
     services.catalog.queueHeal(
-        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0, 1), 5, 0);
+        stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1), 5, 0);
     deploy("life-1");
     var result = awaitResult();
-    assertThat(result.outcome()).isEqualTo("retry");
+    assertThat(result.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(result.attempt()).isEqualTo(5);
     assertThat(result.retryMillis()).isEqualTo(5_000);
     services.catalog.queueHeal(
-        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0, 1), 9, 4);
+        stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1), 9, 4);
     assertThat(awaitResult().retryMillis()).isEqualTo(240_000);
   }
 
@@ -231,7 +233,7 @@ class HealSessionTest {
     services.policy.status = "Stopped";
     services.policy.publish(services.env());
     var result = awaitResult();
-    assertThat(result.outcome()).isEqualTo("interrupted");
+    assertThat(result.outcome()).isEqualTo(HealOutcome.INTERRUPTED);
     assertThat(services.catalog.moves).isEmpty();
   }
 }

@@ -13,6 +13,10 @@ import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -98,10 +102,10 @@ class HealVerticleTest {
 
   /// Queues a task, deploys the heal service and waits for the result.
   private CompleteHeal heal(StoredSegment stored, List<Damage> damages) throws Exception {
-    return heal(stored, "Background", damages);
+    return heal(stored, HealMode.BACKGROUND, damages);
   }
 
-  private CompleteHeal heal(StoredSegment stored, String mode, List<Damage> damages)
+  private CompleteHeal heal(StoredSegment stored, HealMode mode, List<Damage> damages)
       throws Exception {
     services.catalog.queueHeal(stored, mode, damages);
     deploy();
@@ -134,7 +138,7 @@ class HealVerticleTest {
     deleteShards(stored, 0);
     services.origins.disk("disk-c").records.clear();
     var result = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 2));
-    assertThat(result.outcome()).isEqualTo("healed");
+    assertThat(result.outcome()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
     for (var location : services.catalog.segment(stored).locations()) {
       assertThat(location.packed()).isNotNull();
@@ -168,7 +172,7 @@ class HealVerticleTest {
     var lostIndexes = lost == secondLost ? new int[] {lost} : new int[] {lost, secondLost};
     deleteShards(stored, lostIndexes);
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, lostIndexes));
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
     var result = Objects.requireNonNull(completion.result());
     assertThat(result.strategyUsed()).isEqualTo(strategy);
@@ -181,7 +185,7 @@ class HealVerticleTest {
             "ShardCount true All " + (k + m) + " shards present",
             "ReadBack true Read back and verified");
     var event = Objects.requireNonNull(ended.poll(10, SECONDS));
-    assertThat(event.outcome()).isEqualTo("healed");
+    assertThat(event.outcome()).isEqualTo(HealOutcome.HEALED);
   }
 
   @ParameterizedTest(name = "byte {0}")
@@ -191,7 +195,7 @@ class HealVerticleTest {
     flipBit(stored, 2, offset);
     var corrupt = services.origins.disk("disk-c").bytes(stored.name(2));
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
-    assertThat(completion.outcome()).isEqualTo("healed");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
     assertThat(services.origins.disk("disk-c").bytes(stored.name(2))).isEqualTo(corrupt);
   }
@@ -201,7 +205,7 @@ class HealVerticleTest {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     flipBit(stored, 0, stored.segment().shardBytes() - 40);
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 0));
-    assertThat(completion.outcome()).isEqualTo("healed");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(Objects.requireNonNull(completion.result()).strategyUsed())
         .isEqualTo("ManifestRepair");
     assertIntact(stored);
@@ -213,7 +217,7 @@ class HealVerticleTest {
     deleteShards(stored, 1, 5);
     flipBit(stored, 0, stored.segment().shardBytes() - 40);
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 1, 5));
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(Objects.requireNonNull(completion.result()).shardsRepaired()).isEqualTo(3);
     assertIntact(stored);
   }
@@ -230,7 +234,7 @@ class HealVerticleTest {
       flipBit(stored, index, 10);
     }
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.CORRUPT, all));
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
   }
 
@@ -240,7 +244,7 @@ class HealVerticleTest {
     deleteShards(stored, 0);
     services.origins.disk("disk-b").corruptOnRead.add(stored.name(1));
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(Objects.requireNonNull(completion.result()).shardsRepaired()).isEqualTo(2);
     assertIntact(stored);
   }
@@ -251,7 +255,7 @@ class HealVerticleTest {
     deleteShards(stored, 0);
     services.origins.disk("disk-b").corruptOnRead.add(stored.name(1));
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(completion.outcome()).isEqualTo("unrecoverable");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.UNRECOVERABLE);
     assertThat(services.catalog.moves).isEmpty();
   }
 
@@ -260,7 +264,7 @@ class HealVerticleTest {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 0, 1, 5);
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1, 5));
-    assertThat(completion.outcome()).isEqualTo("unrecoverable");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.UNRECOVERABLE);
     assertThat(completion.retryMillis()).isEqualTo(3_600_000);
     assertThat(completion.reason()).isEqualTo("only 3 of the 4 required shards are readable");
     assertThat(services.catalog.moves).isEmpty();
@@ -272,7 +276,7 @@ class HealVerticleTest {
     deleteShards(stored, 0, 1);
     services.origins.disk("disk-d").down = true;
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1));
-    assertThat(completion.outcome()).isEqualTo("retry");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(completion.retryMillis()).isEqualTo(5_000);
     assertThat(completion.reason()).contains("3 of the 4").contains("1 shard cannot be read now");
     assertThat(services.catalog.moves).isEmpty();
@@ -284,7 +288,7 @@ class HealVerticleTest {
     deleteShards(stored, 3);
     services.origins.disk("disk-d").full = true;
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
     assertThat(services.catalog.segment(stored).locations().get(3).originId()).isEqualTo("disk-g");
   }
@@ -295,7 +299,7 @@ class HealVerticleTest {
     deleteShards(stored, 3);
     services.origins.disk("disk-d").corruptsWrites = true;
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
-    assertThat(completion.outcome()).isEqualTo("healed");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
     assertThat(services.catalog.segment(stored).locations().get(3).originId())
         .isNotEqualTo("disk-d");
@@ -307,7 +311,7 @@ class HealVerticleTest {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 3);
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 3));
-    assertThat(completion.outcome()).isEqualTo("healed");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
     assertThat(services.origins.verified).noneMatch(check -> check.startsWith("FORENSIC"));
     assertThat(Objects.requireNonNull(completion.result()).validations())
@@ -321,7 +325,7 @@ class HealVerticleTest {
     deleteShards(stored, 0);
     services.origins.disk("disk-b").files.put(stored.name(1), HealFixture.forge(stored, 1));
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(Objects.requireNonNull(completion.result()).shardsRepaired()).isEqualTo(2);
     assertIntact(stored);
   }
@@ -334,7 +338,7 @@ class HealVerticleTest {
     disk.files.put(stored.name(1), HealFixture.forge(stored, 1));
     disk.reportsAllHealthy = true;
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(completion.outcome()).isEqualTo("retry");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(completion.reason()).contains("do not match the manifest");
     assertThat(services.catalog.moves).isEmpty();
     assertThat(services.origins.disk("disk-a").files).isEmpty();
@@ -346,13 +350,16 @@ class HealVerticleTest {
     deleteShards(stored, 0);
     services.catalog.claimsLost = true;
     services.catalog.queueHeal(
-        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+        stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     deploy();
     var next = store(new ErasureLayout(4, 2), SIZE, 2);
-    services.catalog.queueHeal(next, "Background", List.of());
-    services.env().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
+    services.catalog.queueHeal(next, HealMode.BACKGROUND, List.of());
+    services
+        .env()
+        .bus()
+        .publish(HealContract.DAMAGE_REPORTED, new DamageReported(HealCause.SCAN, 1));
     var completion = awaitResult();
-    assertThat(completion.outcome()).isEqualTo("healthy");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(services.catalog.segment(stored)).isEqualTo(stored.segment());
   }
 
@@ -361,10 +368,10 @@ class HealVerticleTest {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 0);
     services.catalog.queueHeal(
-        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+        stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     services.catalog.rows.clear();
     deploy();
-    assertThat(awaitResult().outcome()).isEqualTo("gone");
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.GONE);
   }
 
   @Test
@@ -382,7 +389,7 @@ class HealVerticleTest {
                   0, "b".repeat(32), old.originId(), old.incarnation(), true, old.packed()));
         };
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(completion.outcome()).isEqualTo("retry");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
   }
 
   @Test
@@ -391,16 +398,17 @@ class HealVerticleTest {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 0);
     flipBit(stored, 5, 100_000);
-    var completion = heal(stored, "OnDemand", HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(completion.outcome()).isEqualTo("healed");
+    var completion =
+        heal(stored, HealMode.ON_DEMAND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
   }
 
   @Test
   void onDemandCheckVerifiesEveryShard() throws Exception {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
-    var completion = heal(stored, "OnDemand", List.of());
-    assertThat(completion.outcome()).isEqualTo("healthy");
+    var completion = heal(stored, HealMode.ON_DEMAND, List.of());
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(completion.verified()).isTrue();
     assertThat(services.origins.verified).hasSize(6).allMatch(check -> check.startsWith("DEEP"));
   }
@@ -409,8 +417,8 @@ class HealVerticleTest {
   void onDemandCheckFindsUnreportedDamage() throws Exception {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     flipBit(stored, 4, 5000);
-    var completion = heal(stored, "OnDemand", List.of());
-    assertThat(completion.outcome()).isEqualTo("healed");
+    var completion = heal(stored, HealMode.ON_DEMAND, List.of());
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(completion.verified()).isTrue();
     assertIntact(stored);
   }
@@ -420,8 +428,8 @@ class HealVerticleTest {
     services.policy.heal = new HealPolicy(1, 8, 300_000, true, false, Map.of(), 8, 100);
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     flipBit(stored, 4, 5000);
-    var completion = heal(stored, "OnDemand", List.of());
-    assertThat(completion.outcome()).isEqualTo("healed");
+    var completion = heal(stored, HealMode.ON_DEMAND, List.of());
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(completion.verified()).isFalse();
   }
 
@@ -429,8 +437,8 @@ class HealVerticleTest {
   void onDemandCheckRetriesWhenShardIsUnreachable() throws Exception {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     services.origins.disk("disk-f").down = true;
-    var completion = heal(stored, "OnDemand", List.of());
-    assertThat(completion.outcome()).isEqualTo("retry");
+    var completion = heal(stored, HealMode.ON_DEMAND, List.of());
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(completion.verified()).isFalse();
   }
 
@@ -441,7 +449,7 @@ class HealVerticleTest {
     disk.files.clear();
     disk.incarnation = "2".repeat(16);
     var completion = heal(stored, HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(completion.outcome()).isEqualTo("healed");
+    assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
     var location = services.catalog.segment(stored).locations().getFirst();
     assertThat(location.originId()).isEqualTo("disk-a");
@@ -454,8 +462,9 @@ class HealVerticleTest {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 0);
     services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
-    var completion = heal(stored, "Emergency", HealFixture.damages(stored, ShardStatus.MISSING, 0));
-    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo("healed");
+    var completion =
+        heal(stored, HealMode.EMERGENCY, HealFixture.damages(stored, ShardStatus.MISSING, 0));
+    assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertIntact(stored);
   }
 
@@ -464,18 +473,20 @@ class HealVerticleTest {
     var unrecoverable = store(new ErasureLayout(2, 1), SIZE, 1);
     deleteShards(unrecoverable, 0, 1);
     services.catalog.queueHeal(
-        unrecoverable, "Background", HealFixture.damages(unrecoverable, ShardStatus.MISSING, 0, 1));
+        unrecoverable,
+        HealMode.BACKGROUND,
+        HealFixture.damages(unrecoverable, ShardStatus.MISSING, 0, 1));
     for (int i = 2; i < 8; i++) {
       var stored = store(new ErasureLayout(2, 1), 300_000, i);
       deleteShards(stored, 1);
       services.catalog.queueHeal(
-          stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 1));
+          stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 1));
     }
     services.policy.heal = new HealPolicy(1, 2, 300_000, true, true, Map.of(), 8, 100);
     deploy();
     int healed = 0;
     for (int i = 1; i < 8; i++) {
-      healed += awaitResult().outcome().equals("healed") ? 1 : 0;
+      healed += awaitResult().outcome() == HealOutcome.HEALED ? 1 : 0;
     }
     assertThat(healed).isEqualTo(6);
     assertThat(services.catalog.claims).allMatch(claim -> claim.max() <= 2);
@@ -487,9 +498,12 @@ class HealVerticleTest {
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 0);
     services.catalog.queueHeal(
-        stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+        stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     deploy();
-    services.env().bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("scan", 1));
+    services
+        .env()
+        .bus()
+        .publish(HealContract.DAMAGE_REPORTED, new DamageReported(HealCause.SCAN, 1));
     assertThat(
             await(
                     services
@@ -501,7 +515,7 @@ class HealVerticleTest {
     assertThat(services.catalog.claims.poll(300, MILLISECONDS)).isNull();
     services.policy.status = "Running";
     services.policy.publish(services.env());
-    assertThat(awaitResult().outcome()).isEqualTo("healed");
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
   }
 
   @Test
@@ -521,16 +535,13 @@ class HealVerticleTest {
         .isNotNull();
     var stored = store(new ErasureLayout(1, 1), 1000, 1);
     var key = stored.row().key();
+
     assertRejected(
-        new RequestHeal("photos", key, null, Priority.HIGH, "Sometime", 3),
-        FailureCode.INVALID_REQUEST,
-        "mode");
-    assertRejected(
-        new RequestHeal("photos", key, null, Priority.HIGH, "OnDemand", 101),
+        new RequestHeal("photos", key, null, Priority.HIGH, HealMode.ON_DEMAND, 101),
         FailureCode.INVALID_REQUEST,
         "max_retries");
     assertRejected(
-        new RequestHeal("photos", "no such", null, Priority.HIGH, "OnDemand", 3),
+        new RequestHeal("photos", "no such", null, Priority.HIGH, HealMode.ON_DEMAND, 3),
         FailureCode.NOT_FOUND,
         "no such key");
     var request =
@@ -540,8 +551,8 @@ class HealVerticleTest {
                 .bus()
                 .request(
                     HealContract.REQUEST_HEAL,
-                    new RequestHeal("photos", key, null, Priority.LOW, "emergency", 3)));
-    assertThat(request.status()).isEqualTo("Queued");
+                    new RequestHeal("photos", key, null, Priority.LOW, HealMode.EMERGENCY, 3)));
+    assertThat(request.status()).isEqualTo(HealStatus.QUEUED);
     assertThat(request.priority()).isEqualTo(Priority.EMERGENCY);
     assertThat(services.catalog.requests.getLast().capacity()).isEqualTo(100);
   }

@@ -28,6 +28,9 @@ import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -102,7 +105,16 @@ class MetricsVerticleTest {
   private static ScanStatus scan() {
     var progress = new Progress(1, 2, 3, 4, 0, 50, 117.5, 1_000, 10, null, 0);
     return new ScanStatus(
-        "scan-1", "Full", "Normal", Priority.NORMAL, "Scanning", progress, AT, null, null, null);
+        "scan-1",
+        ScanStrategy.FULL,
+        ScanMode.NORMAL,
+        Priority.NORMAL,
+        ScanState.SCANNING,
+        progress,
+        AT,
+        null,
+        null,
+        null);
   }
 
   private static OriginState origin(String id, String marker) {

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.tuple;
 
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -100,8 +101,8 @@ class ObjectReadFaultsTest extends ObjectTestBase {
         .containsExactlyInAnyOrder(
             tuple(0, ShardStatus.CORRUPT, segment.locations().get(0).attemptId()),
             tuple(2, ShardStatus.MISSING, missing.attemptId()));
-    assertThat(fixture.catalog.reports).allMatch(report -> report.cause().equals("read"));
-    assertThat(fixture.catalog.healEvents.getFirst().cause()).isEqualTo("read");
+    assertThat(fixture.catalog.reports).allMatch(report -> report.cause() == HealCause.READ);
+    assertThat(fixture.catalog.healEvents.getFirst().cause()).isEqualTo(HealCause.READ);
   }
 
   /// Each stripe tolerates two corrupt blocks in any shards.

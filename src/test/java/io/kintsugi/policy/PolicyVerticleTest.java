@@ -20,6 +20,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
@@ -119,7 +120,7 @@ class PolicyVerticleTest {
   void savesAndPublishesDefaults() throws InterruptedException {
     deploy();
     var policies = currentPolicies();
-    assertThat(policies.scan().defaultScanMode()).isEqualTo("Normal");
+    assertThat(policies.scan().defaultScanMode()).isEqualTo(ScanMode.NORMAL);
     assertThat(policies.heal().priorityMapping())
         .containsEntry("critical_buckets", Priority.EMERGENCY);
     assertThat(policies.system().status()).isEqualTo("Running");
@@ -172,11 +173,10 @@ class PolicyVerticleTest {
     var several =
         expectFailure(
             PolicyContract.CHANGE_SCAN_POLICY,
-            new ChangeScanPolicy(null, "Slow", null, 2.0, -1L, 0, null, List.of("NOT A BUCKET")));
+            new ChangeScanPolicy(null, null, null, 2.0, -1L, 0, null, List.of("NOT A BUCKET")));
     assertThat(several.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
     assertThat(several.details())
         .containsOnlyKeys(
-            "default_scan_mode",
             "deep_scan_probability",
             "bandwidth_limit_mbps",
             "concurrent_scanners",
@@ -202,10 +202,11 @@ class PolicyVerticleTest {
     deploy();
     var before = currentPolicies();
     var after =
-        request(PolicyContract.START_SYSTEM, new StartSystem(7, null, "Deep", null, 4, null));
+        request(
+            PolicyContract.START_SYSTEM, new StartSystem(7, null, ScanMode.DEEP, null, 4, null));
     assertThat(after.system().startedAt()).isEqualTo(before.system().startedAt());
     assertThat(after.system().eventBufferSize()).isEqualTo(7);
-    assertThat(after.scan().defaultScanMode()).isEqualTo("Deep");
+    assertThat(after.scan().defaultScanMode()).isEqualTo(ScanMode.DEEP);
     assertThat(after.heal().maxWorkers()).isEqualTo(4);
     assertThat(after.heal().queueCapacity()).isEqualTo(before.heal().queueCapacity());
   }

@@ -61,8 +61,14 @@ import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -249,7 +255,7 @@ public final class RestBusStubs {
 
   public static Policies policies(String status) {
     return new Policies(
-        new ScanPolicy(3, "Normal", 43_200_000, 0.1, 100, 4, true, List.of("critical-data")),
+        new ScanPolicy(3, ScanMode.NORMAL, 43_200_000, 0.1, 100, 4, true, List.of("critical-data")),
         new HealPolicy(
             5,
             8,
@@ -267,7 +273,8 @@ public final class RestBusStubs {
 
   private void stubScans() {
     stub(
-        ScanContract.START_SCAN, _ -> new ScanStarted("scan-12345", "Started", 9_000_000, 850_000));
+        ScanContract.START_SCAN,
+        _ -> new ScanStarted("scan-12345", ScanState.STARTED, 9_000_000, 850_000));
     stub(ScanContract.GET_SCAN, _ -> scan());
     stub(ScanContract.LIST_SCANS, _ -> new ScanList(List.of(scan()), "scan-12345"));
     stub(ScanContract.PAUSE_SCAN, _ -> scan());
@@ -304,10 +311,10 @@ public final class RestBusStubs {
             0);
     return new ScanStatus(
         "scan-12345",
-        "Full",
-        "Normal",
+        ScanStrategy.FULL,
+        ScanMode.NORMAL,
         Priority.HIGH,
-        "Scanning",
+        ScanState.SCANNING,
         progress,
         AT,
         null,
@@ -319,10 +326,10 @@ public final class RestBusStubs {
     var progress = new Progress(9, 9, 900, 0, 0, 100, 1, 1, 1_000, 0L, 12);
     return new ScanStatus(
         "scan-9",
-        "Full",
-        "Deep",
+        ScanStrategy.FULL,
+        ScanMode.DEEP,
         Priority.NORMAL,
-        "Completed",
+        ScanState.COMPLETED,
         progress,
         AT,
         LATER,
@@ -346,8 +353,8 @@ public final class RestBusStubs {
         "photos/IMG_002.jpg",
         null,
         Priority.NORMAL,
-        "Background",
-        "scan",
+        HealMode.BACKGROUND,
+        HealCause.SCAN,
         AT);
   }
 
@@ -358,8 +365,8 @@ public final class RestBusStubs {
         "photos/IMG_001.jpg",
         null,
         Priority.HIGH,
-        "OnDemand",
-        "Queued",
+        HealMode.ON_DEMAND,
+        HealStatus.QUEUED,
         5,
         0,
         3,
@@ -387,8 +394,8 @@ public final class RestBusStubs {
         "photos/IMG_001.jpg",
         null,
         Priority.HIGH,
-        "OnDemand",
-        "Completed",
+        HealMode.ON_DEMAND,
+        HealStatus.COMPLETED,
         null,
         1,
         3,

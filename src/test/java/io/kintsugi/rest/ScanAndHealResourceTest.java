@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.StartScan;
+import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
@@ -34,8 +37,8 @@ class ScanAndHealResourceTest extends RestFixture {
     assertThat(stubs.lastRequest(ScanContract.START_SCAN))
         .isEqualTo(
             new StartScan(
-                "Full",
-                "Normal",
+                ScanStrategy.FULL,
+                ScanMode.NORMAL,
                 List.of("important-data", "user-uploads"),
                 false,
                 1_000_000L,
@@ -46,7 +49,7 @@ class ScanAndHealResourceTest extends RestFixture {
   void appliesScanDefaults() {
     client.call("POST", "/admin/scan/start", "{\"strategy\":{\"type\":\"full\"}}");
     assertThat(stubs.lastRequest(ScanContract.START_SCAN))
-        .isEqualTo(new StartScan("Full", null, List.of(), false, null, Priority.NORMAL));
+        .isEqualTo(new StartScan(ScanStrategy.FULL, null, List.of(), false, null, Priority.NORMAL));
   }
 
   @Test
@@ -123,7 +126,7 @@ class ScanAndHealResourceTest extends RestFixture {
     assertThat(stubs.lastRequest(HealContract.REQUEST_HEAL))
         .isEqualTo(
             new HealContract.RequestHeal(
-                "user-uploads", "photos/IMG_001.jpg", null, Priority.HIGH, "OnDemand", 3));
+                "user-uploads", "photos/IMG_001.jpg", null, Priority.HIGH, HealMode.ON_DEMAND, 3));
   }
 
   @Test

@@ -14,6 +14,9 @@ import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogPackContract.RecordPacksVerified;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.bus.RpcMethod;
@@ -34,7 +37,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /// Tests scans of packed shards against a fake catalog and fake origins (A3, A7, F13).
 class ScanPacksTest {
@@ -79,13 +82,14 @@ class ScanPacksTest {
     return await(vertx.deployVerticle(new ScanVerticle()));
   }
 
-  private ScanStatus scan(String mode) throws Exception {
+  private ScanStatus scan(ScanMode mode) throws Exception {
     return scan(mode, List.of(), null);
   }
 
-  private ScanStatus scan(String mode, List<String> buckets, @Nullable Long maxObjects)
+  private ScanStatus scan(ScanMode mode, List<String> buckets, @Nullable Long maxObjects)
       throws Exception {
-    var request = new StartScan("Full", mode, buckets, false, maxObjects, Priority.NORMAL);
+    var request =
+        new StartScan(ScanStrategy.FULL, mode, buckets, false, maxObjects, Priority.NORMAL);
     var id = call(ScanContract.START_SCAN, request).scanId();
     assertThat(next(ended).scanId()).isEqualTo(id);
     return call(ScanContract.GET_SCAN, new ScanId(id));
@@ -134,7 +138,7 @@ class ScanPacksTest {
     store("photos", FIRST, 7);
     store("photos", SECOND, 4);
     deploy();
-    var status = scan("Quick");
+    var status = scan(ScanMode.QUICK);
     assertThat(status.complete()).isTrue();
     assertThat(status.progress().objectsScanned()).isEqualTo(11);
     assertThat(status.progress().bytesScanned()).isEqualTo(11 * 4_000);
@@ -149,15 +153,15 @@ class ScanPacksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"Quick", "Normal", "Deep"})
+  @EnumSource
   @DisplayName("A3: a lost pack is reported as one missing copy per object")
-  void detectsLostPackInEveryMode(String mode) throws Exception {
+  void detectsLostPackInEveryMode(ScanMode mode) throws Exception {
     var lost = store("photos", FIRST, 5);
     store("photos", SECOND, 4);
     disk("disk-b").lostPacks.add(FIRST);
     deploy();
     var status = scan(mode);
-    assertThat(status.status()).isEqualTo("Completed");
+    assertThat(status.status()).isEqualTo(ScanState.COMPLETED);
     assertThat(status.complete()).isTrue();
     assertThat(status.progress().objectsScanned()).isEqualTo(9);
     assertThat(status.progress().issuesDetected()).isEqualTo(5);
@@ -171,8 +175,8 @@ class ScanPacksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"Quick", "Normal", "Deep"})
-  void truncatedPackDamagesOnlyTrailingRecords(String mode) throws Exception {
+  @EnumSource
+  void truncatedPackDamagesOnlyTrailingRecords(ScanMode mode) throws Exception {
     var segments = store("photos", FIRST, 5);
     var third = Objects.requireNonNull(segments.get(2).segment().locations().getFirst().packed());
     disk("disk-c").truncatedPacks.put(FIRST, third.offset() + third.sizeBytes());
@@ -188,8 +192,8 @@ class ScanPacksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"Quick", "Normal", "Deep"})
-  void modeDeterminesDetectedDamage(String mode) throws Exception {
+  @EnumSource
+  void modeDeterminesDetectedDamage(ScanMode mode) throws Exception {
     var segments = store("photos", FIRST, 5);
     var footer = segments.get(1);
     var block = segments.get(3);
@@ -198,14 +202,14 @@ class ScanPacksTest {
     deploy();
     var status = scan(mode);
     var expected = new ArrayList<String>();
-    if (!mode.equals("Quick")) {
+    if (mode != ScanMode.QUICK) {
       expected.add(footer.writeId() + " disk-a CORRUPT");
     }
-    if (mode.equals("Deep")) {
+    if (mode == ScanMode.DEEP) {
       expected.add(block.writeId() + " disk-b CORRUPT");
     }
     assertThat(damages()).containsExactlyInAnyOrderElementsOf(expected);
-    assertThat(status.progress().physicalBytes() == 0).isEqualTo(mode.equals("Quick"));
+    assertThat(status.progress().physicalBytes() == 0).isEqualTo(mode == ScanMode.QUICK);
     assertThat(status.progress().issuesDetected()).isEqualTo(expected.size());
     assertThat(services.catalog.packs.coverage)
         .extracting(RecordPacksVerified::originId)
@@ -218,7 +222,7 @@ class ScanPacksTest {
     disk("disk-a").flipBit(segments.name(0), 5_000);
     disk("disk-b").flipBit(segments.name(1), 5_000);
     deploy();
-    var status = scan("Deep");
+    var status = scan(ScanMode.DEEP);
     assertThat(status.progress().issuesDetected()).isEqualTo(1);
     assertThat(issueEvents).hasSize(1);
     assertThat(issues())
@@ -230,19 +234,19 @@ class ScanPacksTest {
                 + FIRST
                 + " on disk-b)");
     disk("disk-c").lostPacks.add(FIRST);
-    assertThat(scan("Deep").progress().issuesDetected()).isEqualTo(2);
+    assertThat(scan(ScanMode.DEEP).progress().issuesDetected()).isEqualTo(2);
     assertThat(issues()).anyMatch(text -> text.startsWith(segments.writeId() + " CRITICAL Only 0"));
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"Quick", "Normal"})
+  @EnumSource(names = {"QUICK", "NORMAL"})
   @DisplayName("a down origin makes a scan incomplete but causes no damage report")
-  void downOriginIsUnreachableAndNotCovered(String mode) throws Exception {
+  void downOriginIsUnreachableAndNotCovered(ScanMode mode) throws Exception {
     store("photos", FIRST, 5);
     disk("disk-b").down = true;
     deploy();
     var status = scan(mode);
-    assertThat(status.status()).isEqualTo("Completed");
+    assertThat(status.status()).isEqualTo(ScanState.COMPLETED);
     assertThat(status.complete()).isFalse();
     assertThat(status.unreachableOrigins()).containsExactly("disk-b");
     assertThat(status.progress().unreachableShards()).isEqualTo(5);
@@ -262,14 +266,14 @@ class ScanPacksTest {
     disk("disk-c").markerUnverified = true;
     disk("disk-c").lostPacks.add(FIRST);
     deploy();
-    assertThat(scan("Quick").progress().unreachableShards()).isEqualTo(5);
-    assertThat(scan("Deep").progress().unreachableShards()).isEqualTo(5);
+    assertThat(scan(ScanMode.QUICK).progress().unreachableShards()).isEqualTo(5);
+    assertThat(scan(ScanMode.DEEP).progress().unreachableShards()).isEqualTo(5);
     assertThat(damages()).isEmpty();
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"Quick", "Normal"})
-  void shardsOfReplacedOriginAreMissing(String mode) throws Exception {
+  @EnumSource(names = {"QUICK", "NORMAL"})
+  void shardsOfReplacedOriginAreMissing(ScanMode mode) throws Exception {
     var segments = store("photos", FIRST, 4);
     deploy();
     disk("disk-a").incarnation = "2".repeat(16);
@@ -296,7 +300,7 @@ class ScanPacksTest {
           }
         };
     deploy();
-    assertThat(scan("Deep").progress().issuesDetected()).isZero();
+    assertThat(scan(ScanMode.DEEP).progress().issuesDetected()).isZero();
     assertThat(damages()).isEmpty();
     assertThat(services.origins.verified)
         .contains("DEEP " + StoredSegment.name(segments.segment(), moved));
@@ -312,7 +316,7 @@ class ScanPacksTest {
     disk("disk-a").files.clear();
     disk("disk-b").flipBit(mixed.name(1), 5_000);
     deploy();
-    var status = scan("Deep");
+    var status = scan(ScanMode.DEEP);
     assertThat(status.progress().objectsScanned()).isEqualTo(1);
     assertThat(status.progress().bytesScanned()).isEqualTo(4_000);
     assertThat(status.progress().issuesDetected()).isEqualTo(2);
@@ -324,8 +328,8 @@ class ScanPacksTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"Quick", "Normal"})
-  void respectsScope(String mode) throws Exception {
+  @EnumSource(names = {"QUICK", "NORMAL"})
+  void respectsScope(ScanMode mode) throws Exception {
     var photos = store("photos", FIRST, 4);
     var other = store("other", FIRST, 3);
     store(".system", SECOND, 2);
@@ -350,7 +354,7 @@ class ScanPacksTest {
     var block = store(".blocks", FIRST, 2).getFirst();
     disk("disk-a").flipBit(block.name(0), 5_000);
     deploy();
-    assertThat(scan("Deep").progress().objectsScanned()).isEqualTo(4);
+    assertThat(scan(ScanMode.DEEP).progress().objectsScanned()).isEqualTo(4);
     assertThat(damages()).containsExactly(block.writeId() + " disk-a CORRUPT");
     assertThat(services.catalog.packs.coverage)
         .extracting(RecordPacksVerified::originId)
@@ -364,19 +368,21 @@ class ScanPacksTest {
     store("photos", SECOND, 4);
     services.origins.hangingUnits.put(SECOND, true);
     services.policy.scan =
-        new ScanPolicy(1, "Normal", Duration.ofDays(100_000).toMillis(), 0, 0, 1, true, List.of());
+        new ScanPolicy(
+            1, ScanMode.NORMAL, Duration.ofDays(100_000).toMillis(), 0, 0, 1, true, List.of());
     var deployment = deploy();
-    var request = new StartScan("Full", "Deep", List.of(), false, null, Priority.NORMAL);
+    var request =
+        new StartScan(ScanStrategy.FULL, ScanMode.DEEP, List.of(), false, null, Priority.NORMAL);
     var id = new ScanId(call(ScanContract.START_SCAN, request).scanId());
     for (var check = next(checks); !check.request().pack().equals(SECOND); ) {
       check = next(checks);
     }
-    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo(ScanState.PAUSED);
     await(vertx.undeploy(deployment));
     services.origins.hangingUnits.clear();
     long before = countDeepChecks(FIRST);
     deploy();
-    assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
+    assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo(ScanState.SCANNING);
     var end = next(ended);
     assertThat(end.progress().objectsScanned()).isEqualTo(8);
     assertThat(countDeepChecks(FIRST)).isEqualTo(before).isEqualTo(6);
@@ -394,11 +400,18 @@ class ScanPacksTest {
   void scansPriorityBucketsFirstAndPassesRateLimit() throws Exception {
     services.policy.scan =
         new ScanPolicy(
-            1, "Normal", Duration.ofDays(100_000).toMillis(), 0, 12, 1, true, List.of("vip"));
+            1,
+            ScanMode.NORMAL,
+            Duration.ofDays(100_000).toMillis(),
+            0,
+            12,
+            1,
+            true,
+            List.of("vip"));
     store("photos", FIRST, 2);
     store("vip", SECOND, 2);
     deploy();
-    scan("Deep");
+    scan(ScanMode.DEEP);
     assertThat(services.origins.packChecks.getFirst().request().pack()).isEqualTo(SECOND);
     assertThat(services.origins.packChecks)
         .allMatch(check -> check.request().bytesPerSecond() == 12_000_000);

@@ -18,6 +18,9 @@ import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
@@ -46,7 +49,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.EnumSource;
 
 /// Tests the scan service against a fake catalog and fake origins that hold real shards (A3, A7,
 /// A9, F13, T1 to T4).
@@ -117,12 +120,12 @@ class ScanVerticleTest {
         .flipBit(stored.name(index), offset);
   }
 
-  private String start(String mode, Priority priority) throws Exception {
-    var request = new StartScan("Full", mode, List.of(), false, null, priority);
+  private String start(ScanMode mode, Priority priority) throws Exception {
+    var request = new StartScan(ScanStrategy.FULL, mode, List.of(), false, null, priority);
     return call(ScanContract.START_SCAN, request).scanId();
   }
 
-  private ScanStatus scan(String mode) throws Exception {
+  private ScanStatus scan(ScanMode mode) throws Exception {
     var id = start(mode, Priority.NORMAL);
     assertThat(next(ended).scanId()).isEqualTo(id);
     return call(ScanContract.GET_SCAN, new ScanId(id));
@@ -130,7 +133,14 @@ class ScanVerticleTest {
 
   private static ScanPolicy sequentialPolicy(List<String> priorityBuckets, long limitMbps) {
     return new ScanPolicy(
-        1, "Normal", Duration.ofDays(100_000).toMillis(), 0, limitMbps, 1, true, priorityBuckets);
+        1,
+        ScanMode.NORMAL,
+        Duration.ofDays(100_000).toMillis(),
+        0,
+        limitMbps,
+        1,
+        true,
+        priorityBuckets);
   }
 
   private List<Damage> damages() {
@@ -146,21 +156,21 @@ class ScanVerticleTest {
     var gate = Promise.<Void>promise();
     services.catalog.beforeScanSave =
         request -> {
-          if (!request.status().equals("Completed")) {
+          if (request.status() != ScanState.COMPLETED) {
             return Future.succeededFuture();
           }
           saving.add(request);
           return gate.future();
         };
     deploy();
-    var id = start("Deep", Priority.NORMAL);
+    var id = start(ScanMode.DEEP, Priority.NORMAL);
     next(saving);
     assertThat(services.catalog.issues).isEmpty();
-    assertThat(call(ScanContract.GET_SCAN, new ScanId(id)).status()).isEqualTo("Scanning");
+    assertThat(call(ScanContract.GET_SCAN, new ScanId(id)).status()).isEqualTo(ScanState.SCANNING);
     gate.complete();
     next(ended);
     assertThat(services.catalog.issues).hasSize(1);
-    assertThat(call(ScanContract.GET_SCAN, new ScanId(id)).status()).isEqualTo("Completed");
+    assertThat(call(ScanContract.GET_SCAN, new ScanId(id)).status()).isEqualTo(ScanState.COMPLETED);
   }
 
   @Test
@@ -172,8 +182,8 @@ class ScanVerticleTest {
     flipBit(corrupt, 0, 5_000);
     flipBit(corrupt, 5, 5_000);
     deploy();
-    var status = scan("Deep");
-    assertThat(status.status()).isEqualTo("Completed");
+    var status = scan(ScanMode.DEEP);
+    assertThat(status.status()).isEqualTo(ScanState.COMPLETED);
     assertThat(status.progress().objectsScanned()).isEqualTo(3);
     assertThat(status.progress().bytesScanned()).isEqualTo(3 * 400_000);
     assertThat(status.progress().physicalBytes())
@@ -206,8 +216,8 @@ class ScanVerticleTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"Quick", "Normal", "Deep"})
-  void modeDeterminesDetectedDamage(String mode) throws Exception {
+  @EnumSource
+  void modeDeterminesDetectedDamage(ScanMode mode) throws Exception {
     var shorter = store("photos", 1);
     var footer = store("photos", 2);
     var block = store("photos", 3);
@@ -219,17 +229,17 @@ class ScanVerticleTest {
     deploy();
     var status = scan(mode);
     var expected = new ArrayList<>(List.of(shorter.writeId()));
-    if (!mode.equals("Quick")) {
+    if (mode != ScanMode.QUICK) {
       expected.add(footer.writeId());
     }
-    if (mode.equals("Deep")) {
+    if (mode == ScanMode.DEEP) {
       expected.add(block.writeId());
     }
     assertThat(damages()).extracting(Damage::writeId).containsExactlyInAnyOrderElementsOf(expected);
-    assertThat(status.progress().physicalBytes() == 0).isEqualTo(mode.equals("Quick"));
+    assertThat(status.progress().physicalBytes() == 0).isEqualTo(mode == ScanMode.QUICK);
     assertThat(
             services.catalog.issues.stream().anyMatch(i -> i.type() == IssueType.CORRUPT_MANIFEST))
-        .isEqualTo(mode.equals("Deep"));
+        .isEqualTo(mode == ScanMode.DEEP);
   }
 
   @Test
@@ -237,8 +247,8 @@ class ScanVerticleTest {
     store("photos", 1);
     services.origins.disk("disk-b").down = true;
     deploy();
-    var status = scan("Normal");
-    assertThat(status.status()).isEqualTo("Completed");
+    var status = scan(ScanMode.NORMAL);
+    assertThat(status.status()).isEqualTo(ScanState.COMPLETED);
     assertThat(status.progress().unreachableShards()).isEqualTo(1);
     assertThat(status.complete()).isFalse();
     assertThat(status.unreachableOrigins()).containsExactly("disk-b");
@@ -255,7 +265,7 @@ class ScanVerticleTest {
     deleteShard(stored, 2);
     services.origins.disk("disk-c").markerUnverified = true;
     deploy();
-    var status = scan("Normal");
+    var status = scan(ScanMode.NORMAL);
     assertThat(status.progress().unreachableShards()).isEqualTo(1);
     assertThat(services.catalog.reports).isEmpty();
   }
@@ -276,7 +286,7 @@ class ScanVerticleTest {
           }
         };
     deploy();
-    var status = scan("Deep");
+    var status = scan(ScanMode.DEEP);
     assertThat(status.progress().issuesDetected()).isZero();
     assertThat(services.catalog.reports).isEmpty();
     assertThat(services.origins.verified)
@@ -290,7 +300,7 @@ class ScanVerticleTest {
     deleteShard(stored, 1);
     deleteShard(stored, 4);
     deploy();
-    scan("Quick");
+    scan(ScanMode.QUICK);
     assertThat(services.catalog.issues)
         .extracting(issue -> issue.type() + " " + issue.severity())
         .containsExactly("UNRECOVERABLE CRITICAL");
@@ -308,7 +318,7 @@ class ScanVerticleTest {
       services.catalog.orphans.add(orphan.name(i));
     }
     deploy();
-    scan("Quick");
+    scan(ScanMode.QUICK);
     assertThat(services.catalog.unreferenced).hasSize(12);
     assertThat(services.catalog.issues)
         .extracting(issue -> issue.type() + " " + issue.severity() + " " + issue.writeId())
@@ -322,21 +332,23 @@ class ScanVerticleTest {
     store(".system", 301);
     store("photos", 600);
     deploy();
-    var request = new StartScan("Full", "Quick", List.of("photos"), false, null, Priority.HIGH);
+    var request =
+        new StartScan(
+            ScanStrategy.FULL, ScanMode.QUICK, List.of("photos"), false, null, Priority.HIGH);
     var first = call(ScanContract.START_SCAN, request);
-    assertThat(first.status()).isEqualTo("Started");
+    assertThat(first.status()).isEqualTo(ScanState.STARTED);
     assertThat(next(ended).progress().objectsScanned()).isEqualTo(2);
     call(
         ScanContract.START_SCAN,
-        new StartScan("Full", "Quick", List.of(), false, 1L, Priority.HIGH));
+        new StartScan(ScanStrategy.FULL, ScanMode.QUICK, List.of(), false, 1L, Priority.HIGH));
     assertThat(next(ended).progress().objectsScanned()).isEqualTo(1);
     call(
         ScanContract.START_SCAN,
-        new StartScan("Full", "Quick", List.of(), true, null, Priority.HIGH));
+        new StartScan(ScanStrategy.FULL, ScanMode.QUICK, List.of(), true, null, Priority.HIGH));
     assertThat(next(ended).progress().objectsScanned()).isEqualTo(4);
     call(
         ScanContract.START_SCAN,
-        new StartScan("Full", "Quick", List.of(), false, null, Priority.HIGH));
+        new StartScan(ScanStrategy.FULL, ScanMode.QUICK, List.of(), false, null, Priority.HIGH));
     assertThat(next(ended).progress().objectsScanned()).isEqualTo(3);
   }
 
@@ -346,7 +358,13 @@ class ScanVerticleTest {
     store("photos", 1);
     deploy();
     var misspelled =
-        new StartScan("Full", "Deep", List.of("photos", "phtos"), false, null, Priority.NORMAL);
+        new StartScan(
+            ScanStrategy.FULL,
+            ScanMode.DEEP,
+            List.of("photos", "phtos"),
+            false,
+            null,
+            Priority.NORMAL);
     assertThatThrownBy(() -> call(ScanContract.START_SCAN, misspelled))
         .isInstanceOfSatisfying(
             KintsugiException.class,
@@ -360,19 +378,19 @@ class ScanVerticleTest {
     var stored = store("photos", 1);
     services.origins.hangingUnits.put(stored.partition(), true);
     deploy();
-    var id = new ScanId(start("Deep", Priority.NORMAL));
+    var id = new ScanId(start(ScanMode.DEEP, Priority.NORMAL));
     next(checks);
-    assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo("Scanning");
+    assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo(ScanState.SCANNING);
     assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
         .isEqualTo("Scanning");
-    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
-    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo(ScanState.PAUSED);
+    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo(ScanState.PAUSED);
     assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
         .isEqualTo("Paused");
-    assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
-    assertThat(call(ScanContract.CANCEL_SCAN, id).status()).isEqualTo("Cancelled");
-    assertThat(next(ended).status()).isEqualTo("Cancelled");
-    assertThat(call(ScanContract.CANCEL_SCAN, id).status()).isEqualTo("Cancelled");
+    assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo(ScanState.SCANNING);
+    assertThat(call(ScanContract.CANCEL_SCAN, id).status()).isEqualTo(ScanState.CANCELLED);
+    assertThat(next(ended).status()).isEqualTo(ScanState.CANCELLED);
+    assertThat(call(ScanContract.CANCEL_SCAN, id).status()).isEqualTo(ScanState.CANCELLED);
     assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
         .isEqualTo("Idle");
     assertThatThrownBy(() -> call(ScanContract.RESUME_SCAN, id))
@@ -387,18 +405,18 @@ class ScanVerticleTest {
     services.origins.hangingUnits.put(second.partition(), true);
     services.policy.scan = sequentialPolicy(List.of(), 0);
     var deployment = deploy();
-    var id = new ScanId(start("Deep", Priority.NORMAL));
+    var id = new ScanId(start(ScanMode.DEEP, Priority.NORMAL));
     for (int i = 0; i < 12; i++) {
       next(checks);
     }
-    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo(ScanState.PAUSED);
     await(vertx.undeploy(deployment));
     services.origins.hangingUnits.clear();
     deploy();
-    assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo("Paused");
-    assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo("Scanning");
+    assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo(ScanState.PAUSED);
+    assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo(ScanState.SCANNING);
     var end = next(ended);
-    assertThat(end.status()).isEqualTo("Completed");
+    assertThat(end.status()).isEqualTo(ScanState.COMPLETED);
     assertThat(end.progress().objectsScanned()).isEqualTo(2);
     assertThat(services.origins.countChecks(first.partition(), VerifyDepth.DEEP)).isEqualTo(6);
     assertThat(services.origins.countChecks(second.partition(), VerifyDepth.DEEP)).isGreaterThan(6);
@@ -409,19 +427,19 @@ class ScanVerticleTest {
     services.policy.status = "Stopped";
     store("photos", 1);
     deploy();
-    var id = new ScanId(start("Quick", Priority.NORMAL));
+    var id = new ScanId(start(ScanMode.QUICK, Priority.NORMAL));
     assertThat(checks.poll(300, MILLISECONDS)).isNull();
-    assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo("Started");
+    assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo(ScanState.STARTED);
     services.policy.status = "Running";
     services.policy.publish(services.env());
-    assertThat(next(ended).status()).isEqualTo("Completed");
+    assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);
   }
 
   @Test
   void originReplacementTriggersQuickScan() throws Exception {
     var stored = store("photos", 1);
     deploy();
-    scan("Quick");
+    scan(ScanMode.QUICK);
     var disk = services.origins.disk("disk-d");
     disk.files.clear();
     disk.incarnation = "2".repeat(16);
@@ -429,7 +447,7 @@ class ScanVerticleTest {
         call(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins()).origins().get(3);
     services.env().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
     services.env().bus().publish(OriginContract.ORIGIN_CHANGED, changed);
-    assertThat(next(ended).status()).isEqualTo("Completed");
+    assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);
     assertThat(damages()).hasSize(1);
     assertThat(damages().getFirst().evidence()).isEqualTo(ShardStatus.MISSING);
     assertThat(damages().getFirst().attemptId())
@@ -441,13 +459,13 @@ class ScanVerticleTest {
   void detectsOfflineReplacementAtStartup() throws Exception {
     store("photos", 1);
     var deployment = deploy();
-    scan("Quick");
+    scan(ScanMode.QUICK);
     await(vertx.undeploy(deployment));
     var disk = services.origins.disk("disk-d");
     disk.files.clear();
     disk.incarnation = "2".repeat(16);
     deploy();
-    assertThat(next(ended).status()).isEqualTo("Completed");
+    assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);
     assertThat(damages()).hasSize(1);
   }
 
@@ -455,12 +473,13 @@ class ScanVerticleTest {
   void startsPeriodicScanWhenDue() throws Exception {
     store("photos", 1);
     services.policy.scan =
-        new ScanPolicy(1, "Normal", Duration.ofHours(12).toMillis(), 1, 0, 4, true, List.of());
+        new ScanPolicy(
+            1, ScanMode.NORMAL, Duration.ofHours(12).toMillis(), 1, 0, 4, true, List.of());
     deploy();
     var end = next(ended);
     var status = call(ScanContract.GET_SCAN, new ScanId(end.scanId()));
-    assertThat(status.mode()).isEqualTo("Deep");
-    assertThat(status.status()).isEqualTo("Completed");
+    assertThat(status.mode()).isEqualTo(ScanMode.DEEP);
+    assertThat(status.status()).isEqualTo(ScanState.COMPLETED);
     assertThat(ended.poll(1_500, MILLISECONDS)).isNull();
   }
 
@@ -470,12 +489,13 @@ class ScanVerticleTest {
     var stored = store("photos", 1);
     services.origins.hangingUnits.put(stored.partition(), true);
     services.policy.scan =
-        new ScanPolicy(1, "Normal", Duration.ofHours(12).toMillis(), 0, 0, 4, true, List.of());
+        new ScanPolicy(
+            1, ScanMode.NORMAL, Duration.ofHours(12).toMillis(), 0, 0, 4, true, List.of());
     deploy();
     next(checks);
     var id = services.catalog.scans.keySet().iterator().next();
     assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).errorMessage()).isNull();
-    assertThat(call(ScanContract.PAUSE_SCAN, new ScanId(id)).status()).isEqualTo("Paused");
+    assertThat(call(ScanContract.PAUSE_SCAN, new ScanId(id)).status()).isEqualTo(ScanState.PAUSED);
     assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).errorMessage())
         .startsWith(id + " is paused and blocks periodic scans");
   }
@@ -486,7 +506,7 @@ class ScanVerticleTest {
     store("photos", 1);
     var vip = store("vip", 900);
     deploy();
-    scan("Deep");
+    scan(ScanMode.DEEP);
     assertThat(next(checks).request().partition()).isEqualTo(vip.partition());
     assertThat(services.origins.partitionChecks)
         .allMatch(check -> check.request().bytesPerSecond() == 12_000_000 / 6);
@@ -497,26 +517,26 @@ class ScanVerticleTest {
     store("photos", 1);
     services.policy.status = "Stopped";
     deploy();
-    start("Quick", Priority.LOW);
-    var urgent = start("Quick", Priority.CRITICAL);
+    start(ScanMode.QUICK, Priority.LOW);
+    var urgent = start(ScanMode.QUICK, Priority.CRITICAL);
     services.policy.scan = sequentialPolicy(List.of(), 0);
     services.policy.status = "Running";
     services.policy.publish(services.env());
     assertThat(next(ended).scanId()).isEqualTo(urgent);
-    assertThat(next(ended).status()).isEqualTo("Completed");
+    assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"Incremental", "Smart", "Targeted", "Sideways"})
-  void rejectsUnsupportedStrategies(String strategy) throws Exception {
+  @EnumSource(names = {"INCREMENTAL", "SMART", "TARGETED"})
+  void rejectsUnsupportedStrategies(ScanStrategy strategy) throws Exception {
     deploy();
-    var request = new StartScan(strategy, "Quick", List.of(), false, null, Priority.LOW);
+    var request = new StartScan(strategy, ScanMode.QUICK, List.of(), false, null, Priority.LOW);
     assertThatThrownBy(() -> call(ScanContract.START_SCAN, request))
         .isInstanceOfSatisfying(
             KintsugiException.class,
             failure -> {
               assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
-              assertThat(failure.text()).contains("strategy").contains(strategy);
+              assertThat(failure.text()).contains("strategy").contains(strategy.toString());
               assertThat(failure.detail("field")).isEqualTo("strategy");
             });
   }
@@ -561,7 +581,7 @@ class ScanVerticleTest {
     for (int i = 0; i < 3; i++) {
       publishChanges("disk-a", List.of(), List.of(), List.of("objects"));
     }
-    assertThat(next(ended).status()).isEqualTo("Completed");
+    assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);
     assertThat(call(ScanContract.LIST_SCANS, new ScanContract.ListScans(null, null, 10)).scans())
         .hasSize(1);
   }

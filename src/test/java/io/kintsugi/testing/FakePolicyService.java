@@ -5,6 +5,7 @@ import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.PolicyContract.SystemState;
+import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -15,7 +16,8 @@ import java.util.Map;
 /// Serves scan and heal policies that tests can change.
 public final class FakePolicyService {
   public volatile ScanPolicy scan =
-      new ScanPolicy(1, "Normal", Duration.ofDays(100_000).toMillis(), 0, 0, 4, true, List.of());
+      new ScanPolicy(
+          1, ScanMode.NORMAL, Duration.ofDays(100_000).toMillis(), 0, 0, 4, true, List.of());
   public volatile HealPolicy heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100);
   public volatile String status = "Running";
 

@@ -43,7 +43,11 @@ import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.FailureCode;
@@ -141,12 +145,12 @@ public final class InMemoryCatalog {
     return row.segment();
   }
 
-  public void queueHeal(StoredSegment stored, String mode, List<Damage> damages) {
+  public void queueHeal(StoredSegment stored, HealMode mode, List<Damage> damages) {
     queueHeal(stored, mode, damages, 1, 0);
   }
 
   public void queueHeal(
-      StoredSegment stored, String mode, List<Damage> damages, int attempt, int failures) {
+      StoredSegment stored, HealMode mode, List<Damage> damages, int attempt, int failures) {
     var row = rows.getOrDefault(stored.writeId(), stored.row());
     dueTasks.add(
         new HealTask(
@@ -160,7 +164,7 @@ public final class InMemoryCatalog {
             damages,
             Priority.NORMAL,
             mode,
-            "scan",
+            HealCause.SCAN,
             null));
   }
 
@@ -325,7 +329,14 @@ public final class InMemoryCatalog {
     var now = Instant.ofEpochSecond(scans.size());
     var row =
         new ScanRow(
-            id, request.definitionJson(), request.priority(), "Started", null, now, null, 1);
+            id,
+            request.definitionJson(),
+            request.priority(),
+            ScanState.STARTED,
+            null,
+            now,
+            null,
+            1);
     scans.put(id, row);
     return row;
   }
@@ -341,7 +352,7 @@ public final class InMemoryCatalog {
 
   private ScanRow storeScan(ScanRow row, SaveScan request) {
     issues.addAll(request.newIssues());
-    boolean ended = Set.of("Completed", "Cancelled", "Failed").contains(request.status());
+    boolean ended = request.status().isFinal();
     var saved =
         new ScanRow(
             row.scanId(),
@@ -432,7 +443,7 @@ public final class InMemoryCatalog {
                 null,
                 request.priority(),
                 request.mode(),
-                "Queued",
+                HealStatus.QUEUED,
                 1,
                 0,
                 request.maxRetries(),

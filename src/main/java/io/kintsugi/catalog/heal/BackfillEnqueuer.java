@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueTrims;
 import io.kintsugi.contract.catalog.CatalogOutageContract.TrimsEnqueued;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueRemovedShards;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.RemovedShardsEnqueued;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ShardStatus;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -144,7 +145,7 @@ public final class BackfillEnqueuer {
                 .compose(rows -> {
                   var plan = toPlan(rows);
                   return reports
-                      .report(new ReportDamage(plan.damages, "absent", null, null))
+                      .report(new ReportDamage(plan.damages, HealCause.BACKFILL, null, null))
                       .map(reported ->
                           new BackfillsEnqueued(
                               reported.reported(),
@@ -191,7 +192,7 @@ public final class BackfillEnqueuer {
                 .compose(rows -> {
                   var damages = new ArrayList<Damage>();
                   rows.forEach(row -> damages.add(toMissingShard(row)));
-                  return reports.report(new ReportDamage(damages, "removed", null, null));
+                  return reports.report(new ReportDamage(damages, HealCause.REMOVED, null, null));
                 })
                 .map(reported -> new RemovedShardsEnqueued(reported.reported(), page.nextAfter())));
   }

@@ -9,6 +9,8 @@ import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
 import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.ShardStatus;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -174,7 +176,7 @@ public final class DamageReportRepository {
               if (rows.size() == 0) {
                 return Future.succeededFuture(new DamageReported(0));
               }
-              boolean foundOutsideScan = !request.cause().equals("scan");
+              boolean foundOutsideScan = request.cause() != HealCause.SCAN;
               Future<?> recorded =
                   foundOutsideScan
                       ? Database.run(tx, RECORD_VERIFY_SAMPLES, params.values())
@@ -228,11 +230,11 @@ public final class DamageReportRepository {
     var values = params.values();
     @Nullable Object[] all = Arrays.copyOf(values, values.length + 4);
     var priority = request.priority();
-    boolean foreground = request.cause().equals("read") || request.cause().equals("write");
-    all[values.length] = request.cause();
+    boolean foreground = request.cause() == HealCause.READ || request.cause() == HealCause.WRITE;
+    all[values.length] = request.cause().toString();
     all[values.length + 1] = request.scanId();
     all[values.length + 2] = priority == null ? null : PriorityCodec.encode(priority);
-    all[values.length + 3] = foreground ? "RealTime" : "Background";
+    all[values.length + 3] = (foreground ? HealMode.REAL_TIME : HealMode.BACKGROUND).toString();
     return all;
   }
 

@@ -17,6 +17,9 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.EnumLabels;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.FailureReason;
@@ -305,8 +308,8 @@ public final class HealClaimRepository {
         segment,
         knownDamage,
         PriorityCodec.decodePriority(row.getInteger("priority")),
-        row.getString("mode"),
-        row.getString("cause"),
+        EnumLabels.parse(HealMode.class, row.getString("mode")),
+        EnumLabels.parse(HealCause.class, row.getString("cause")),
         row.getString("strategy"));
   }
 

@@ -7,6 +7,7 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.ObjectRepository;
 import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -17,14 +18,11 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
 /// Creates a heal request for an object and links it to a new or existing task for each segment.
 public final class HealRequestCreator {
-  private static final Set<String> MODES =
-      Set.of("RealTime", "Background", "OnDemand", "Emergency");
 
   /// Serializes creation so that the capacity limit is exact.
   private static final String LOCK_CREATION = "SELECT pg_advisory_xact_lock(715517)";
@@ -78,9 +76,7 @@ public final class HealRequestCreator {
 
   /// Not retried if the outcome is unknown, since that could create a duplicate.
   public Future<HealRequest> create(CreateHealRequest request) {
-    if (!MODES.contains(request.mode())) {
-      throw SqlIds.invalid("mode must be one of " + MODES.stream().sorted().toList());
-    }
+
     if (request.maxRetries() < 0) {
       throw SqlIds.invalid("max_retries must not be negative");
     }
@@ -159,7 +155,7 @@ public final class HealRequestCreator {
             UPSERT_TASKS,
             toUpsert.toArray(UUID[]::new),
             PriorityCodec.encode(effectivePriority(request)),
-            request.mode())
+            request.mode().toString())
         .compose(rows -> {
           var openTaskIds = HealRequestCompleter.ids(rows);
           taskIds.addAll(openTaskIds);
@@ -177,7 +173,7 @@ public final class HealRequestCreator {
             request.key(),
             version,
             PriorityCodec.encode(effectivePriority(request)),
-            request.mode(),
+            request.mode().toString(),
             request.maxRetries())
         .map(rows -> rows.iterator().next().getLong(0))
         .compose(id ->
@@ -192,7 +188,7 @@ public final class HealRequestCreator {
   }
 
   private static Priority effectivePriority(CreateHealRequest request) {
-    return request.mode().equals("Emergency") ? Priority.EMERGENCY : request.priority();
+    return request.mode() == HealMode.EMERGENCY ? Priority.EMERGENCY : request.priority();
   }
 
   private static List<UUID> ids(RowSet<Row> rows) {

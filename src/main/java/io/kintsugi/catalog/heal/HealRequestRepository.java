@@ -9,6 +9,9 @@ import io.kintsugi.contract.catalog.CatalogHealContract.FindHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListHealRequests;
+import io.kintsugi.contract.model.EnumLabels;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -20,6 +23,7 @@ import java.time.Instant;
 import java.time.OffsetDateTime;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Reads and cancels heal requests. The status of an open request is derived from its tasks.
@@ -96,7 +100,7 @@ public final class HealRequestRepository {
       throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
     }
     var after = request.after() == null ? null : parseId(request.after());
-    return db.query(READ, null, request.status(), after, request.max() + 1L)
+    return db.query(READ, null, Objects.toString(request.status(), null), after, request.max() + 1L)
         .map(rows -> toPage(rows, request.max()));
   }
 
@@ -150,8 +154,8 @@ public final class HealRequestRepository {
   }
 
   private static HealRequest toRequest(Row row) {
-    var status = row.getString("word");
-    boolean queued = status.equals("Queued");
+    var status = EnumLabels.parse(HealStatus.class, row.getString("word"));
+    boolean queued = status == HealStatus.QUEUED;
     var position = row.getLong("place");
     var version = row.getUUID("version_id");
     return new HealRequest(
@@ -160,7 +164,7 @@ public final class HealRequestRepository {
         row.getString("key"),
         version == null ? null : SqlIds.hex(version),
         PriorityCodec.decodePriority(row.getInteger("priority")),
-        row.getString("mode"),
+        EnumLabels.parse(HealMode.class, row.getString("mode")),
         status,
         queued && position != null ? position.intValue() : null,
         row.getInteger("failures"),
@@ -186,13 +190,13 @@ public final class HealRequestRepository {
     return time == null ? null : time.toInstant();
   }
 
-  private static @Nullable HealResult mergeResults(Row row, String status) {
+  private static @Nullable HealResult mergeResults(Row row, HealStatus status) {
     var results = new ArrayList<HealResult>();
     for (var json : row.getArrayOfStrings("results")) {
       results.add(JsonCodec.decode(json, HealResult.class));
     }
-    boolean completed = status.equals("Completed");
-    boolean failed = status.equals("Failed") || status.equals("Unrecoverable");
+    boolean completed = status == HealStatus.COMPLETED;
+    boolean failed = status == HealStatus.FAILED || status == HealStatus.UNRECOVERABLE;
     return completed || (failed && !results.isEmpty())
         ? HealResultMerger.merge(results, row.getInteger("shards"))
         : null;

@@ -4,6 +4,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -12,14 +13,11 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Applies the outcome of a heal attempt: closes or requeues the task and updates its heal
 /// requests.
 public final class HealTaskCompleter {
-  private static final Set<String> OUTCOMES =
-      Set.of("healed", "healthy", "retry", "unrecoverable", "gone", "interrupted");
 
   /// The global lock order puts segments before tasks.
   private static final String LOCK_SEGMENT =
@@ -96,8 +94,8 @@ public final class HealTaskCompleter {
   }
 
   public Future<EmptyResponse> complete(CompleteHeal request) {
-    if (!OUTCOMES.contains(request.outcome())) {
-      throw SqlIds.invalid("outcome must be one of " + OUTCOMES.stream().sorted().toList());
+    if (request.outcome() == HealOutcome.CLAIM_LOST) {
+      throw SqlIds.invalid("Cannot complete a heal task whose claim was lost");
     }
     SqlIds.requireText("reason", request.reason());
     return db.<EmptyResponse>inTransaction(
@@ -143,12 +141,13 @@ public final class HealTaskCompleter {
   /// discard damage.
   private static Future<EmptyResponse> apply(SqlConnection tx, CompleteHeal request, boolean live) {
     long taskId = request.taskId();
-    boolean intact = request.outcome().equals("healed") || request.outcome().equals("healthy");
-    boolean finished = intact || (request.outcome().equals("gone") && !live);
+    boolean intact =
+        request.outcome() == HealOutcome.HEALED || request.outcome() == HealOutcome.HEALTHY;
+    boolean finished = intact || (request.outcome() == HealOutcome.GONE && !live);
     var outcome =
         finished
             ? close(tx, request, intact)
-            : request.outcome().equals("interrupted")
+            : request.outcome() == HealOutcome.INTERRUPTED
                 ? Database.run(tx, RELEASE_CLAIM, taskId).<Void>mapEmpty()
                 : requeue(tx, request);
     var verified =
@@ -179,21 +178,21 @@ public final class HealTaskCompleter {
                 tx,
                 CLOSE,
                 request.taskId(),
-                request.outcome(),
+                request.outcome().toString(),
                 resultJson(request),
                 request.reason()))
         .compose(_ -> HealRequestCompleter.completeRequests(tx, List.of(request.taskId())));
   }
 
   private static Future<Void> requeue(SqlConnection tx, CompleteHeal request) {
-    boolean unrecoverable = request.outcome().equals("unrecoverable");
+    boolean unrecoverable = request.outcome() == HealOutcome.UNRECOVERABLE;
     return Database.run(
             tx,
             REQUEUE,
             request.taskId(),
             unrecoverable,
             (double) request.retryMillis(),
-            request.outcome(),
+            request.outcome().toString(),
             resultJson(request),
             request.reason())
         .compose(_ -> Database.run(tx, COUNT_FAILURE, request.taskId()))
@@ -202,11 +201,10 @@ public final class HealTaskCompleter {
         .compose(rows -> HealRequestCompleter.clearRequested(tx, HealRequestCompleter.ids(rows)));
   }
 
-  private static Future<Void> incrementCounter(SqlConnection tx, String outcome) {
+  private static Future<Void> incrementCounter(SqlConnection tx, HealOutcome outcome) {
     return switch (outcome) {
-      case "healed" ->
-          Database.run(tx, "UPDATE heal_count SET completed = completed + 1").mapEmpty();
-      case "retry", "unrecoverable" ->
+      case HEALED -> Database.run(tx, "UPDATE heal_count SET completed = completed + 1").mapEmpty();
+      case RETRY, UNRECOVERABLE ->
           Database.run(tx, "UPDATE heal_count SET failed = failed + 1").mapEmpty();
       default -> Future.succeededFuture();
     };

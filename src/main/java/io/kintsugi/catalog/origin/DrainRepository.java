@@ -15,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.UsageList;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -35,7 +36,6 @@ import org.jspecify.annotations.Nullable;
 public final class DrainRepository {
   private static final int MAX_TASKS = 10_000;
   private static final Set<String> STATES = Set.of("running", "paused", "done");
-  private static final Set<String> CAUSES = Set.of("drain", "rebalance");
 
   /// SQL condition: location `l` is on one of the origins `$1`, and no other origin that is not out
   /// has an undamaged copy.
@@ -179,7 +179,7 @@ public final class DrainRepository {
   private final Database db;
 
   /// The position of the segment scan, by cause.
-  private final Map<String, Cursor> cursors = new HashMap<>();
+  private final Map<HealCause, Cursor> cursors = new HashMap<>();
 
   private @Nullable RemainingQuery remainingQuery;
 
@@ -253,7 +253,9 @@ public final class DrainRepository {
       throw SqlIds.invalid("The drain state must be one of " + STATES.stream().sorted().toList());
     }
     var cause =
-        request.originId().equals(CatalogRegistryContract.REBALANCE) ? "rebalance" : "drain";
+        request.originId().equals(CatalogRegistryContract.REBALANCE)
+            ? HealCause.REBALANCE
+            : HealCause.DRAIN;
     return db.inTransaction(
             tx -> {
               var saved = new DrainSaved(request.originId(), state, request.targetOriginId());
@@ -263,8 +265,8 @@ public final class DrainRepository {
                   .compose(_ ->
                       Objects.equals(state, "running")
                           ? Future.succeededFuture()
-                          : Database.run(tx, LOCK_QUEUED, cause)
-                              .compose(_ -> Database.run(tx, DEQUEUE, cause)))
+                          : Database.run(tx, LOCK_QUEUED, cause.toString())
+                              .compose(_ -> Database.run(tx, DEQUEUE, cause.toString())))
                   .compose(_ -> sequencer.append(tx));
             })
         .compose(_ -> list(new ListDrains(false)));
@@ -294,8 +296,8 @@ public final class DrainRepository {
   /// Enqueues the next page of moves. Segments that have an open task are skipped.
   public Future<MovesEnqueued> enqueueMoves(EnqueueMoves request) {
     requireMax(request.max());
-    if (!CAUSES.contains(request.cause())) {
-      throw SqlIds.invalid("The move cause must be one of " + CAUSES.stream().sorted().toList());
+    if (!request.cause().isMove()) {
+      throw SqlIds.invalid("The move cause must be drain or rebalance");
     }
     var candidates =
         new UnnestParameters(
@@ -335,7 +337,7 @@ public final class DrainRepository {
                 values[1],
                 values[2],
                 values[3],
-                request.cause(),
+                request.cause().toString(),
                 request.max(),
                 request.minReplicas(),
                 after))

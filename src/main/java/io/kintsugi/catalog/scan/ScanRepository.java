@@ -13,7 +13,9 @@ import io.kintsugi.contract.catalog.CatalogScanContract.ListScans;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRows;
+import io.kintsugi.contract.model.EnumLabels;
 import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -23,13 +25,11 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Stores scans: their definition, checkpoint and issues.
 public final class ScanRepository {
-  private static final Set<String> ENDED = Set.of("Completed", "Cancelled", "Failed");
-  private static final Set<String> OPEN = Set.of("Started", "Scanning", "Paused");
+
   private static final int MAX_PAGE_SIZE = 1000;
 
   private static final String COLUMNS =
@@ -73,9 +73,7 @@ public final class ScanRepository {
 
   /// Saves a checkpoint. A retry with the same content returns the same result.
   public Future<ScanRow> save(SaveScan request) {
-    if (!ENDED.contains(request.status()) && !OPEN.contains(request.status())) {
-      throw SqlIds.invalid("Unknown scan status " + request.status());
-    }
+
     SqlIds.requireText("state", request.stateJson());
     long id = parseId(request.scanId());
     return db.inTransaction(tx ->
@@ -87,9 +85,9 @@ public final class ScanRepository {
                     + COLUMNS,
                 id,
                 request.version(),
-                request.status(),
+                request.status().toString(),
                 request.stateJson(),
-                ENDED.contains(request.status()))
+                request.status().isFinal())
             .compose(rows ->
                 rows.size() > 0
                     ? addIssues(tx, id, request.newIssues())
@@ -226,7 +224,7 @@ public final class ScanRepository {
         "scan-" + row.getLong("scan_id"),
         row.getString("definition"),
         PriorityCodec.decodePriority(row.getInteger("priority")),
-        row.getString("status"),
+        EnumLabels.parse(ScanState.class, row.getString("status")),
         row.getString("state"),
         row.getOffsetDateTime("created").toInstant(),
         ended == null ? null : ended.toInstant(),

@@ -1,6 +1,10 @@
 package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -67,10 +71,9 @@ public final class CatalogHealContract {
 
   /// Creates or updates the heal tasks of the damaged segments. Idempotent.
   ///
-  /// @param cause scan, read, write, replace or absent
   /// @param priority null uses the priority of the bucket's class
   public record ReportDamage(
-      List<Damage> damages, String cause, @Nullable String scanId, @Nullable Priority priority) {
+      List<Damage> damages, HealCause cause, @Nullable String scanId, @Nullable Priority priority) {
     public ReportDamage {
       damages = List.copyOf(damages);
     }
@@ -92,7 +95,7 @@ public final class CatalogHealContract {
       String key,
       @Nullable String versionId,
       Priority priority,
-      String mode,
+      HealMode mode,
       int maxRetries,
       int capacity) {}
 
@@ -106,8 +109,8 @@ public final class CatalogHealContract {
       String key,
       @Nullable String versionId,
       Priority priority,
-      String mode,
-      String status,
+      HealMode mode,
+      HealStatus status,
       @Nullable Integer queuePosition,
       int retries,
       int maxRetries,
@@ -144,7 +147,7 @@ public final class CatalogHealContract {
   ///
   /// @param status null for any status
   /// @param after the request id to continue after; null for the first page
-  public record ListHealRequests(@Nullable String status, @Nullable String after, int max) {}
+  public record ListHealRequests(@Nullable HealStatus status, @Nullable String after, int max) {}
 
   public record HealRequestPage(List<HealRequest> requests, @Nullable String nextAfter) {
     public HealRequestPage {
@@ -203,7 +206,6 @@ public final class CatalogHealContract {
   /// @param failures failed attempts since the last successful one, excluding claims lost to a
   ///   process exit
   /// @param knownDamage the reported damage; if empty, all shards must be verified first
-  /// @param cause why the task was queued
   /// @param strategy the bucket's placement strategy; null means the pool's
   public record HealTask(
       long taskId,
@@ -215,8 +217,8 @@ public final class CatalogHealContract {
       Segment segment,
       List<Damage> knownDamage,
       Priority priority,
-      String mode,
-      String cause,
+      HealMode mode,
+      HealCause cause,
       @Nullable String strategy) {
     public HealTask {
       knownDamage = List.copyOf(knownDamage);
@@ -252,15 +254,13 @@ public final class CatalogHealContract {
   /// Ends a claim with an outcome. Idempotent by task and attempt. Fails with NOT_FOUND
   /// (`what=task`) or CONFLICT (`what=claim`).
   ///
-  /// @param outcome healed, healthy (no damage found), retry, unrecoverable, gone (segment deleted)
-  ///   or interrupted (requeued immediately, not counted as a failure)
   /// @param retryMillis the backoff for `retry` and `unrecoverable`
   /// @param verified whether every shard of the segment was verified
   public record CompleteHeal(
       long taskId,
       int attempt,
       String owner,
-      String outcome,
+      HealOutcome outcome,
       @Nullable HealResult result,
       @Nullable String reason,
       long retryMillis,
@@ -313,8 +313,8 @@ public final class CatalogHealContract {
       String key,
       @Nullable String versionId,
       Priority priority,
-      String mode,
-      String cause,
+      HealMode mode,
+      HealCause cause,
       Instant started) {}
 
   public record GetHealQueue() {}

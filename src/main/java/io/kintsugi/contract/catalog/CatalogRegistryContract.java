@@ -2,6 +2,7 @@ package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.bus.RpcMethod;
@@ -115,7 +116,7 @@ public final class CatalogRegistryContract {
   /// @param max the number of tasks, 1 to 10,000
   /// @param minReplicas how many replicas are enough; null if unknown
   public record EnqueueMoves(
-      String cause,
+      HealCause cause,
       List<String> sourceOriginIds,
       List<CandidateOrigin> candidates,
       int max,
@@ -126,7 +127,7 @@ public final class CatalogRegistryContract {
     }
 
     public EnqueueMoves(
-        String cause, List<String> sourceOriginIds, List<CandidateOrigin> candidates, int max) {
+        HealCause cause, List<String> sourceOriginIds, List<CandidateOrigin> candidates, int max) {
       this(cause, sourceOriginIds, candidates, max, null);
     }
   }

@@ -3,6 +3,7 @@ package io.kintsugi.contract.catalog;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.core.bus.RpcMethod;
@@ -48,7 +49,7 @@ public final class CatalogScanContract {
       String scanId,
       String definitionJson,
       Priority priority,
-      String status,
+      ScanState status,
       @Nullable String stateJson,
       Instant created,
       @Nullable Instant ended,
@@ -57,7 +58,7 @@ public final class CatalogScanContract {
   /// Saves the checkpoint and new issues in one transaction. Idempotent. Fails with CONFLICT unless
   /// the scan still has `version`. Issues are unique by scan, type, object version and segment.
   public record SaveScan(
-      String scanId, long version, String status, String stateJson, List<Issue> newIssues) {
+      String scanId, long version, ScanState status, String stateJson, List<Issue> newIssues) {
     public SaveScan {
       newIssues = List.copyOf(newIssues);
     }

@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueRemovedShards
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -20,7 +21,6 @@ import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.heal.queue.HealClaim;
 import io.kintsugi.heal.repair.PlacementConstraints;
 import io.kintsugi.heal.repair.ShardObservation;
 import io.vertx.core.Future;
@@ -213,7 +213,7 @@ public final class RebalanceCoordinator {
     return fetchMinCopies()
         .compose(minCopies ->
             queueMoves(
-                HealClaim.DRAIN,
+                HealCause.DRAIN,
                 draining,
                 origins,
                 origin -> OriginRank.acceptsShards(origin) && !draining.contains(origin.id()),
@@ -232,7 +232,7 @@ public final class RebalanceCoordinator {
   }
 
   private Future<MovesEnqueued> queueMoves(
-      String cause,
+      HealCause cause,
       Collection<String> from,
       List<OriginState> origins,
       Predicate<OriginState> usable,
@@ -288,7 +288,7 @@ public final class RebalanceCoordinator {
     Map<String, Long> deficit = imbalance.deficit();
     var from = imbalance.excess().keySet();
     return queueMoves(
-            HealClaim.REBALANCE, from, origins, origin -> deficit.containsKey(origin.id()), null)
+            HealCause.REBALANCE, from, origins, origin -> deficit.containsKey(origin.id()), null)
         .map(MovesEnqueued::enqueued);
   }
 

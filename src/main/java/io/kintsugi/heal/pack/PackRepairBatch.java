@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -269,7 +270,7 @@ public final class PackRepairBatch {
           HealResultFactory.create(
               layout, item.damagedCopies.values(), layout.shards(), false, timings);
       long bytes = item.damagedIndexes.size() * item.segment.shardBytes();
-      results.put(item, new RepairOutcome(RepairOutcome.HEALED, result, null, 0, false, bytes));
+      results.put(item, new RepairOutcome(HealOutcome.HEALED, result, null, 0, false, bytes));
       var moves =
           item.written.stream()
               .map(target -> new ShardMove(item.replacedAttemptId(target), target))

@@ -2,11 +2,13 @@ package io.kintsugi.heal.queue;
 
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.Pure;
 import io.kintsugi.heal.repair.PlacementConstraints;
 import io.kintsugi.heal.repair.ShardObservation;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// A heal task together with the id of the write session that claimed it.
@@ -14,29 +16,20 @@ import org.jspecify.annotations.Nullable;
 public record HealClaim(HealTask task, String owner) {
   /// The outcome of one repair attempt.
   ///
-  /// @param kind healed, healthy, retry, unrecoverable, gone or interrupted; `lost` if the claim
-  ///   was lost
   /// @param verified whether every block of every shard was verified
   public record RepairOutcome(
-      String kind,
+      HealOutcome kind,
       @Nullable HealResult result,
       @Nullable String reason,
       long retryMillis,
       boolean verified,
       long bytesWritten) {
-    public static final String HEALED = "healed";
-    public static final String HEALTHY = "healthy";
-    static final String RETRY = "retry";
-    public static final String UNRECOVERABLE = "unrecoverable";
-    public static final String GONE = "gone";
-    public static final String INTERRUPTED = "interrupted";
-    public static final String LOST = "lost";
 
     public static RepairOutcome retry(String reason, long retryMillis, long bytesWritten) {
-      return new RepairOutcome(RETRY, null, reason, retryMillis, false, bytesWritten);
+      return new RepairOutcome(HealOutcome.RETRY, null, reason, retryMillis, false, bytesWritten);
     }
 
-    public static RepairOutcome of(String kind, String reason) {
+    public static RepairOutcome of(HealOutcome kind, String reason) {
       return new RepairOutcome(kind, null, reason, 0, false, 0);
     }
 
@@ -45,31 +38,18 @@ public record HealClaim(HealTask task, String owner) {
     }
   }
 
-  public static final String EMERGENCY = "Emergency";
-  static final String ON_DEMAND = "OnDemand";
-
-  /// Task causes other than reported damage.
-  static final String ABSENT = "absent";
-
-  public static final String SURPLUS = "surplus";
-  public static final String RESTRIPE = "relay";
-  public static final String DRAIN = "drain";
-  public static final String REBALANCE = "rebalance";
-
-  private static final Set<String> DAMAGE_CAUSES = Set.of("scan", "read", "write", "replace");
-
   /// Returns whether the task repairs reported damage in the background, with no caller waiting.
   public boolean isRoutineRepair() {
-    return DAMAGE_CAUSES.contains(task.cause()) && !isEmergency() && !isOnDemand(task);
+    return task.cause().isDamage() && !isEmergency() && !isOnDemand(task);
   }
 
   public boolean isEmergency() {
-    return task.mode().equals(EMERGENCY);
+    return task.mode() == HealMode.EMERGENCY;
   }
 
   /// On-demand tasks verify all shards, not only the reported ones.
   public static boolean isOnDemand(HealTask task) {
-    return task.mode().equals(ON_DEMAND);
+    return task.mode() == HealMode.ON_DEMAND;
   }
 
   /// Returns whether every origin should hold a full copy of the segment.
@@ -92,24 +72,20 @@ public record HealClaim(HealTask task, String owner) {
   }
 
   public boolean isRestripe() {
-    return task.cause().equals(RESTRIPE);
+    return task.cause() == HealCause.RESTRIPE;
   }
 
   /// Returns whether the task moves intact shards for a drain or rebalance.
   public boolean isMove() {
-    return task.cause().equals(DRAIN) || isRebalance();
+    return task.cause().isMove();
   }
 
   public boolean isRebalance() {
-    return task.cause().equals(REBALANCE);
+    return task.cause() == HealCause.REBALANCE;
   }
 
   /// Returns whether the task removes excess copies.
   public boolean isTrim() {
-    return task.cause().equals(SURPLUS);
-  }
-
-  boolean isBackfill() {
-    return task.cause().equals(ABSENT);
+    return task.cause() == HealCause.TRIM;
   }
 }

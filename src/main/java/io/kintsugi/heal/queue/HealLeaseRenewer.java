@@ -2,6 +2,7 @@ package io.kintsugi.heal.queue;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -40,7 +41,7 @@ public final class HealLeaseRenewer {
           .onFailure(cause -> {
             var failure = KintsugiException.from(cause);
             if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND)) {
-              repair.abort(RepairOutcome.of(RepairOutcome.LOST, failure.text()));
+              repair.abort(RepairOutcome.of(HealOutcome.CLAIM_LOST, failure.text()));
             }
           });
     }

@@ -2,6 +2,7 @@ package io.kintsugi.heal.queue;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -38,7 +39,7 @@ public final class HealResultReporter {
       HealEventPublisher.log(claim.task(), outcome);
       return Future.succeededFuture(true);
     }
-    if (outcome.kind().equals(RepairOutcome.LOST)) {
+    if (outcome.kind() == HealOutcome.CLAIM_LOST) {
       LOG.atWarn()
           .addKeyValue("task", claim.task().taskId())
           .log("Heal claim lost attempt={} reason={}", claim.task().attempt(), outcome.reason());

@@ -3,6 +3,7 @@ package io.kintsugi.heal.repair;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.RestripeResult;
 import io.kintsugi.contract.ObjectContract.RestripeSegment;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -49,7 +50,7 @@ final class RestripeTask {
         .compose(response ->
             response.outcome().equals(RestripeResult.GONE)
                 ? Future.succeededFuture(
-                    RepairOutcome.of(RepairOutcome.GONE, "the object was overwritten or deleted"))
+                    RepairOutcome.of(HealOutcome.GONE, "the object was overwritten or deleted"))
                 : onSuccess.get());
   }
 }

@@ -2,6 +2,7 @@ package io.kintsugi.heal.repair;
 
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -143,7 +144,7 @@ public final class SegmentRepair {
       case RepairPlan.Unrecoverable(var reason) ->
           Future.succeededFuture(
               new RepairOutcome(
-                  RepairOutcome.UNRECOVERABLE,
+                  HealOutcome.UNRECOVERABLE,
                   null,
                   reason,
                   HealBackoff.UNRECOVERABLE_DELAY.toMillis(),
@@ -205,7 +206,7 @@ public final class SegmentRepair {
             timings());
     return Future.succeededFuture(
         new RepairOutcome(
-            repaired.isEmpty() ? RepairOutcome.HEALTHY : RepairOutcome.HEALED,
+            repaired.isEmpty() ? HealOutcome.HEALTHY : HealOutcome.HEALED,
             result,
             reason,
             0,
@@ -442,6 +443,6 @@ public final class SegmentRepair {
         .map(alive ->
             alive
                 ? retryLater("the shard locations were changed concurrently")
-                : RepairOutcome.of(RepairOutcome.GONE, "the object was overwritten or deleted"));
+                : RepairOutcome.of(HealOutcome.GONE, "the object was overwritten or deleted"));
   }
 }

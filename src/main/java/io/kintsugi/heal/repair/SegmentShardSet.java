@@ -193,9 +193,8 @@ final class SegmentShardSet {
       return true;
     }
     return switch (task.cause()) {
-      case HealClaim.SURPLUS ->
-          locations.getOrDefault(index, List.of()).size() > 1 || reported.contains(index);
-      case HealClaim.RESTRIPE, HealClaim.DRAIN, HealClaim.REBALANCE -> reported.contains(index);
+      case TRIM -> locations.getOrDefault(index, List.of()).size() > 1 || reported.contains(index);
+      case RESTRIPE, DRAIN, REBALANCE -> reported.contains(index);
       default -> reported.isEmpty() || reported.contains(index);
     };
   }

@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
 import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
 import io.kintsugi.contract.catalog.CatalogPackContract;
 import io.kintsugi.contract.catalog.CatalogPackContract.FindShards;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -66,7 +67,7 @@ public final class ShardLocationCommitter {
             shards.effectiveLayout(), repaired, shards.effectiveLayout().shards(), false, timings);
     var outcome =
         new RepairOutcome(
-            RepairOutcome.HEALED, result, null, 0, false, repaired.size() * segment.shardBytes());
+            HealOutcome.HEALED, result, null, 0, false, repaired.size() * segment.shardBytes());
     return context
         .commitBatcher()
         .commit(claim, moves, result)
@@ -89,7 +90,7 @@ public final class ShardLocationCommitter {
     if (failure.is(FailureReason.SESSION)) {
       context.session().onSessionLost(claim.owner());
     }
-    return Future.succeededFuture(RepairOutcome.of(RepairOutcome.LOST, failure.text()));
+    return Future.succeededFuture(RepairOutcome.of(HealOutcome.CLAIM_LOST, failure.text()));
   }
 
   /// Commits the moves. Idempotent, and retried if the result is unknown.

@@ -5,6 +5,7 @@ import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.core.KintsugiException;
@@ -78,14 +79,16 @@ final class ReadDamageReporter {
     var damages = unreported;
     unreported = new ArrayList<>();
     int segments = (int) damages.stream().map(Damage::writeId).distinct().count();
-    var request = new ReportDamage(damages, "read", null, null);
+    var request = new ReportDamage(damages, HealCause.READ, null, null);
     RetryPolicy.runWithDeadline(
             env,
             REPORT_DEADLINE_MILLIS,
             () -> true,
             () -> env.bus().request(CatalogHealContract.REPORT_DAMAGE, request))
         .onSuccess(_ ->
-            env.bus().publish(HealContract.DAMAGE_REPORTED, new DamageReported("read", segments)))
+            env.bus()
+                .publish(
+                    HealContract.DAMAGE_REPORTED, new DamageReported(HealCause.READ, segments)))
         .onFailure(cause ->
             LOG.atWarn()
                 .addKeyValue("bucket", bucket)

@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -167,7 +168,7 @@ public final class ObjectCommitter {
           .bus()
           .publish(
               HealContract.DAMAGE_REPORTED,
-              new DamageReported("write", result.degradedSegmentCount()));
+              new DamageReported(HealCause.WRITE, result.degradedSegmentCount()));
     }
   }
 }

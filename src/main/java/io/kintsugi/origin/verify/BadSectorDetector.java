@@ -3,6 +3,7 @@ package io.kintsugi.origin.verify;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.core.KintsugiException;
@@ -93,7 +94,7 @@ final class BadSectorDetector {
         .bus()
         .request(
             CatalogHealContract.REPORT_DAMAGE,
-            new ReportDamage(List.of(damage), "read", null, null))
+            new ReportDamage(List.of(damage), HealCause.READ, null, null))
         .onFailure(cause ->
             LOG.warn(
                 "Failed to report unreadable shard, the next verification will retry shard={}"

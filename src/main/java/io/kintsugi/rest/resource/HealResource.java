@@ -8,6 +8,8 @@ import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
@@ -29,7 +31,7 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to submit, inspect and cancel heal requests, and to list running heals.
 public final class HealResource {
-  private static final String RUNNING = "Running";
+
   private static final int DEFAULT_RETRIES = 3;
   private static final int MAX_RETRIES = 100;
   private static final int DEFAULT_PAGE_SIZE = 100;
@@ -60,10 +62,9 @@ public final class HealResource {
     var bucket = body.requiredText("bucket");
     var object = body.requiredText("object");
     var version = body.text("version_id");
-    var mode =
-        Objects.requireNonNullElse(body.choice("mode", ApiEnumValues.HEAL_MODES), "OnDemand");
+    var mode = Objects.requireNonNullElse(body.choice("mode", HealMode.class), HealMode.ON_DEMAND);
     var priority = ApiEnumValues.priority(body, "priority");
-    var defaultPriority = mode.equals("Emergency") ? Priority.EMERGENCY : Priority.NORMAL;
+    var defaultPriority = mode == HealMode.EMERGENCY ? Priority.EMERGENCY : Priority.NORMAL;
     var retries = body.intValue("max_retries", 0, MAX_RETRIES);
     return new RequestHeal(
         bucket,
@@ -78,7 +79,7 @@ public final class HealResource {
     return RestResponse.data(
         new JsonObject()
             .put("heal_request_id", heal.requestId())
-            .put("status", heal.status())
+            .put("status", heal.status().toString())
             .put("priority", heal.priority().label())
             .put("estimated_start", ResponseEnvelope.timeOrNull(heal.estimatedStart()))
             .put("queue_position", heal.queuePosition()));
@@ -88,7 +89,7 @@ public final class HealResource {
     var request =
         httpRequest.query(query ->
             new ListHeals(
-                query.choice("status", ApiEnumValues.HEAL_STATES),
+                query.choice("status", HealStatus.class),
                 query.text("after"),
                 (int) query.longValue("limit", 1, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)));
     var page = env.bus().request(HealContract.LIST_HEALS, request);
@@ -107,7 +108,7 @@ public final class HealResource {
 
   /// Running heals appear only on the first page, and only if the status filter includes them.
   private Future<JsonArray> listActive(ListHeals request) {
-    boolean includeRunning = request.status() == null || request.status().equals(RUNNING);
+    boolean includeRunning = request.status() == null || request.status() == HealStatus.RUNNING;
     if (!includeRunning || request.after() != null) {
       return Future.succeededFuture(new JsonArray());
     }
@@ -123,13 +124,13 @@ public final class HealResource {
   private static JsonObject toJson(ActiveHeal heal) {
     return new JsonObject()
         .put("task_id", heal.taskId())
-        .put("status", RUNNING)
+        .put("status", HealStatus.RUNNING.toString())
         .put("bucket", heal.bucket())
         .put("object", heal.key())
         .put("version_id", heal.versionId())
         .put("priority", heal.priority().label())
-        .put("mode", heal.mode())
-        .put("cause", heal.cause())
+        .put("mode", heal.mode().toString())
+        .put("cause", heal.cause().toString())
         .put("attempt", heal.attempt())
         .put("started_at", ResponseEnvelope.time(heal.started()));
   }
@@ -147,13 +148,13 @@ public final class HealResource {
   private static JsonObject toJson(HealRequest heal) {
     return new JsonObject()
         .put("heal_request_id", heal.requestId())
-        .put("status", heal.status())
+        .put("status", heal.status().toString())
         .put("result", result(heal))
         .put("bucket", heal.bucket())
         .put("object", heal.key())
         .put("version_id", heal.versionId())
         .put("priority", heal.priority().label())
-        .put("mode", heal.mode())
+        .put("mode", heal.mode().toString())
         .put("queue_position", heal.queuePosition())
         .put("retries", heal.retries())
         .put("max_retries", heal.maxRetries())

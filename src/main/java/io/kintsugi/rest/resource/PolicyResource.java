@@ -8,6 +8,7 @@ import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.support.ApiEnumValues;
 import io.kintsugi.rest.support.JsonNumbers;
@@ -67,7 +68,7 @@ public final class PolicyResource {
   private static ChangeScanPolicy readScan(JsonFieldReader body, @Nullable Long ifMatch) {
     return new ChangeScanPolicy(
         version(body, ifMatch),
-        body.choice("default_scan_mode", ApiEnumValues.SCAN_MODES),
+        body.choice("default_scan_mode", ScanMode.class),
         duration(body, "default_scan_interval"),
         body.number("deep_scan_probability", 0, 1),
         body.longValue("bandwidth_limit_mbps", 0, MAX_BANDWIDTH_MBPS),
@@ -148,7 +149,7 @@ public final class PolicyResource {
     var body =
         new JsonObject()
             .put("version", policy.version())
-            .put("default_scan_mode", policy.defaultScanMode())
+            .put("default_scan_mode", policy.defaultScanMode().toString())
             .put("default_scan_interval", DurationFormat.formatExact(intervalMillis))
             .put("default_scan_interval_seconds", JsonNumbers.seconds(intervalMillis))
             .put("deep_scan_probability", policy.deepScanProbability())

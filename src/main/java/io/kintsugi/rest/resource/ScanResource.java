@@ -11,7 +11,11 @@ import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListIssues;
+import io.kintsugi.contract.model.EnumLabels;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanState;
+import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.rest.support.ApiEnumValues;
@@ -64,24 +68,25 @@ public final class ScanResource {
       if (!body.has("strategy")) {
         body.reject("strategy", "is missing; for a full scan use {\"type\": \"Full\"}");
       }
-      return new StartScan("Full", null, List.of(), false, null, Priority.NORMAL);
+      return new StartScan(ScanStrategy.FULL, null, List.of(), false, null, Priority.NORMAL);
     }
-    var type = strategy.choice("type", ApiEnumValues.STRATEGIES);
+    var type = strategy.choice("type", ScanStrategy.class);
     if (!strategy.has("type")) {
       strategy.reject(
-          "type", "is missing; expected one of " + String.join(", ", ApiEnumValues.STRATEGIES));
+          "type",
+          "is missing; expected one of " + String.join(", ", EnumLabels.all(ScanStrategy.class)));
     }
-    var mode = strategy.choice("mode", ApiEnumValues.SCAN_MODES);
+    var mode = strategy.choice("mode", ScanMode.class);
     var scope = strategy.object("scope");
     var buckets = scope == null ? null : scope.texts("buckets");
     var system = scope == null ? null : scope.flag("include_system_objects");
     var maxObjects = scope == null ? null : scope.longValue("max_objects", 1, Long.MAX_VALUE);
-    if (type != null && !type.equals("Full")) {
+    if (type != null && type != ScanStrategy.FULL) {
       // Let the scanner reject other strategies, rather than failing here on their specific fields.
       strategy.allowUnknownFields();
     }
     return new StartScan(
-        Objects.requireNonNullElse(type, "Full"),
+        Objects.requireNonNullElse(type, ScanStrategy.FULL),
         mode,
         buckets == null ? List.of() : buckets,
         Boolean.TRUE.equals(system),
@@ -93,7 +98,7 @@ public final class ScanResource {
     return RestResponse.data(
         new JsonObject()
             .put("scan_id", scan.scanId())
-            .put("status", scan.status())
+            .put("status", scan.status().toString())
             .put("estimated_duration", DurationFormat.format(scan.estimatedMillis()))
             .put("estimated_duration_seconds", JsonNumbers.seconds(scan.estimatedMillis()))
             .put("estimated_objects", scan.estimatedObjects()));
@@ -103,7 +108,7 @@ public final class ScanResource {
     var request =
         httpRequest.query(query ->
             new ListScans(
-                query.choice("status", ApiEnumValues.SCAN_STATES),
+                query.choice("status", ScanState.class),
                 query.text("after"),
                 (int) query.longValue("limit", 1, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)));
     return env.bus()
@@ -171,9 +176,9 @@ public final class ScanResource {
     var body =
         new JsonObject()
             .put("scan_id", scan.scanId())
-            .put("status", scan.status())
-            .put("strategy", scan.strategy())
-            .put("mode", scan.mode())
+            .put("status", scan.status().toString())
+            .put("strategy", scan.strategy().toString())
+            .put("mode", scan.mode().toString())
             .put("priority", scan.priority().label())
             .put("progress", toJson(scan.progress()))
             .put("created_at", ResponseEnvelope.time(scan.created()))

@@ -4,9 +4,9 @@ import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.PolicyContract.StopSystem;
+import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.rest.support.ApiEnumValues;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
@@ -54,7 +54,7 @@ public final class SystemResource {
     return new StartSystem(
         positiveInt(coordinator, "event_buffer_size"),
         positiveInt(coordinator, "max_concurrent_operations"),
-        scanner == null ? null : scanner.choice("default_scan_mode", ApiEnumValues.SCAN_MODES),
+        scanner == null ? null : scanner.choice("default_scan_mode", ScanMode.class),
         scanner == null ? null : scanner.durationMillis("scan_interval"),
         positiveInt(heal, "max_workers"),
         positiveInt(heal, "queue_capacity"));

@@ -8,14 +8,7 @@ import org.jspecify.annotations.Nullable;
 
 /// The allowed values of enumerated request fields.
 public final class ApiEnumValues {
-  public static final List<String> STRATEGIES = List.of("Full", "Incremental", "Smart", "Targeted");
-  public static final List<String> SCAN_MODES = List.of("Quick", "Normal", "Deep");
-  public static final List<String> SCAN_STATES =
-      List.of("Started", "Scanning", "Paused", "Completed", "Cancelled", "Failed");
-  public static final List<String> HEAL_MODES =
-      List.of("RealTime", "Background", "OnDemand", "Emergency");
-  public static final List<String> HEAL_STATES =
-      List.of("Queued", "Running", "Completed", "Failed", "Cancelled", "Unrecoverable");
+
   static final List<String> PRIORITIES =
       Arrays.stream(Priority.values()).map(Priority::label).toList();
   public static final List<String> PLACEMENTS =

@@ -1,5 +1,6 @@
 package io.kintsugi.scan.task;
 
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -17,12 +18,6 @@ import org.jspecify.annotations.Nullable;
 /// when all earlier units have finished too.
 @Pure
 public sealed interface ScanStateMachine {
-  String STARTED = "Started";
-  String SCANNING = "Scanning";
-  String PAUSED = "Paused";
-  String COMPLETED = "Completed";
-  String CANCELLED = "Cancelled";
-  String FAILED = "Failed";
 
   /// The scan was created or restored, and its units have not been listed yet.
   record Waiting(ScanCheckpoint checkpoint) implements ScanStateMachine {}
@@ -62,7 +57,7 @@ public sealed interface ScanStateMachine {
 
   record Paused(ScanStateMachine previous) implements ScanStateMachine {}
 
-  record Ended(String status, ScanCheckpoint checkpoint) implements ScanStateMachine {}
+  record Ended(ScanState status, ScanCheckpoint checkpoint) implements ScanStateMachine {}
 
   record Step(Scanning nextState, Action action) {}
 
@@ -78,11 +73,11 @@ public sealed interface ScanStateMachine {
     record Finish() implements Action {}
   }
 
-  static String statusOf(ScanStateMachine state) {
+  static ScanState statusOf(ScanStateMachine state) {
     return switch (state) {
-      case Waiting(var checkpoint) -> checkpoint.started() ? SCANNING : STARTED;
-      case Scanning _ -> SCANNING;
-      case Paused _ -> PAUSED;
+      case Waiting(var checkpoint) -> checkpoint.started() ? ScanState.SCANNING : ScanState.STARTED;
+      case Scanning _ -> ScanState.SCANNING;
+      case Paused _ -> ScanState.PAUSED;
       case Ended(var status, _) -> status;
     };
   }
@@ -238,12 +233,12 @@ public sealed interface ScanStateMachine {
   }
 
   static ScanStateMachine end(
-      ScanStateMachine state, String status, @Nullable String reason, long activeMillis) {
+      ScanStateMachine state, ScanState status, @Nullable String reason, long activeMillis) {
     if (state instanceof Ended) {
       return state;
     }
     var checkpoint = checkpointOf(state, activeMillis);
-    if (status.equals(COMPLETED) && state instanceof Scanning scanning) {
+    if (status == ScanState.COMPLETED && state instanceof Scanning scanning) {
       checkpoint = newCheckpoint(scanning, scanning.totalCounters(), 1, activeMillis);
     }
     return new Ended(status, reason == null ? checkpoint : checkpoint.withReason(reason));

@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -70,7 +71,8 @@ public record ScanTaskContext(
     Future<Void> reported = Future.succeededFuture();
     for (var damages : activeScanner) {
       reported =
-          reported.compose(_ -> reportDamage(new ReportDamage(damages, "scan", scanId, null)));
+          reported.compose(
+              _ -> reportDamage(new ReportDamage(damages, HealCause.SCAN, scanId, null)));
     }
     return reported;
   }
@@ -81,7 +83,8 @@ public record ScanTaskContext(
         .map(response -> {
           env.bus()
               .publish(
-                  HealContract.DAMAGE_REPORTED, new DamageReported("scan", response.reported()));
+                  HealContract.DAMAGE_REPORTED,
+                  new DamageReported(HealCause.SCAN, response.reported()));
           return null;
         });
   }

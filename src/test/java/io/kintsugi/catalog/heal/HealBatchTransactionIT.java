@@ -23,6 +23,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -102,7 +103,7 @@ class HealBatchTransactionIT {
             ShardStatus.MISSING,
             false,
             "gone");
-    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), "scan", "scan-1", null));
+    catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, "scan-1", null));
   }
 
   private static List<HealTask> claim(int max, int maxPacked) {

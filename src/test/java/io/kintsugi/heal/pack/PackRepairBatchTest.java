@@ -8,6 +8,8 @@ import io.kintsugi.contract.HealContract.HealEnded;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
@@ -64,7 +66,7 @@ class PackRepairBatchTest {
   private void heal() throws Exception {
     for (var stored : segments) {
       services.catalog.queueHeal(
-          stored, "Background", HealFixture.damages(stored, ShardStatus.MISSING, 0));
+          stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0));
     }
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX + "\n");
     var config = new JsonObject().put("keyFile", keyFile.toString());
@@ -137,7 +139,7 @@ class PackRepairBatchTest {
     services.origins.store(intact);
     heal();
     assertThat(awaitBatch()).hasSize(COUNT - 1);
-    assertThat(awaitResult().outcome()).isEqualTo("healthy");
+    assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(firstLocation(intact)).isEqualTo(intact.segment().locations().getFirst());
   }
 

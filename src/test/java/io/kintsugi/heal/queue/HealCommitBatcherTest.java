@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.HealEnded;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.heal.HealFixture;
 import io.kintsugi.heal.HealVerticle;
@@ -53,14 +55,14 @@ class HealCommitBatcherTest {
   }
 
   /// Heals all segments and returns the outcomes.
-  private List<String> heal(String mode) throws Exception {
+  private List<HealOutcome> heal(HealMode mode) throws Exception {
     segments.forEach(stored ->
         services.catalog.queueHeal(
             stored, mode, HealFixture.damages(stored, ShardStatus.MISSING, 0)));
     var keyFile = Files.writeString(directory.resolve("cluster.key"), StoredSegment.KEY_HEX);
     var options = new DeploymentOptions().setConfig(JsonObject.of("keyFile", keyFile.toString()));
     vertx.deployVerticle(new HealVerticle(), options).await(20, SECONDS);
-    var outcomes = new ArrayList<String>();
+    var outcomes = new ArrayList<HealOutcome>();
     while (outcomes.size() < COUNT) {
       outcomes.add(Objects.requireNonNull(ended.poll(20, SECONDS), "no heal event").outcome());
     }
@@ -75,7 +77,7 @@ class HealCommitBatcherTest {
 
   @Test
   void completesEachTaskOnceWithValidations() throws Exception {
-    assertThat(heal("Background")).containsOnly("healed");
+    assertThat(heal(HealMode.BACKGROUND)).containsOnly(HealOutcome.HEALED);
     segments.forEach(this::assertHealed);
     var batched =
         services.catalog.batchCommits.stream().flatMap(batch -> batch.segments().stream()).toList();
@@ -88,7 +90,7 @@ class HealCommitBatcherTest {
   @Test
   void failedBatchFallsBackToSingleCommits() throws Exception {
     services.catalog.batchCommitsFail = true;
-    assertThat(heal("Background")).containsOnly("healed");
+    assertThat(heal(HealMode.BACKGROUND)).containsOnly(HealOutcome.HEALED);
     segments.forEach(this::assertHealed);
     var first = services.catalog.batchCommits.remove();
     assertThat(services.catalog.batchCommits)
@@ -100,7 +102,7 @@ class HealCommitBatcherTest {
   @Test
   void failedReadBackIsNotCommitted() throws Exception {
     services.origins.disk("disk-a").corruptsWrites = true;
-    assertThat(heal("Background")).containsOnly("retry");
+    assertThat(heal(HealMode.BACKGROUND)).containsOnly(HealOutcome.RETRY);
     assertThat(services.catalog.batchCommits).isEmpty();
   }
 
@@ -108,13 +110,13 @@ class HealCommitBatcherTest {
   void partiallyRepairedSegmentIsRetried() throws Exception {
     segments.forEach(stored -> services.origins.disk("disk-b").files.remove(stored.name(1)));
     services.origins.disk("disk-b").full = true;
-    assertThat(heal("Background")).containsOnly("retry");
+    assertThat(heal(HealMode.BACKGROUND)).containsOnly(HealOutcome.RETRY);
     segments.forEach(this::assertHealed);
   }
 
   @Test
   void emergencyHealIsNotBatched() throws Exception {
-    assertThat(heal("Emergency")).containsOnly("healed");
+    assertThat(heal(HealMode.EMERGENCY)).containsOnly(HealOutcome.HEALED);
     assertThat(services.catalog.batchCommits).isEmpty();
   }
 }

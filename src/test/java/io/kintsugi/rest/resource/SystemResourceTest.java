@@ -13,6 +13,7 @@ import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
@@ -51,7 +52,7 @@ class SystemResourceTest extends RestFixture {
                 .put("status", "Running")
                 .put("started_at", "2024-01-15T10:30:00Z"));
     assertThat(stubs.lastRequest(PolicyContract.START_SYSTEM))
-        .isEqualTo(new StartSystem(10_000, 1_000, "Normal", 86_400_000L, 16, 50_000));
+        .isEqualTo(new StartSystem(10_000, 1_000, ScanMode.NORMAL, 86_400_000L, 16, 50_000));
   }
 
   @Test

@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.ScanMode;
+import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.scan.AutoScanPolicy;
@@ -100,22 +102,22 @@ class ScanStateMachineTest {
   void statusNamesMatchSpecification() {
     var waiting = new ScanStateMachine.Waiting(ScanCheckpoint.INITIAL);
     var scanning = startScan(ScanCheckpoint.INITIAL, List.of());
-    assertThat(ScanStateMachine.statusOf(waiting)).isEqualTo("Started");
-    assertThat(ScanStateMachine.statusOf(scanning)).isEqualTo("Scanning");
-    assertThat(ScanStateMachine.statusOf(ScanStateMachine.pause(scanning))).isEqualTo("Paused");
+    assertThat(ScanStateMachine.statusOf(waiting)).isEqualTo(ScanState.STARTED);
+    assertThat(ScanStateMachine.statusOf(scanning)).isEqualTo(ScanState.SCANNING);
+    assertThat(ScanStateMachine.statusOf(ScanStateMachine.pause(scanning)))
+        .isEqualTo(ScanState.PAUSED);
     assertThat(ScanStateMachine.statusOf(ScanStateMachine.resume(ScanStateMachine.pause(scanning))))
-        .isEqualTo("Scanning");
+        .isEqualTo(ScanState.SCANNING);
     assertThat(
-            ScanStateMachine.statusOf(
-                ScanStateMachine.end(scanning, ScanStateMachine.CANCELLED, null, 0)))
-        .isEqualTo("Cancelled");
+            ScanStateMachine.statusOf(ScanStateMachine.end(scanning, ScanState.CANCELLED, null, 0)))
+        .isEqualTo(ScanState.CANCELLED);
     assertThat(
             ScanStateMachine.end(
-                ScanStateMachine.end(scanning, ScanStateMachine.CANCELLED, null, 0),
-                ScanStateMachine.COMPLETED,
+                ScanStateMachine.end(scanning, ScanState.CANCELLED, null, 0),
+                ScanState.COMPLETED,
                 null,
                 0))
-        .isEqualTo(ScanStateMachine.end(scanning, ScanStateMachine.CANCELLED, null, 0));
+        .isEqualTo(ScanStateMachine.end(scanning, ScanState.CANCELLED, null, 0));
   }
 
   @Test
@@ -157,9 +159,7 @@ class ScanStateMachineTest {
       }
     }
     assertThat(scanning.totalCounters().objects()).isEqualTo(40);
-    var end =
-        (ScanStateMachine.Ended)
-            ScanStateMachine.end(scanning, ScanStateMachine.COMPLETED, null, 5);
+    var end = (ScanStateMachine.Ended) ScanStateMachine.end(scanning, ScanState.COMPLETED, null, 5);
     assertThat(end.checkpoint().fraction()).isEqualTo(1);
   }
 
@@ -183,7 +183,7 @@ class ScanStateMachineTest {
 
   @Test
   void periodicScanStartsWhenDueAndNoFullScanIsOpen() {
-    var policy = new ScanPolicy(1, "Normal", 60_000, 0.1, 0, 4, true, List.of());
+    var policy = new ScanPolicy(1, ScanMode.NORMAL, 60_000, 0.1, 0, 4, true, List.of());
     var ended = Instant.EPOCH;
     var due = ended.plusMillis(60_000);
     assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due.minusMillis(1), List.of(), 0))
@@ -191,13 +191,15 @@ class ScanStateMachineTest {
     assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due, List.of(), 0.05))
         .isEqualTo(
             new AutoScanPolicy.DueScan(
-                ScanSpec.fullScan("Deep", false, ScanSpec.INTERVAL), Priority.LOW));
+                ScanSpec.fullScan(ScanMode.DEEP, false, ScanSpec.Trigger.INTERVAL), Priority.LOW));
     assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due, List.of(), 0.1))
         .isEqualTo(
             new AutoScanPolicy.DueScan(
-                ScanSpec.fullScan("Normal", false, ScanSpec.INTERVAL), Priority.LOW));
+                ScanSpec.fullScan(ScanMode.NORMAL, false, ScanSpec.Trigger.INTERVAL),
+                Priority.LOW));
     var fullScan =
-        new AutoScanPolicy.OpenScan(ScanSpec.fullScan("Quick", true, ScanSpec.ON_DEMAND), false);
+        new AutoScanPolicy.OpenScan(
+            ScanSpec.fullScan(ScanMode.QUICK, true, ScanSpec.Trigger.ON_DEMAND), false);
     assertThat(AutoScanPolicy.periodicScanIfDue(policy, ended, due, List.of(fullScan), 0)).isNull();
     assertThat(AutoScanPolicy.isReplacementScanPending(List.of(fullScan))).isFalse();
     var spec = AutoScanPolicy.afterOriginReplaced().spec();

@@ -1,0 +1,45 @@
+package io.kintsugi.contract.model;
+
+import com.fasterxml.jackson.annotation.JsonValue;
+
+/// Why a heal task was queued.
+public enum HealCause {
+  SCAN("scan"),
+  READ("read"),
+  WRITE("write"),
+  /// An origin was replaced.
+  REPLACE("replace"),
+  /// An origin was removed from the pool.
+  REMOVED("removed"),
+  /// An operator requested the heal.
+  REQUEST("request"),
+  /// A shard is on an origin that is out.
+  BACKFILL("absent"),
+  /// A shard has an excess copy.
+  TRIM("surplus"),
+  /// The segment has fewer shards than its bucket requires.
+  RESTRIPE("relay"),
+  DRAIN("drain"),
+  REBALANCE("rebalance");
+
+  private final String label;
+
+  HealCause(String label) {
+    this.label = label;
+  }
+
+  public boolean isDamage() {
+    return this == SCAN || this == READ || this == WRITE || this == REPLACE;
+  }
+
+  /// Returns whether the task moves intact shards.
+  public boolean isMove() {
+    return this == DRAIN || this == REBALANCE;
+  }
+
+  @JsonValue
+  @Override
+  public String toString() {
+    return label;
+  }
+}
