@@ -6,6 +6,7 @@ import io.kintsugi.config.StartupException;
 import io.kintsugi.config.VerticleDeploymentConfig;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.erasure.KernelSelector;
 import io.kintsugi.format.ClusterKey;
@@ -29,6 +30,7 @@ import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -128,7 +130,7 @@ final class KintsugiNode {
     boolean keyInUse =
         catalogHasOrigins()
             || config.shardOrigins().stream()
-                .filter(origin -> origin.kind().equals("local"))
+                .filter(origin -> origin.kind() == OriginKind.LOCAL)
                 .map(origin -> Path.of(origin.settings().getOrDefault("path", "")))
                 .anyMatch(path -> Files.exists(path.resolve("kintsugi-origin.json")));
     if (keyInUse) {
@@ -248,7 +250,7 @@ final class KintsugiNode {
               .put("journal", journalEnabled)
               .put("graceMillis", config.gcGraceMillis())
               .put("originCount", config.shardOrigins().size())
-              .put("poolStrategy", config.pool().strategy());
+              .put("poolStrategy", config.pool().strategy().label());
       case "gc" -> json.put("compactPercent", config.compactBelowPercent());
       case "cache" ->
           json.put("folder", config.dataDir().resolve("cache").toString())
@@ -294,7 +296,7 @@ final class KintsugiNode {
       list.add(
           new JsonObject()
               .put("id", origin.id())
-              .put("kind", origin.kind())
+              .put("kind", origin.kind().label())
               .put("settings", settings)
               .put("priority", origin.priority())
               .put("domain", origin.domain())
@@ -306,7 +308,7 @@ final class KintsugiNode {
               .put("costPerGb", origin.costPerGb())
               .put("sizeThresholdBytes", origin.sizeThresholdBytes())
               .put("weight", origin.weight())
-              .put("role", origin.role()));
+              .put("role", Objects.toString(origin.role(), null)));
     }
     var pool = config.pool();
     json.put("keyFile", keyFile(config).toString())
@@ -315,7 +317,7 @@ final class KintsugiNode {
         .put(
             "pool",
             new JsonObject()
-                .put("strategy", pool.strategy())
+                .put("strategy", pool.strategy().label())
                 .put("replicationFactor", pool.replicationFactor())
                 .put("healthCheckIntervalMillis", pool.healthCheckIntervalMillis())
                 .put("autoFailover", pool.autoFailover())

@@ -1,5 +1,6 @@
 package io.kintsugi.common;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import java.util.Comparator;
@@ -44,16 +45,16 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
 
   /// Returns whether new shards can currently be written to the origin.
   public static boolean acceptsShards(OriginState origin) {
-    return origin.marker().equals("ours")
+    return origin.owned()
         && origin.incarnation() != null
         && origin.writable()
-        && !origin.health().equals("unhealthy");
+        && origin.health() != HealthStatus.UNHEALTHY;
   }
 
   private static Tier tierOf(OriginState state) {
     return switch (state.health()) {
-      case "healthy" -> Tier.HEALTHY;
-      case "unhealthy" -> Tier.UNHEALTHY;
+      case HEALTHY -> Tier.HEALTHY;
+      case UNHEALTHY -> Tier.UNHEALTHY;
       default -> isDegradedOnlyForWrites(state) ? Tier.HEALTHY : Tier.DEGRADED;
     };
   }
@@ -61,7 +62,9 @@ public record OriginRank(Tier tier, int failures, int priority, double latencyMi
   private static boolean isDegradedOnlyForWrites(OriginState state) {
     boolean onlyWriteFlags =
         !state.flags().isEmpty() && WRITE_ONLY_FLAGS.containsAll(state.flags());
-    return state.health().equals("degraded") && state.consecutiveFailures() == 0 && onlyWriteFlags;
+    return state.health() == HealthStatus.DEGRADED
+        && state.consecutiveFailures() == 0
+        && onlyWriteFlags;
   }
 
   /// Returns this rank capped at `DEGRADED`, for an origin that is slower than its peers.

@@ -2,6 +2,7 @@ package io.kintsugi.config;
 
 import io.kintsugi.BuildVersion;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.Secret;
 import io.kintsugi.web.DurationFormat;
 import java.nio.file.Path;
@@ -226,7 +227,7 @@ public final class NodeOptions {
     for (int i = 1; i <= count; i++) {
       var id = "disk-" + i;
       var path = dataDir.resolve("origins").resolve(id);
-      definitions.add(OriginDefinition.of(id, "local", Map.of("path", path.toString())));
+      definitions.add(OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", path.toString())));
     }
     return definitions;
   }

@@ -1,7 +1,10 @@
 package io.kintsugi.config;
 
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.web.DurationFormat;
 import java.nio.file.InvalidPathException;
@@ -27,7 +30,7 @@ final class OriginConfigParser {
     requireDistinct(
         "path",
         origins.stream()
-            .filter(origin -> origin.kind().equals("local") || origin.kind().equals("nfs"))
+            .filter(origin -> origin.kind() == OriginKind.LOCAL || origin.kind() == OriginKind.NFS)
             .map(origin -> origin.settings().getOrDefault("path", ""))
             .toList());
     return origins;
@@ -53,15 +56,7 @@ final class OriginConfigParser {
     }
     var errorPrefix = "[[origins]] " + id + ": ";
     var kindName = Objects.requireNonNullElse(table.kind, "local");
-    var kind =
-        OriginKind.parse(kindName)
-            .orElseThrow(() ->
-                new StartupException(
-                    errorPrefix
-                        + "unknown kind '"
-                        + kindName
-                        + "'; expected one of: "
-                        + OriginKind.labels()));
+    var kind = parseChoice(errorPrefix, "kind", OriginKind.class, kindName);
     var settings = normalizeSettings(errorPrefix, kind, table.settings());
     kind.validate(settings)
         .ifPresent(error -> {
@@ -78,8 +73,9 @@ final class OriginConfigParser {
           errorPrefix
               + (cost < 0 ? "cost_per_gb must not be negative" : "weight must be positive"));
     }
-    requireRole(errorPrefix, table.role);
-    return OriginDefinition.of(id, kind.label(), settings).toBuilder()
+    var role =
+        table.role == null ? null : parseChoice(errorPrefix, "role", OriginRole.class, table.role);
+    return OriginDefinition.of(id, kind, settings).toBuilder()
         .priority(table.priority)
         .domain(table.domain)
         .enabled(table.enabled)
@@ -90,16 +86,18 @@ final class OriginConfigParser {
         .costPerGb(cost)
         .sizeThresholdBytes(table.sizeThreshold)
         .weight(weight)
-        .role(OriginDefinition.SHARDS.equals(table.role) ? null : table.role)
+        .role(role == OriginRole.SHARDS ? null : role)
         .build();
   }
 
-  private static void requireRole(String errorPrefix, @Nullable String role) {
-    if (role != null
-        && !role.equals(OriginDefinition.SHARDS)
-        && !role.equals(OriginDefinition.FILES)) {
-      throw new StartupException(errorPrefix + "role must be shards or files, not '" + role + "'");
-    }
+  private static <E extends Enum<E> & LabeledEnum> E parseChoice(
+      String errorPrefix, String key, Class<E> type, String label) {
+    return LabeledEnum.find(type, label)
+        .orElseThrow(() ->
+            new StartupException(
+                "%sunknown %s '%s'; expected one of: %s"
+                    .formatted(
+                        errorPrefix, key, label, String.join(", ", LabeledEnum.labels(type)))));
   }
 
   private static void requireNonNegative(String errorPrefix, String name, @Nullable Number value) {
@@ -147,7 +145,9 @@ final class OriginConfigParser {
                   new StartupException("[pool] health_check_interval " + DurationFormat.HINT));
     }
     return new PoolConfig(
-        Objects.requireNonNullElse(pool.strategy(), defaults.strategy()),
+        pool.strategy() == null
+            ? defaults.strategy()
+            : parseChoice("[pool] ", "strategy", PlacementStrategy.class, pool.strategy()),
         requirePositive(
             "[pool] replication_factor",
             Objects.requireNonNullElse(pool.replicationFactor(), defaults.replicationFactor())),
@@ -186,15 +186,7 @@ final class OriginConfigParser {
         Objects.requireNonNullElse(health.perOriginThresholds(), Map.<String, Integer>of());
     thresholdsByKind.forEach((kindName, threshold) -> {
       var errorPrefix = "[health.per_origin_thresholds] ";
-      var kind =
-          OriginKind.parse(kindName)
-              .orElseThrow(() ->
-                  new StartupException(
-                      errorPrefix
-                          + "unknown kind '"
-                          + kindName
-                          + "'; expected one of: "
-                          + OriginKind.labels()));
+      var kind = parseChoice(errorPrefix, "kind", OriginKind.class, kindName);
       thresholds.put(kind.label(), requirePositive(errorPrefix + kindName, threshold));
     });
     return thresholds;

@@ -32,13 +32,13 @@ sealed interface GcEligibility {
       return new Ineligible("origin is not configured");
     }
     var incarnation = origin.incarnation();
-    if (!origin.marker().equals("ours") || incarnation == null) {
+    if (!origin.owned() || incarnation == null) {
       return new Ineligible("origin marker is " + origin.marker());
     }
     if (stats.safeModeReason() != null) {
       return new Ineligible("origin is in safe mode: " + stats.safeModeReason());
     }
-    if (origin.health().equals("unhealthy") || origin.health().equals("unknown")) {
+    if (!origin.health().isUp()) {
       return new Ineligible("origin health is " + origin.health());
     }
     // Include quarantined files, or a large number could pass the limit in small steps.

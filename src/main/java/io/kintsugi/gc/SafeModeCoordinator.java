@@ -161,10 +161,7 @@ final class SafeModeCoordinator {
   }
 
   private static boolean isHealthy(OriginState origin) {
-    return origin.marker().equals("ours")
-        && origin.consecutiveFailures() == 0
-        && !origin.health().equals("unhealthy")
-        && !origin.health().equals("unknown");
+    return origin.owned() && origin.consecutiveFailures() == 0 && origin.health().isUp();
   }
 
   private Future<SafeModeState> leave(String originId) {

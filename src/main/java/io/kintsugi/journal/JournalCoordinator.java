@@ -283,7 +283,7 @@ final class JournalCoordinator {
   }
 
   private boolean isLateOriginAvailable(OriginState origin) {
-    return uncheckedOrigins.contains(origin.id()) && origin.marker().equals("ours");
+    return uncheckedOrigins.contains(origin.id()) && origin.owned();
   }
 
   /// Reads the catalog state after the inventory, so that it includes every inventoried change.

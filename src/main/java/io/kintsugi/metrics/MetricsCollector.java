@@ -22,6 +22,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.Severity;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -233,7 +234,7 @@ final class MetricsCollector {
   }
 
   private static boolean isHealthy(OriginState origin) {
-    return origin.health().equals("healthy") && origin.marker().equals("ours");
+    return origin.health() == HealthStatus.HEALTHY && origin.owned();
   }
 
   private void recordDurability(DurabilityReport durability) {

@@ -1,5 +1,6 @@
 package io.kintsugi.metrics;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import java.util.Collection;
@@ -24,7 +25,7 @@ final class OriginMetricsWriter {
         origins,
         "origin_healthy",
         "1 if the origin is healthy and belongs to this cluster",
-        o -> o.health().equals("healthy") && o.marker().equals("ours") ? 1 : 0);
+        o -> o.health() == HealthStatus.HEALTHY && o.owned() ? 1 : 0);
     each(
         text, origins, "origin_writable", "1 if the origin is writable", o -> o.writable() ? 1 : 0);
     var withCapacity = origins.stream().filter(OriginMetricsWriter::reportsCapacity).toList();
@@ -72,7 +73,8 @@ final class OriginMetricsWriter {
     text.family(MetricDefinition.PREFIX + name, "gauge", help);
     for (var origin : origins) {
       text.sample(
-          Map.of("origin", origin.id(), "kind", origin.kind()), value.applyAsDouble(origin));
+          Map.of("origin", origin.id(), "kind", origin.kind().label()),
+          value.applyAsDouble(origin));
     }
   }
 }

@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.BufferLease;
@@ -171,7 +172,7 @@ final class GetObjectHandler {
         .map(ShardLocation::originId)
         .distinct()
         .map(context.origins()::find)
-        .anyMatch(state -> state != null && !state.kind().equals("local"));
+        .anyMatch(state -> state != null && state.kind() != OriginKind.LOCAL);
   }
 
   /// Streams data from the reader to the client and the cache, with backpressure.

@@ -12,6 +12,7 @@ import static io.kintsugi.contract.origin.OriginHealthContract.GET_ORIGIN_HEALTH
 
 import io.kintsugi.common.OriginRouter;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginHealthContract;
@@ -34,7 +35,6 @@ import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.config.S3DriverFactory;
 import io.kintsugi.origin.placement.PoolManager;
 import io.kintsugi.origin.registry.CredentialReloader;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.MarkerState;
 import io.kintsugi.origin.registry.OriginPreflightCheck;
 import io.kintsugi.origin.registry.OriginRegistry;
 import io.kintsugi.origin.registry.OriginViewBuilder;
@@ -129,11 +129,11 @@ public final class OriginVerticle extends VerticleBase {
   /// Fails startup if the cluster key is wrong. If the key verifies any marker, it is correct and
   /// the other markers are damaged.
   private static void requireMatchingKey(List<OriginState> origins) {
-    if (origins.stream().anyMatch(origin -> origin.marker().equals(MarkerState.OURS.label()))) {
+    if (origins.stream().anyMatch(origin -> origin.owned())) {
       return;
     }
     origins.stream()
-        .filter(origin -> origin.marker().equals(MarkerState.KEY_MISMATCH.label()))
+        .filter(origin -> origin.marker() == MarkerState.KEY_MISMATCH)
         .findFirst()
         .ifPresent(origin -> {
           throw KintsugiException.of(
@@ -221,8 +221,8 @@ public final class OriginVerticle extends VerticleBase {
 
   /// Ignores free space and latency, which change constantly.
   private static boolean isEquivalent(OriginState a, OriginState b) {
-    return a.health().equals(b.health())
-        && a.marker().equals(b.marker())
+    return a.health() == b.health()
+        && a.marker() == b.marker()
         && a.writable() == b.writable()
         && a.domain().equals(b.domain())
         && a.priority() == b.priority()

@@ -13,9 +13,12 @@ import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
@@ -95,15 +98,15 @@ public final class CatalogFixture implements AutoCloseable {
   }
 
   private OriginState origin(String id) {
-    var health = downOrigins.contains(id) ? "unhealthy" : "healthy";
+    var health = downOrigins.contains(id) ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY;
     return new OriginState(
         id,
-        "local",
+        OriginKind.LOCAL,
         "/" + id,
         domains.getOrDefault(id, id),
         100,
         health,
-        "ours",
+        MarkerState.OURS,
         ORIGIN_INCARNATION,
         true,
         1,

@@ -75,6 +75,8 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
@@ -831,7 +833,8 @@ class CatalogGcIT {
     assertThat(safeModeReason()).isEqualTo("rot");
     catalog.call(
         CatalogOriginContract.SAVE_ORIGIN_ROW,
-        new SaveOriginRow("o0", "local", "/o0", "new", "00000000000000bb", INCARNATION));
+        new SaveOriginRow(
+            "o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, "00000000000000bb", INCARNATION));
     assertThat(safeModeReason()).isNull();
     assertThat(catalog.call(GET_VERIFY_STATS, new GetVerifyStats("o0")).samples()).isEmpty();
   }

@@ -24,6 +24,7 @@ import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.DrainState;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
@@ -113,7 +114,9 @@ class CatalogHealRacesIT {
         "UPDATE heal_task SET priority = 1; INSERT INTO heal_damage SELECT task_id, 0, attempt_id,"
             + " l.origin_id, 'CORRUPT', false, '', 0 FROM heal_task JOIN location l USING"
             + " (write_id) WHERE l.shard_index = 0",
-        () -> paused.add(catalog.bus.request(SAVE_DRAIN, new SaveDrain("o1", "paused", null))));
+        () ->
+            paused.add(
+                catalog.bus.request(SAVE_DRAIN, new SaveDrain("o1", DrainState.PAUSED, null))));
     paused.forEach(CatalogFixture::await);
     var task = catalog.call(CLAIM_HEALS, new ClaimHeals("me", 9, 60_000, false, null)).tasks();
     assertThat(task).hasSize(1);

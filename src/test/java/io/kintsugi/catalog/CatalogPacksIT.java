@@ -41,6 +41,8 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import java.time.Instant;
@@ -307,10 +309,18 @@ class CatalogPacksIT {
     for (int i = 0; i < 3; i++) {
       var incarnation = CatalogFixture.ORIGIN_INCARNATION;
       catalog.call(
-          SAVE_ORIGIN_ROW, new SaveOriginRow("o" + i, "local", "/o" + i, "new", incarnation, null));
+          SAVE_ORIGIN_ROW,
+          new SaveOriginRow(
+              "o" + i, OriginKind.LOCAL, "/o" + i, OriginLifecycle.NEW, incarnation, null));
       catalog.call(
           SAVE_ORIGIN_ROW,
-          new SaveOriginRow("o" + i, "local", "/o" + i, "ready", incarnation, incarnation));
+          new SaveOriginRow(
+              "o" + i,
+              OriginKind.LOCAL,
+              "/o" + i,
+              OriginLifecycle.READY,
+              incarnation,
+              incarnation));
     }
     put("photos", "a", 1, 0);
     var verifiedAt = Instant.now().plusSeconds(60).truncatedTo(ChronoUnit.MICROS);

@@ -59,6 +59,8 @@ import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
 import java.sql.SQLException;
@@ -184,7 +186,8 @@ class CatalogRebuildAfterGcIT {
       for (var origin : ORIGINS) {
         original.call(
             SAVE_ORIGIN_ROW,
-            new SaveOriginRow(origin, "local", "/" + origin, "new", INCARNATION, null));
+            new SaveOriginRow(
+                origin, OriginKind.LOCAL, "/" + origin, OriginLifecycle.NEW, INCARNATION, null));
       }
       original.createBucket("photos");
       var session = original.openSession();
@@ -288,12 +291,14 @@ class CatalogRebuildAfterGcIT {
     try (var original = new CatalogFixture(ORIGINAL_CONFIG);
         var rebuilt = new CatalogFixture(FENCED_CONFIG)) {
       original.call(
-          SAVE_ORIGIN_ROW, new SaveOriginRow("o0", "local", "/o0", "new", INCARNATION, null));
+          SAVE_ORIGIN_ROW,
+          new SaveOriginRow("o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, INCARNATION, null));
       original.call(SET_SAFE_MODE, new SetSafeMode("o0", "too much is bad"));
       var snapshot = snapshot(original);
       var next = "b".repeat(16);
       original.call(
-          SAVE_ORIGIN_ROW, new SaveOriginRow("o0", "local", "/o0", "new", next, INCARNATION));
+          SAVE_ORIGIN_ROW,
+          new SaveOriginRow("o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, next, INCARNATION));
       assertThat(verifyStats(original, "o0").safeModeReason()).isNull();
 
       rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));

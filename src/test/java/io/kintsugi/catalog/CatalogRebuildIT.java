@@ -85,6 +85,8 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -166,14 +168,19 @@ class CatalogRebuildIT {
         catalog.call(
             CatalogOriginContract.SAVE_ORIGIN_ROW,
             new SaveOriginRow(
-                "o" + i, "local", "/o" + i, "new", CatalogFixture.ORIGIN_INCARNATION, null));
+                "o" + i,
+                OriginKind.LOCAL,
+                "/o" + i,
+                OriginLifecycle.NEW,
+                CatalogFixture.ORIGIN_INCARNATION,
+                null));
         catalog.call(
             CatalogOriginContract.SAVE_ORIGIN_ROW,
             new SaveOriginRow(
                 "o" + i,
-                "local",
+                OriginKind.LOCAL,
                 "/o" + i,
-                "ready",
+                OriginLifecycle.READY,
                 CatalogFixture.ORIGIN_INCARNATION,
                 CatalogFixture.ORIGIN_INCARNATION));
       }

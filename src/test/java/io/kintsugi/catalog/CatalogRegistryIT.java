@@ -52,7 +52,12 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.DrainState;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
@@ -96,8 +101,8 @@ class CatalogRegistryIT {
   void healthOverridePersistsUntilClearedOrOriginRemoved() {
     assertThat(catalog.call(GET_HEALTH_OVERRIDE, new GetHealthOverride("o1")).state()).isNull();
     var until = Instant.parse("2026-02-03T04:05:06.789Z");
-    catalog.call(SAVE_HEALTH_OVERRIDE, new HealthOverrideRow("o1", "healthy", until));
-    var override = new HealthOverrideRow("o1", "unhealthy", until.plusSeconds(1));
+    catalog.call(SAVE_HEALTH_OVERRIDE, new HealthOverrideRow("o1", HealthStatus.HEALTHY, until));
+    var override = new HealthOverrideRow("o1", HealthStatus.UNHEALTHY, until.plusSeconds(1));
     catalog.call(SAVE_HEALTH_OVERRIDE, override);
     assertThat(catalog.call(GET_HEALTH_OVERRIDE, new GetHealthOverride("o1"))).isEqualTo(override);
     assertThat(catalog.call(GET_HEALTH_OVERRIDE, new GetHealthOverride("o2")).state()).isNull();
@@ -124,12 +129,12 @@ class CatalogRegistryIT {
 
   @Test
   void definitionIsVersionedAndSecretsAreNotJournaled() {
-    var first = OriginDefinition.of("nas", "sftp", Map.of("host", "h"));
+    var first = OriginDefinition.of("nas", OriginKind.SFTP, Map.of("host", "h"));
     var saved = catalog.call(SAVE_DEFINITION, new SaveDefinition(first, "w1.sealed", 0));
     assertThat(saved.version()).isEqualTo(1);
     assertThat(catalog.call(SAVE_DEFINITION, new SaveDefinition(first, "w1.sealed", 0)).version())
         .isEqualTo(1);
-    var other = OriginDefinition.of("nas", "sftp", Map.of("host", "other"));
+    var other = OriginDefinition.of("nas", OriginKind.SFTP, Map.of("host", "other"));
     var invalid = first.toBuilder().domain("a\u0000").build();
     assertThat(catalog.expectFailure(SAVE_DEFINITION, new SaveDefinition(invalid, null, 1)).code())
         .isEqualTo(FailureCode.INVALID_REQUEST);
@@ -156,7 +161,7 @@ class CatalogRegistryIT {
   @Test
   void drainEnqueuesMovesAndAllowsRemoval() {
     var segment = put("k");
-    catalog.call(SAVE_DRAIN, new SaveDrain("o0", "running", null));
+    catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
     var before = catalog.call(LIST_DRAINS, new ListDrains(true)).drains().getFirst();
     assertThat(before.segmentsLeft()).isEqualTo(1);
     assertThat(before.bytesLeft()).isEqualTo(segment.shardBytes());
@@ -192,7 +197,7 @@ class CatalogRegistryIT {
     assertThat(usage).anyMatch(o -> o.originId().equals("o3") && o.usage().segments() == 1);
     assertThat(catalog.call(DROP_ORIGIN, new DropOrigin("o0", false)).segments()).isZero();
     assertThat(catalog.call(LIST_DRAINS, new ListDrains(true)).drains()).isEmpty();
-    var again = OriginDefinition.of("o0", "local", Map.of("path", "/x"));
+    var again = OriginDefinition.of("o0", OriginKind.LOCAL, Map.of("path", "/x"));
     assertThat(catalog.expectFailure(SAVE_DEFINITION, new SaveDefinition(again, null, 0)).text())
         .contains("removed");
   }
@@ -200,17 +205,17 @@ class CatalogRegistryIT {
   @Test
   void drainWaitsForFreeDomainAndPauseDequeues() {
     put("k");
-    catalog.call(SAVE_DRAIN, new SaveDrain("o0", "running", null));
+    catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
     var none =
         catalog.call(
             ENQUEUE_MOVES, new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(3), 100));
     assertThat(none.enqueued()).isZero();
     assertThat(none.waiting()).isEqualTo(1);
     assertThat(enqueueDrain(4)).isEqualTo(1);
-    catalog.call(SAVE_DRAIN, new SaveDrain("o0", "paused", null));
+    catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.PAUSED, null));
     assertThat(catalog.call(CLAIM_HEALS, new ClaimHeals(session, 9, 60_000, false, null)).tasks())
         .isEmpty();
-    catalog.call(SAVE_DRAIN, new SaveDrain("o0", "running", null));
+    catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
     assertThat(enqueueDrain(4)).isEqualTo(1);
   }
 
@@ -220,7 +225,7 @@ class CatalogRegistryIT {
     for (int i = 0; i < 25; i++) {
       put("k" + i);
     }
-    catalog.call(SAVE_DRAIN, new SaveDrain("o0", "running", null));
+    catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
     var page = new EnqueueMoves(HealCause.DRAIN, List.of("o0"), candidates(4), 10);
     var enqueued = new ArrayList<Long>();
     for (int i = 0; i < 5; i++) {
@@ -252,12 +257,12 @@ class CatalogRegistryIT {
             + " length, state) SELECT write_id, 0, '%s', 'o3', origin_incarnation, length, state"
                 .formatted(copy.attemptId())
             + " FROM location WHERE shard_index = 0");
-    catalog.call(SAVE_DRAIN, new SaveDrain("o0", "running", null));
+    catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
     assertThat(segmentsLeft()).as("another copy exists").containsExactly(0L);
     catalog.sql("INSERT INTO origin_absence (origin_id, since) VALUES ('o3', now())");
     assertThat(segmentsLeft()).as("the other copy's origin is down").containsExactly(1L);
     catalog.sql("DELETE FROM origin_absence");
-    catalog.call(SAVE_DRAIN, new SaveDrain("o3", "running", null));
+    catalog.call(SAVE_DRAIN, new SaveDrain("o3", DrainState.RUNNING, null));
     assertThat(segmentsLeft()).containsExactly(1L, 1L);
     catalog.call(SAVE_DRAIN, new SaveDrain("o3", null, null));
     var damage =
@@ -274,7 +279,9 @@ class CatalogRegistryIT {
   }
 
   private Segment putReplicated() {
-    catalog.call(UPDATE_BUCKET, new UpdateBucket("b-1", null, null, "Replicated", null, null));
+    catalog.call(
+        UPDATE_BUCKET,
+        new UpdateBucket("b-1", null, null, PlacementStrategy.REPLICATED, null, null));
     var segment = catalog.segment(session, 0, 0, 9_000, new ErasureLayout(1, 2));
     catalog.call(
         COMMIT_OBJECT,
@@ -297,7 +304,7 @@ class CatalogRegistryIT {
   void drainTrimsExcessReplica() {
     put("k");
     var replicas = putReplicated().locations();
-    catalog.call(SAVE_DRAIN, new SaveDrain("o0", "running", null));
+    catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
     assertThat(enqueueDrain(3)).as("the minimum replica count is unknown").isZero();
     assertThat(enqueueDrainWithMinReplicas(3)).as("only two other replicas exist").isZero();
     assertThat(enqueueDrainWithMinReplicas(2))
@@ -309,7 +316,7 @@ class CatalogRegistryIT {
             .tasks()
             .getFirst();
     assertThat(task.key()).isEqualTo("all");
-    assertThat(task.strategy()).isEqualTo("Replicated");
+    assertThat(task.strategy()).isEqualTo(PlacementStrategy.REPLICATED);
     assertThat(trimReplica(task, replicas.get(0), replicas.get(1), 3))
         .as("too few replicas would remain")
         .isEmpty();
@@ -392,7 +399,12 @@ class CatalogRegistryIT {
   private static SaveOriginRow replaceRequest(String origin) {
     var incarnation = "00000000000000bb";
     return new SaveOriginRow(
-        origin, "local", "/" + origin, "new", incarnation, CatalogFixture.ORIGIN_INCARNATION);
+        origin,
+        OriginKind.LOCAL,
+        "/" + origin,
+        OriginLifecycle.NEW,
+        incarnation,
+        CatalogFixture.ORIGIN_INCARNATION);
   }
 
   @Test
@@ -401,11 +413,13 @@ class CatalogRegistryIT {
     put("k");
     catalog.sql(
         "INSERT INTO origin_absence (origin_id, since) VALUES ('o1', now()), ('o2', now())");
-    assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state()).isEqualTo("new");
+    assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state())
+        .isEqualTo(OriginLifecycle.NEW);
     var failure = catalog.expectFailure(SAVE_ORIGIN_ROW, replaceRequest("o2"));
     assertThat(failure.code()).isEqualTo(FailureCode.CONFLICT);
     assertThat(failure.detail("segments")).isEqualTo("1");
-    assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o7")).state()).isEqualTo("new");
+    assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o7")).state())
+        .isEqualTo(OriginLifecycle.NEW);
   }
 
   @Test
@@ -419,7 +433,8 @@ class CatalogRegistryIT {
     catalog.call(REPORT_DAMAGE, new ReportDamage(List.of(damage), HealCause.SCAN, null, null));
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, replaceRequest("o2")).detail("segments"))
         .isEqualTo("1");
-    assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state()).isEqualTo("new");
+    assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state())
+        .isEqualTo(OriginLifecycle.NEW);
   }
 
   @Test
@@ -430,7 +445,8 @@ class CatalogRegistryIT {
         "INSERT INTO origin_absence (origin_id, since, declared) VALUES ('o1', now(), true)");
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, replaceRequest("o2")).detail("segments"))
         .isEqualTo("1");
-    assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state()).isEqualTo("new");
+    assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state())
+        .isEqualTo(OriginLifecycle.NEW);
   }
 
   @Test

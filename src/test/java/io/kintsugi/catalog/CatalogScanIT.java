@@ -53,6 +53,8 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
@@ -86,17 +88,21 @@ class CatalogScanIT {
   }
 
   private void saveOrigin(
-      int number, String state, String incarnation, @Nullable String expectedIncarnation) {
+      int number, OriginLifecycle state, String incarnation, @Nullable String expectedIncarnation) {
     var id = "o" + number;
     catalog.call(
         SAVE_ORIGIN_ROW,
-        new SaveOriginRow(id, "local", "/" + id, state, incarnation, expectedIncarnation));
+        new SaveOriginRow(id, OriginKind.LOCAL, "/" + id, state, incarnation, expectedIncarnation));
   }
 
   private void readyOrigins(int count) {
     for (int i = 0; i < count; i++) {
-      saveOrigin(i, "new", CatalogFixture.ORIGIN_INCARNATION, null);
-      saveOrigin(i, "ready", CatalogFixture.ORIGIN_INCARNATION, CatalogFixture.ORIGIN_INCARNATION);
+      saveOrigin(i, OriginLifecycle.NEW, CatalogFixture.ORIGIN_INCARNATION, null);
+      saveOrigin(
+          i,
+          OriginLifecycle.READY,
+          CatalogFixture.ORIGIN_INCARNATION,
+          CatalogFixture.ORIGIN_INCARNATION);
     }
   }
 
@@ -288,7 +294,7 @@ class CatalogScanIT {
     catalog.sql(
         "UPDATE origin SET state = 'new', incarnation = '00000000000000bb' WHERE origin_id = 'o0'");
     assertThat(durability("safe").objectsByRedundancy()).isEqualTo(Map.of("0", 3L, "-1", 2L));
-    saveOrigin(0, "ready", "00000000000000bb", "00000000000000bb");
+    saveOrigin(0, OriginLifecycle.READY, "00000000000000bb", "00000000000000bb");
     assertThat(durability("safe").objectsByRedundancy())
         .as("shards of the old incarnation do not count")
         .isEqualTo(Map.of("0", 3L, "-1", 2L));
@@ -371,18 +377,32 @@ class CatalogScanIT {
 
   @Test
   void originUpdateRequiresExpectedIncarnation() {
-    saveOrigin(0, "new", "00000000000000aa", null);
-    saveOrigin(0, "new", "00000000000000aa", null);
-    saveOrigin(0, "ready", "00000000000000aa", "00000000000000aa");
-    var back = new SaveOriginRow("o0", "local", "/o0", "new", "00000000000000aa", null);
+    saveOrigin(0, OriginLifecycle.NEW, "00000000000000aa", null);
+    saveOrigin(0, OriginLifecycle.NEW, "00000000000000aa", null);
+    saveOrigin(0, OriginLifecycle.READY, "00000000000000aa", "00000000000000aa");
+    var back =
+        new SaveOriginRow(
+            "o0", OriginKind.LOCAL, "/o0", OriginLifecycle.NEW, "00000000000000aa", null);
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, back).detail("what")).isEqualTo("origin");
-    saveOrigin(0, "new", "00000000000000bb", "00000000000000aa");
+    saveOrigin(0, OriginLifecycle.NEW, "00000000000000bb", "00000000000000aa");
     var late =
-        new SaveOriginRow("o0", "local", "/o0", "new", "00000000000000cc", "00000000000000aa");
+        new SaveOriginRow(
+            "o0",
+            OriginKind.LOCAL,
+            "/o0",
+            OriginLifecycle.NEW,
+            "00000000000000cc",
+            "00000000000000aa");
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, late).code()).isEqualTo(FailureCode.CONFLICT);
-    saveOrigin(0, "removed", "00000000000000bb", "00000000000000bb");
+    saveOrigin(0, OriginLifecycle.REMOVED, "00000000000000bb", "00000000000000bb");
     var revived =
-        new SaveOriginRow("o0", "local", "/o0", "ready", "00000000000000bb", "00000000000000bb");
+        new SaveOriginRow(
+            "o0",
+            OriginKind.LOCAL,
+            "/o0",
+            OriginLifecycle.READY,
+            "00000000000000bb",
+            "00000000000000bb");
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, revived).code())
         .isEqualTo(FailureCode.CONFLICT);
     assertThat(catalog.call(LIST_ORIGIN_ROWS, new ListOriginRows()).rows()).hasSize(1);

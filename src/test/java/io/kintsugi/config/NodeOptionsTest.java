@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.core.Secret;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -94,7 +96,7 @@ class NodeOptionsTest {
         .isEqualTo(
             OriginDefinition.of(
                 "disk-1",
-                "local",
+                OriginKind.LOCAL,
                 Map.of("path", config.dataDir().resolve("origins/disk-1").toString())));
   }
 
@@ -207,7 +209,7 @@ class NodeOptionsTest {
     assertThat(config.postgresUri()).isEqualTo("postgresql://u@h/d");
     assertThat(config.origins())
         .containsExactly(
-            OriginDefinition.of("attic", "local", Map.of("path", "/mnt/attic")).toBuilder()
+            OriginDefinition.of("attic", OriginKind.LOCAL, Map.of("path", "/mnt/attic")).toBuilder()
                 .domain("house")
                 .reserveBytes(1_000_000L)
                 .build());
@@ -230,15 +232,16 @@ class NodeOptionsTest {
         .containsExactly("nas", "disk-1", "disk-2");
     assertThat(filesOnly.origins().getFirst())
         .isEqualTo(
-            OriginDefinition.of("nas", "local", Map.of("path", "/mnt/nas"))
-                .withRole(OriginDefinition.FILES));
+            OriginDefinition.of("nas", OriginKind.LOCAL, Map.of("path", "/mnt/nas"))
+                .withRole(OriginRole.FILES));
     assertThat(filesOnly.shardOrigins()).hasSize(2);
     var both = files + "[[origins]]\nid = \"attic\"\nrole = \"shards\"\npath = \"/mnt/attic\"\n";
     assertThat(resolve(env(both)).shardOrigins())
-        .containsExactly(OriginDefinition.of("attic", "local", Map.of("path", "/mnt/attic")));
+        .containsExactly(
+            OriginDefinition.of("attic", OriginKind.LOCAL, Map.of("path", "/mnt/attic")));
     assertRejected(env(both), List.of("--origins", "2"), "mutually exclusive");
     assertRejected(
-        env(files.replace("files", "tapes")), List.of(), "nas", "shards or files", "'tapes'");
+        env(files.replace("files", "tapes")), List.of(), "nas", "shards, files", "'tapes'");
   }
 
   @Test

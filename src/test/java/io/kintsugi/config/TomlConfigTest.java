@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -77,12 +79,12 @@ class TomlConfigTest {
     var origins = OriginConfigParser.parseOrigins(Objects.requireNonNull(file.origins()));
     assertThat(origins)
         .containsExactly(
-            OriginDefinition.of("d1", "local", Map.of("path", "/mnt/1")).toBuilder()
+            OriginDefinition.of("d1", OriginKind.LOCAL, Map.of("path", "/mnt/1")).toBuilder()
                 .priority(5)
                 .domain("shelf")
                 .reserveBytes(7L)
                 .build(),
-            OriginDefinition.of("d2", "local", Map.of("path", "/mnt/2")));
+            OriginDefinition.of("d2", OriginKind.LOCAL, Map.of("path", "/mnt/2")));
   }
 
   @Test
@@ -111,7 +113,7 @@ class TomlConfigTest {
     assertThat(origins).hasSize(2);
     assertThat(origins.get(0).priority()).isEqualTo(1);
     assertThat(origins.get(0).enabled()).isTrue();
-    assertThat(origins.get(1).kind()).isEqualTo("s3");
+    assertThat(origins.get(1).kind()).isEqualTo(OriginKind.S3);
     assertThat(origins.get(1).settings())
         .isEqualTo(Map.of("bucket", "music-backup", "region", "us-east-1"));
     assertThat(OriginConfigParser.parsePool(file)).isEqualTo(PoolConfig.DEFAULT);
@@ -151,13 +153,13 @@ class TomlConfigTest {
             weight = 2.5
             """);
     assertThat(OriginConfigParser.parsePool(file))
-        .isEqualTo(new PoolConfig("CostAware", 2, 10_000, false, 3));
+        .isEqualTo(new PoolConfig(PlacementStrategy.COST_AWARE, 2, 10_000, false, 3));
     assertThat(OriginConfigParser.checkTimeoutMillis(file)).isEqualTo(1500);
     assertThat(OriginConfigParser.unhealthyThresholds(file))
         .isEqualTo(Map.of("local", 2, "nfs", 3, "smb", 3, "sftp", 5, "s3", 3));
     assertThat(OriginConfigParser.parseOrigins(Objects.requireNonNull(file.origins())))
         .containsExactly(
-            OriginDefinition.of("d1", "local", Map.of("path", "/mnt/1")).toBuilder()
+            OriginDefinition.of("d1", OriginKind.LOCAL, Map.of("path", "/mnt/1")).toBuilder()
                 .enabled(false)
                 .readEnabled(false)
                 .writeEnabled(false)

@@ -9,6 +9,8 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadedTrees;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginFileReadContract;
@@ -20,6 +22,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -61,7 +64,7 @@ public final class FakeFileOrigins {
 
   public static final class InMemoryOrigin {
     public final Map<String, FakeFile> files = new ConcurrentSkipListMap<>(Utf8Order.COMPARATOR);
-    volatile String health = "healthy";
+    volatile HealthStatus health = HealthStatus.HEALTHY;
     volatile int failures;
     volatile double latencyMillis = 1;
 
@@ -239,12 +242,12 @@ public final class FakeFileOrigins {
   static OriginState state(String id, InMemoryOrigin origin) {
     return new OriginState(
         id,
-        "local",
+        OriginKind.LOCAL,
         "/" + id,
         id,
         100,
         origin.health,
-        "ours",
+        MarkerState.OURS,
         null,
         false,
         0,
@@ -254,7 +257,7 @@ public final class FakeFileOrigins {
         9,
         origin.failures,
         AT,
-        origin.health.equals("unhealthy") ? "unplugged" : null,
+        origin.health == HealthStatus.UNHEALTHY ? "unplugged" : null,
         null,
         List.of());
   }

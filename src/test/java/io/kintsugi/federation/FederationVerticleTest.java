@@ -21,6 +21,7 @@ import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.ReadEntry;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.RpcMethod;
@@ -240,7 +241,7 @@ class FederationVerticleTest {
     addOrigin("a").put("k", "1");
     var b = addOrigin("b");
     b.put("k", "1");
-    b.health = "unhealthy";
+    b.health = HealthStatus.UNHEALTHY;
     b.failures = 3;
     createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     var page = list("", null, null, 10);
@@ -257,7 +258,7 @@ class FederationVerticleTest {
     }
     var a = files.origin("a");
     a.put("only", "1");
-    a.health = "unhealthy";
+    a.health = HealthStatus.UNHEALTHY;
     createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
     assertThat(list("", null, null, 10).complete()).isTrue();
     assertThat(get("k", null, null).opened().servedFrom()).isEqualTo("b");
@@ -356,7 +357,7 @@ class FederationVerticleTest {
       files.recordHash(id, "k");
     }
     files.origin("b").latencyMillis = 50;
-    files.origin("a").health = "degraded";
+    files.origin("a").health = HealthStatus.DEGRADED;
     createTree(
         "priority", new Source("a", "", 5), new Source("b", "", 10), new Source("c", "", 10));
     assertThat(get("k", null, null).opened().servedFrom()).isEqualTo("c");

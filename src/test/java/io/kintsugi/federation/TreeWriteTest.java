@@ -19,6 +19,7 @@ import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -190,7 +191,7 @@ class TreeWriteTest {
   private void unplug(String origin) {
     var fake = files.origin(origin);
     fake.failure = outage;
-    fake.health = "unhealthy";
+    fake.health = HealthStatus.UNHEALTHY;
     fake.failures = 3;
     publishState(origin);
   }
@@ -198,7 +199,7 @@ class TreeWriteTest {
   private void plugIn(String origin) {
     var fake = files.origin(origin);
     fake.failure = null;
-    fake.health = "healthy";
+    fake.health = HealthStatus.HEALTHY;
     fake.failures = 0;
     publishState(origin);
   }
@@ -389,7 +390,7 @@ class TreeWriteTest {
     request(TreeContract.PUT_TREE, tree("t", false));
     writes.catalogFailure = timeout;
     files.origin("c").failure = null;
-    files.origin("c").health = "degraded";
+    files.origin("c").health = HealthStatus.DEGRADED;
     publishState("c");
     assertFails(
         FailureCode.TIMEOUT, () -> request(TreeContract.FIND_ENTRY, new FindEntry("t", "k")), "");
@@ -451,7 +452,7 @@ class TreeWriteTest {
         () -> request(TreeContract.FIND_ENTRY, new FindEntry("t", "k")),
         "Key k not found");
     files.origin("c").failure = null;
-    files.origin("c").health = "degraded";
+    files.origin("c").health = HealthStatus.DEGRADED;
     assertThat(listKeys()).as("before the recovery event").isEmpty();
     plugIn("c");
     awaitChange(EntryChanged.REPLICATED);
@@ -481,7 +482,7 @@ class TreeWriteTest {
     delete("k");
     put("k", "new");
     files.origin("c").failure = null;
-    files.origin("c").health = "healthy";
+    files.origin("c").health = HealthStatus.HEALTHY;
     assertThat(visibleReplicas("k")).doesNotContain("c chosen").contains("a chosen");
   }
 

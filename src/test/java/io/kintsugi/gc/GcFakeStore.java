@@ -11,6 +11,8 @@ import io.kintsugi.contract.catalog.CatalogGcContract.SegmentsRetired;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifyStats;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
@@ -21,6 +23,7 @@ import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
 import io.kintsugi.contract.origin.OriginGcContract.PathResult;
 import io.kintsugi.contract.origin.OriginGcContract.PathResults;
 import io.kintsugi.contract.origin.OriginGcContract.QuarantinePage;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
@@ -88,12 +91,12 @@ final class GcFakeStore {
   private OriginState state(String id) {
     return new OriginState(
         id,
-        "local",
+        OriginKind.LOCAL,
         "/" + id,
         id,
         100,
-        unhealthy.contains(id) ? "unhealthy" : "healthy",
-        "ours",
+        unhealthy.contains(id) ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY,
+        MarkerState.OURS,
         "life-of-" + id,
         true,
         1,

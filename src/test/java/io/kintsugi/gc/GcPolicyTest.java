@@ -5,7 +5,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.catalog.CatalogGcContract.OriginGarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifyStats;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginKind;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -64,25 +67,35 @@ class GcPolicyTest {
   void requiresValidMarkerAndHealthyOrigin() {
     assertThat(GcEligibility.evaluate(null, stats(0, 0, null), false))
         .isInstanceOf(GcEligibility.Ineligible.class);
-    for (var marker : List.of("new", "blank", "foreign", "unreadable", "key-mismatch")) {
-      assertThat(GcEligibility.evaluate(origin("healthy", marker), stats(0, 0, null), false))
+    for (var marker :
+        List.of(
+            MarkerState.NEW,
+            MarkerState.BLANK,
+            MarkerState.FOREIGN,
+            MarkerState.UNREADABLE,
+            MarkerState.KEY_MISMATCH)) {
+      assertThat(
+              GcEligibility.evaluate(
+                  origin(HealthStatus.HEALTHY, marker), stats(0, 0, null), false))
           .isEqualTo(new GcEligibility.Ineligible("origin marker is " + marker));
     }
-    for (var health : List.of("unhealthy", "unknown")) {
-      assertThat(GcEligibility.evaluate(origin(health, "ours"), stats(0, 0, null), false))
+    for (var health : List.of(HealthStatus.UNHEALTHY, HealthStatus.UNKNOWN)) {
+      assertThat(GcEligibility.evaluate(origin(health, MarkerState.OURS), stats(0, 0, null), false))
           .isEqualTo(new GcEligibility.Ineligible("origin health is " + health));
     }
-    assertThat(GcEligibility.evaluate(origin("healthy", "ours"), stats(0, 0, "rot"), true))
+    assertThat(
+            GcEligibility.evaluate(
+                origin(HealthStatus.HEALTHY, MarkerState.OURS), stats(0, 0, "rot"), true))
         .isEqualTo(new GcEligibility.Ineligible("origin is in safe mode: rot"));
-    for (var health : List.of("healthy", "degraded")) {
-      assertThat(GcEligibility.evaluate(origin(health, "ours"), stats(0, 0, null), false))
+    for (var health : List.of(HealthStatus.HEALTHY, HealthStatus.DEGRADED)) {
+      assertThat(GcEligibility.evaluate(origin(health, MarkerState.OURS), stats(0, 0, null), false))
           .isEqualTo(new GcEligibility.Eligible("aa"));
     }
   }
 
   @Test
   void orphansAboveLimitRequireConfirmation() {
-    var healthy = origin("healthy", "ours");
+    var healthy = origin(HealthStatus.HEALTHY, MarkerState.OURS);
     assertThat(GcEligibility.evaluate(healthy, stats(1000, 0, null), false))
         .isInstanceOf(GcEligibility.Eligible.class);
     assertThat(GcEligibility.evaluate(healthy, stats(1001, 4004, null), false))
@@ -95,7 +108,7 @@ class GcPolicyTest {
 
   @Test
   void quarantinedFilesCountWhileNewOrphansExist() {
-    var healthy = origin("healthy", "ours");
+    var healthy = origin(HealthStatus.HEALTHY, MarkerState.OURS);
     assertThat(GcEligibility.evaluate(healthy, statsWithQuarantine(100, 901, 1000), false))
         .isEqualTo(new GcEligibility.TooManyOrphans(1001, 1000));
     assertThat(GcEligibility.evaluate(healthy, statsWithQuarantine(100, 900, 1000), false))
@@ -126,10 +139,10 @@ class GcPolicyTest {
     return new OriginGarbageStats("o", 0, 0, orphans, orphans, 0, 0, 0, 0, files, safeModeReason);
   }
 
-  static OriginState origin(String health, String marker) {
+  static OriginState origin(HealthStatus health, MarkerState marker) {
     return new OriginState(
         "o",
-        "local",
+        OriginKind.LOCAL,
         "/o",
         "o",
         100,

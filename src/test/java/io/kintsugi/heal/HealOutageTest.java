@@ -37,6 +37,9 @@ import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.DrainState;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.core.VertxEnvironment;
@@ -222,7 +225,9 @@ class HealOutageTest {
   @Test
   @DisplayName("an origin missing from the configuration is reported")
   void reportsUnconfiguredOrigin() throws Exception {
-    var attic = new OriginRow("attic", "local", "/attic", "ready", "1", Instant.EPOCH);
+    var attic =
+        new OriginRow(
+            "attic", OriginKind.LOCAL, "/attic", OriginLifecycle.READY, "1", Instant.EPOCH);
     services.catalog.outages.originRows.add(new OriginRows(List.of(attic)));
     advanceUntil("attic", "away");
     assertThat(Objects.requireNonNull(verticle.scheduler).subsystemStatus().errorMessage())
@@ -367,7 +372,7 @@ class HealOutageTest {
   @DisplayName("C6: a rebalance completes when no move improves the balance")
   void rebalanceCompletesWithoutProgress() throws Exception {
     var saved = new LinkedBlockingQueue<SaveDrain>();
-    var rebalance = new Drain("*", "running", null, Instant.EPOCH, 0, 0, 0, 0);
+    var rebalance = new Drain("*", DrainState.RUNNING, null, Instant.EPOCH, 0, 0, 0, 0);
     var full = new OriginUsage("disk-a", new SpaceUsage(1L << 38, 0, 1));
     var bus = services.env().bus();
     bus.handle(LIST_DRAINS, _ -> Future.succeededFuture(new DrainList(List.of(rebalance))));
@@ -384,7 +389,7 @@ class HealOutageTest {
       advance(CHECK_INTERVAL);
     }
     assertThat(saved).isNotEmpty();
-    assertThat(saved.element().state()).isEqualTo("done");
+    assertThat(saved.element().state()).isEqualTo(DrainState.DONE);
   }
 
   /// Adds a second copy of shard 2 on `disk-h`.

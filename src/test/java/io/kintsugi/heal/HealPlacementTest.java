@@ -21,7 +21,9 @@ import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.testing.FakeServicesVerticle;
@@ -44,6 +46,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests that healed and moved shards follow the bucket's placement strategy (C1, C3, C6).
@@ -84,7 +87,7 @@ class HealPlacementTest {
     services.origins.draining.add(origin);
     services.origins.disk(origin).draining = true;
     var bus = services.env().bus();
-    var drain = new Drain(origin, "running", null, Instant.EPOCH, 1, 1, 0, 0);
+    var drain = new Drain(origin, DrainState.RUNNING, null, Instant.EPOCH, 1, 1, 0, 0);
     bus.handle(
         CatalogRegistryContract.LIST_DRAINS,
         _ -> Future.succeededFuture(new DrainList(List.of(drain))));
@@ -102,7 +105,7 @@ class HealPlacementTest {
   }
 
   private CompleteHeal heal(
-      StoredSegment stored, HealCause cause, String strategy, List<Damage> damages)
+      StoredSegment stored, HealCause cause, PlacementStrategy strategy, List<Damage> damages)
       throws Exception {
     services.catalog.dueTasks.add(
         new HealTask(
@@ -139,9 +142,11 @@ class HealPlacementTest {
   }
 
   @ParameterizedTest
-  @ValueSource(strings = {"RoundRobin", "CostAware", "LatencyAware", "LeastLoaded", "SizeBased"})
+  @EnumSource(
+      mode = EnumSource.Mode.EXCLUDE,
+      names = {"REPLICATED", "CONSISTENT_HASH"})
   @DisplayName("C1: healed shards follow the bucket's strategy")
-  void usesBucketStrategy(String strategy) throws Exception {
+  void usesBucketStrategy(PlacementStrategy strategy) throws Exception {
     var stored = store(new ErasureLayout(2, 1), SIZE);
     services.origins.disk("disk-b").full = true;
     services.origins.disk("disk-b").files.clear();
@@ -163,9 +168,9 @@ class HealPlacementTest {
     heal(
         stored,
         HealCause.SCAN,
-        "ConsistentHash",
+        PlacementStrategy.CONSISTENT_HASH,
         HealFixture.damages(stored, ShardStatus.MISSING, 1));
-    assertThat(lastPlacementRequest().strategy()).isEqualTo("ConsistentHash");
+    assertThat(lastPlacementRequest().strategy()).isEqualTo(PlacementStrategy.CONSISTENT_HASH);
     assertThat(lastPlacementRequest().seed()).isEqualTo(PlacementHash.of("photos", "key-1", 0));
     assertThat(lastPlacementRequest().sizeBytes()).as("small segments use size zero").isZero();
   }
@@ -177,7 +182,7 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(1, 3), size);
     services.origins.minCopies = 3;
     drain("disk-b");
-    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    var completion = heal(stored, HealCause.DRAIN, PlacementStrategy.REPLICATED, List.of());
     assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-c", "disk-d");
     var trim = services.catalog.outages.trims.getFirst().trims().getFirst();
@@ -199,7 +204,7 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(1, 3), SMALL);
     services.origins.minCopies = 4;
     drain("disk-b");
-    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    var completion = heal(stored, HealCause.DRAIN, PlacementStrategy.REPLICATED, List.of());
     assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(completion.reason()).contains("3 copies would remain, but 4 are required");
     assertThat(services.catalog.outages.trims).isEmpty();
@@ -212,7 +217,7 @@ class HealPlacementTest {
     services.origins.disk("disk-a").flipBit(stored.name(0), 100_000);
     services.origins.minCopies = 3;
     drain("disk-b");
-    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    var completion = heal(stored, HealCause.DRAIN, PlacementStrategy.REPLICATED, List.of());
     assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-c", "disk-d");
     assertThat(services.catalog.moves).hasSize(1);
@@ -226,7 +231,7 @@ class HealPlacementTest {
     services.origins.minCopies = 1;
     drain("disk-b");
     services.origins.disk("disk-d").down = true;
-    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    var completion = heal(stored, HealCause.DRAIN, PlacementStrategy.REPLICATED, List.of());
     assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(services.catalog.outages.trims).isEmpty();
   }
@@ -237,7 +242,7 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(1, 2), SIZE);
     services.origins.minCopies = 1;
     drain("disk-b");
-    var completion = heal(stored, HealCause.DRAIN, "Replicated", List.of());
+    var completion = heal(stored, HealCause.DRAIN, PlacementStrategy.REPLICATED, List.of());
     assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-d", "disk-c");
     assertThat(services.catalog.outages.trims).isEmpty();
@@ -250,7 +255,7 @@ class HealPlacementTest {
     services.origins.disk("disk-b").flipBit(stored.name(1), 100_000);
     drain("disk-b");
     var damage = HealFixture.damages(stored, ShardStatus.CORRUPT, 1);
-    var completion = heal(stored, HealCause.SCAN, "RoundRobin", damage);
+    var completion = heal(stored, HealCause.SCAN, PlacementStrategy.ROUND_ROBIN, damage);
     assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-b", "disk-c", "disk-d");
   }
@@ -260,7 +265,7 @@ class HealPlacementTest {
   void retriesMoveWithoutDestination() throws Exception {
     var stored = store(new ErasureLayout(2, 2), SIZE);
     drain("disk-b");
-    assertThat(heal(stored, HealCause.DRAIN, "RoundRobin", List.of()).outcome())
+    assertThat(heal(stored, HealCause.DRAIN, PlacementStrategy.ROUND_ROBIN, List.of()).outcome())
         .isEqualTo(HealOutcome.RETRY);
   }
 
@@ -279,7 +284,7 @@ class HealPlacementTest {
             WriteId.parse(stored.writeId()), 1, WriteId.parse(added.attemptId()));
     services.origins.disk("disk-d").files.put(name, stored.files().get(1));
     drain("disk-b");
-    var completion = heal(stored, HealCause.TRIM, "RoundRobin", List.of());
+    var completion = heal(stored, HealCause.TRIM, PlacementStrategy.ROUND_ROBIN, List.of());
     assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(originIds(stored)).containsExactly("disk-a", "disk-c", "disk-d");
   }
@@ -301,7 +306,7 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(2, 1), SIZE);
     services.origins.disk("disk-b").unreadable = true;
     drain("disk-b");
-    var completion = heal(stored, HealCause.DRAIN, "RoundRobin", List.of());
+    var completion = heal(stored, HealCause.DRAIN, PlacementStrategy.ROUND_ROBIN, List.of());
     assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(completion.reason()).contains("cannot be read now");
     assertThat(services.origins.verified).filteredOn(check -> check.startsWith("DEEP")).hasSize(1);
@@ -317,7 +322,7 @@ class HealPlacementTest {
         heal(
             stored,
             HealCause.SCAN,
-            "RoundRobin",
+            PlacementStrategy.ROUND_ROBIN,
             HealFixture.damages(stored, ShardStatus.ABSENT, 1));
     assertThat(completion.outcome()).as("%s", completion.reason()).isEqualTo(HealOutcome.HEALED);
     assertThat(originIds(stored)).containsExactlyInAnyOrder("disk-a", "disk-b", "disk-c", "disk-d");
@@ -329,7 +334,7 @@ class HealPlacementTest {
     var stored = store(new ErasureLayout(2, 2), SIZE);
     services.origins.disk("disk-b").onBadSectors.add(stored.name(1));
     var damage = HealFixture.damages(stored, ShardStatus.UNREACHABLE, 1);
-    var completion = heal(stored, HealCause.REBALANCE, "RoundRobin", damage);
+    var completion = heal(stored, HealCause.REBALANCE, PlacementStrategy.ROUND_ROBIN, damage);
     assertThat(completion.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(completion.retryMillis()).isPositive();
   }
@@ -342,7 +347,7 @@ class HealPlacementTest {
     services.catalog.rows.put(
         stored.writeId(),
         InMemoryCatalog.withLocations(row, row.segment().locations().subList(1, 3)));
-    var completion = heal(stored, HealCause.REQUEST, "Replicated", List.of());
+    var completion = heal(stored, HealCause.REQUEST, PlacementStrategy.REPLICATED, List.of());
     assertThat(completion.outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(completion.verified()).isTrue();
     assertThat(Objects.requireNonNull(completion.result()).totalShards()).isEqualTo(2);

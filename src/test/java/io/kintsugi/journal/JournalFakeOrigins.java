@@ -1,6 +1,8 @@
 package io.kintsugi.journal;
 
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
@@ -14,6 +16,7 @@ import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.InlineBytes;
@@ -78,16 +81,16 @@ final class JournalFakeOrigins {
   }
 
   private OriginState state(String id) {
-    var health = down.contains(id) ? "unhealthy" : "healthy";
+    var health = down.contains(id) ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY;
     boolean writable = !down.contains(id) && !full.contains(id);
     return new OriginState(
         id,
-        nonAppendable.contains(id) ? "s3" : "local",
+        nonAppendable.contains(id) ? OriginKind.S3 : OriginKind.LOCAL,
         "/" + id,
         id,
         100,
         health,
-        down.contains(id) ? "unreadable" : "ours",
+        down.contains(id) ? MarkerState.UNREADABLE : MarkerState.OURS,
         down.contains(id) ? null : INCARNATION,
         writable,
         1,

@@ -33,9 +33,12 @@ import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
@@ -67,7 +70,7 @@ class MetricsVerticleTest {
   private volatile HealQueueStats queue = new HealQueueStats(1, 2, 3, 4, 49, 1);
   private volatile boolean catalogDown;
   private volatile List<OriginState> origins =
-      List.of(origin("disk-1", "ours"), origin("disk-2", "blank"));
+      List.of(origin("disk-1", MarkerState.OURS), origin("disk-2", MarkerState.BLANK));
   private volatile List<OriginGcReport> gcStats = List.of();
 
   private void registerFakeSources() {
@@ -117,14 +120,31 @@ class MetricsVerticleTest {
         null);
   }
 
-  private static OriginState origin(String id, String marker) {
+  private static OriginState origin(String id, MarkerState marker) {
     return origin(id, marker, 100, 40);
   }
 
-  private static OriginState origin(String id, String marker, long total, long free) {
+  private static OriginState origin(String id, MarkerState marker, long total, long free) {
     return new OriginState(
-        id, "local", "/" + id, id, 100, "healthy", marker, null, true, total, free, 9, 2, 8, 0, AT,
-        null, null, List.of());
+        id,
+        OriginKind.LOCAL,
+        "/" + id,
+        id,
+        100,
+        HealthStatus.HEALTHY,
+        marker,
+        null,
+        true,
+        total,
+        free,
+        9,
+        2,
+        8,
+        0,
+        AT,
+        null,
+        null,
+        List.of());
   }
 
   private void deploy() {
@@ -376,7 +396,9 @@ class MetricsVerticleTest {
   @DisplayName("D3: unreported capacity is omitted")
   void omitsUnreportedCapacity() {
     origins =
-        List.of(origin("disk-1", "ours"), origin("sftp", "ours", Long.MAX_VALUE, Long.MAX_VALUE));
+        List.of(
+            origin("disk-1", MarkerState.OURS),
+            origin("sftp", MarkerState.OURS, Long.MAX_VALUE, Long.MAX_VALUE));
     registerFakeSources();
     deploy();
     assertThat(scrapeUntil("origin_healthy{kind=\"local\",origin=\"sftp\"} 1"))

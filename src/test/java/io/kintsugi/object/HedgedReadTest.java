@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.CacheContract.CopyOpened;
 import io.kintsugi.contract.MetricsContract;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.object.ObjectFakeOrigin.Fault;
@@ -151,7 +152,7 @@ class HedgedReadTest extends ObjectTestBase {
                 return Future.succeededFuture(new CopyOpened(cachedAt));
               });
       fixture.origins.forEach(origin -> {
-        origin.health = "unhealthy";
+        origin.health = HealthStatus.UNHEALTHY;
         env.bus().publish(OriginContract.ORIGIN_CHANGED, origin.state());
       });
       return env.bus().registered();

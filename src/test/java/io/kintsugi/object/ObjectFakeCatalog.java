@@ -25,6 +25,7 @@ import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
@@ -68,7 +69,7 @@ final class ObjectFakeCatalog {
   volatile long leaseMillis = 60_000;
   volatile String onShortage = "degrade";
   volatile ErasureLayout layout = new ErasureLayout(3, 2);
-  volatile String strategy = "RoundRobin";
+  volatile PlacementStrategy strategy = PlacementStrategy.ROUND_ROBIN;
 
   /// Runs before repeated lookups, to simulate a heal that moves shards during a read.
   volatile @Nullable Runnable beforeSecondFind;

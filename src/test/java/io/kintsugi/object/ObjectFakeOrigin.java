@@ -2,6 +2,8 @@ package io.kintsugi.object;
 
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -15,6 +17,7 @@ import io.kintsugi.contract.origin.OriginContract.ShardWritten;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.contract.origin.OriginContract.WriteRecords;
 import io.kintsugi.contract.origin.OriginContract.WriteShard;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -93,7 +96,7 @@ final class ObjectFakeOrigin {
   /// Fails the next record without affecting the rest of its batch.
   volatile boolean failsNextRecord;
 
-  volatile String health = "healthy";
+  volatile HealthStatus health = HealthStatus.HEALTHY;
 
   volatile boolean failsVerification;
 
@@ -143,12 +146,12 @@ final class ObjectFakeOrigin {
   OriginState state() {
     return new OriginState(
         id,
-        "local",
+        OriginKind.LOCAL,
         "/" + id,
         id,
         100,
         health,
-        "ours",
+        MarkerState.OURS,
         incarnation,
         true,
         1,

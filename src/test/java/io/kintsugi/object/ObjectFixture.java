@@ -18,6 +18,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -109,7 +110,7 @@ public final class ObjectFixture extends VerticleBase {
 
   private Placement selectOrigins(PlacementRequest request) {
     placementRequests.add(request);
-    boolean replicated = request.strategy().equals("Replicated");
+    boolean replicated = request.strategy() == PlacementStrategy.REPLICATED;
     int count = replicated ? origins.size() : request.count();
     var refs = new ArrayList<OriginRef>();
     for (int i = 0; i < origins.size() && refs.size() < count; i++) {

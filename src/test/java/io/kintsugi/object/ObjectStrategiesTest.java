@@ -6,6 +6,7 @@ import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import java.util.HashSet;
 import java.util.List;
@@ -34,7 +35,7 @@ class ObjectStrategiesTest extends ObjectTestBase {
   @ValueSource(ints = {0, SMALL, LARGE})
   @DisplayName("C1: Replicated stores a replica on every origin regardless of the layout")
   void replicatesToEveryOrigin(int size) {
-    fixture.catalog.strategy = "Replicated";
+    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
     var locations = put("k", size);
     assertThat(locations).hasSize(7).allMatch(ShardLocation::durable);
     assertThat(fixture.segment("k", 0).layout()).isEqualTo(new ErasureLayout(1, 6));
@@ -47,7 +48,7 @@ class ObjectStrategiesTest extends ObjectTestBase {
   @ValueSource(ints = {SMALL, LARGE})
   @DisplayName("C3: a write is acknowledged at replication_factor replicas")
   void acknowledgesAtReplicationFactor(int size) {
-    fixture.catalog.strategy = "Replicated";
+    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
     fixture.requiredAcks = 3;
     fail(ObjectFakeOrigin.Fault.WRITE_REFUSED, 3);
     var locations = put("k", size);
@@ -62,7 +63,7 @@ class ObjectStrategiesTest extends ObjectTestBase {
   @ValueSource(ints = {SMALL, LARGE})
   @DisplayName("C3: a write below the quorum is not acknowledged")
   void failsBelowQuorum(int size) {
-    fixture.catalog.strategy = "Replicated";
+    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
     fixture.requiredAcks = 4;
     fail(ObjectFakeOrigin.Fault.WRITE_REFUSED, 3);
     var failure =
@@ -77,7 +78,7 @@ class ObjectStrategiesTest extends ObjectTestBase {
   @ValueSource(ints = {SMALL, LARGE})
   @DisplayName("C3: nothing is written if too few origins are writable")
   void rejectsWriteWithTooFewOrigins(int size) {
-    fixture.catalog.strategy = "Replicated";
+    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
     fixture.requiredAcks = 4;
     fixture.origins.subList(3, 7).forEach(origin -> origin.selectable = false);
     var failure =
@@ -93,7 +94,7 @@ class ObjectStrategiesTest extends ObjectTestBase {
   @Test
   @DisplayName("C1: ConsistentHash places by the key, not by the write")
   void consistentHashPlacesByKey() {
-    fixture.catalog.strategy = "ConsistentHash";
+    fixture.catalog.strategy = PlacementStrategy.CONSISTENT_HASH;
     for (int size : new int[] {SMALL, LARGE}) {
       fixture.placementRequests.clear();
       put("a", size);
@@ -102,7 +103,7 @@ class ObjectStrategiesTest extends ObjectTestBase {
       assertThat(fixture.placementRequests).hasSize(3);
       assertThat(fixture.placementRequests)
           .extracting(PlacementRequest::strategy)
-          .containsOnly("ConsistentHash");
+          .containsOnly(PlacementStrategy.CONSISTENT_HASH);
       assertThat(spread(0)).isEqualTo(spread(2)).isNotEqualTo(spread(1));
     }
   }

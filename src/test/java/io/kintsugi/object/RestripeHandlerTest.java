@@ -8,6 +8,7 @@ import io.kintsugi.contract.ObjectContract.RestripeSegment;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.ShardBlock;
@@ -63,7 +64,7 @@ class RestripeHandlerTest extends ObjectTestBase {
   @DisplayName("T9: every segment of a large object is restriped from its own range")
   void restripesLaterSegments(int tailBytes) throws Exception {
     redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
-    fixture.catalog.strategy = "Replicated";
+    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
     fixture.origins.subList(3, 7).forEach(origin -> origin.selectable = false);
     var body = ObjectFixture.randomBytes(1, 2_000_000 + tailBytes);
     fixture.put("k", body);
@@ -82,7 +83,7 @@ class RestripeHandlerTest extends ObjectTestBase {
   @ValueSource(ints = {0, 5_000, 900_000})
   @DisplayName("C1: replicated segments extend to new origins, and small ones stay packed")
   void extendsReplicasToNewOrigins(int size) {
-    fixture.catalog.strategy = "Replicated";
+    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
     fixture.requiredAcks = 2;
     fixture.origins.subList(3, 7).forEach(origin -> origin.selectable = false);
     var body = ObjectFixture.randomBytes(1, size);
@@ -110,7 +111,7 @@ class RestripeHandlerTest extends ObjectTestBase {
   @Test
   @DisplayName("C1: restriping never reduces the number of durable replicas")
   void preservesDurableReplicaCount() {
-    fixture.catalog.strategy = "Replicated";
+    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
     fixture.origins.subList(3, 7).forEach(origin -> origin.selectable = false);
     fixture.put("k", ObjectFixture.randomBytes(1, 5_000));
     var old = fixture.segment("k", 0);

@@ -6,8 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
-import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
@@ -58,7 +59,7 @@ class FileOriginHealthTest {
 
   @BeforeEach
   void setUp(Vertx vertx) throws Exception {
-    fixture = new OriginFixture(vertx, directory).origin("nas", "role", OriginDefinition.FILES);
+    fixture = new OriginFixture(vertx, directory).origin("nas", "role", "files");
     var files = Files.createDirectories(fixture.root("nas"));
     Files.write(files.resolve("a"), new byte[10]);
     Files.write(files.resolve("b"), new byte[10]);
@@ -109,26 +110,27 @@ class FileOriginHealthTest {
     read("a", find("a"));
     fixture.check("nas");
     var health = health();
-    assertThat(health.health()).isEqualTo("healthy");
+    assertThat(health.health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(health.probes().total()).isEqualTo(2);
     assertThat(health.operations().total()).isEqualTo(2);
     assertThat(health.fall()).isEqualTo(1);
     assertThat(health.transitions())
         .extracting(HealthTransition::from, HealthTransition::to)
-        .containsExactly(tuple("unknown", "healthy"));
+        .containsExactly(tuple(HealthStatus.UNKNOWN, HealthStatus.HEALTHY));
     assertThat(health.nextProbe()).isBetween(Instant.now(), Instant.now().plusSeconds(36));
     assertThat(state().latencyP50Millis()).isNotEqualTo(10);
     assertThat(state().totalBytes()).isPositive();
 
     var until = Instant.now().plusSeconds(600);
-    fixture.request(OriginHealthContract.FORCE_HEALTH, new ForceHealth("nas", "unhealthy", until));
-    assertThat(fixture.check("nas").health()).isEqualTo("unhealthy");
+    fixture.request(
+        OriginHealthContract.FORCE_HEALTH, new ForceHealth("nas", HealthStatus.UNHEALTHY, until));
+    assertThat(fixture.check("nas").health()).isEqualTo(HealthStatus.UNHEALTHY);
     fixture.stop(deployment);
     start();
-    assertThat(state().health()).isEqualTo("unhealthy");
-    assertThat(health().measured()).isEqualTo("healthy");
+    assertThat(state().health()).isEqualTo(HealthStatus.UNHEALTHY);
+    assertThat(health().measured()).isEqualTo(HealthStatus.HEALTHY);
     fixture.request(OriginHealthContract.FORCE_HEALTH, new ForceHealth("nas", null, null));
-    assertThat(state().health()).isEqualTo("healthy");
+    assertThat(state().health()).isEqualTo(HealthStatus.HEALTHY);
   }
 
   @Test
@@ -138,13 +140,13 @@ class FileOriginHealthTest {
         Files.readAttributes(fixture.root("nas"), BasicFileAttributes.class).fileKey().toString();
     fixture.roots.put("nas", key);
     var deployment = start();
-    assertThat(fixture.check("nas").marker()).isEqualTo("ours");
+    assertThat(fixture.check("nas").marker()).isEqualTo(MarkerState.OURS);
     assertThat(read("a", find("a"))).hasSize(10);
     assertThat(fixture.roots.get("nas")).isEqualTo(driver().identity().key());
     fixture.stop(deployment);
     fixture.roots.put("nas", key.replace("ino=", "ino=1"));
     start();
-    assertThat(fixture.check("nas").marker()).isEqualTo("foreign");
+    assertThat(fixture.check("nas").marker()).isEqualTo(MarkerState.FOREIGN);
     assertThat(fixture.roots.get("nas")).isEqualTo(key.replace("ino=", "ino=1"));
   }
 
@@ -160,7 +162,7 @@ class FileOriginHealthTest {
     var fingerprint = find("a");
     driver().onRead = new DriverError.Disconnected("a", "the connection broke");
     assertFails(UNAVAILABLE, () -> read("a", fingerprint));
-    fixture.checkUntil("nas", "healthy");
+    fixture.checkUntil("nas", HealthStatus.HEALTHY);
     for (int i = 0; i < 5; i++) {
       assertFails(UNAVAILABLE, () -> read("a", fingerprint));
     }
@@ -177,7 +179,8 @@ class FileOriginHealthTest {
         .hasSize(2);
     assertThat(breaker("list")).isEqualTo("closed");
     driver().onRead = null;
-    assertThat(fixture.checkUntil("nas", "healthy").health()).isEqualTo("healthy");
+    assertThat(fixture.checkUntil("nas", HealthStatus.HEALTHY).health())
+        .isEqualTo(HealthStatus.HEALTHY);
     assertThat(breaker("read")).isEqualTo("closed");
     assertThat(read("a", fingerprint)).hasSize(10);
   }
@@ -192,11 +195,13 @@ class FileOriginHealthTest {
     for (int i = 0; i < 10; i++) {
       assertFails(UNAVAILABLE, () -> read("a", a));
     }
-    assertThat(state().health()).isEqualTo("healthy");
+    assertThat(state().health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(breaker("read")).isEqualTo("closed");
     assertThat(health().lastErrors()).extracting(HealthError::operation).contains("read");
     assertFails(UNAVAILABLE, () -> read("b", b));
-    assertThat(health().transitions()).extracting(HealthTransition::to).contains("unhealthy");
+    assertThat(health().transitions())
+        .extracting(HealthTransition::to)
+        .contains(HealthStatus.UNHEALTHY);
   }
 
   @Test
@@ -206,7 +211,7 @@ class FileOriginHealthTest {
     for (var letter : List.of("c", "d", "e", "f")) {
       assertFails(FailureCode.NOT_FOUND, () -> find(letter.repeat(300)));
     }
-    assertThat(state().health()).isEqualTo("healthy");
+    assertThat(state().health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(health().lastErrors()).isEmpty();
   }
 
@@ -243,7 +248,7 @@ class FileOriginHealthTest {
       assertThat(files.resolve("z/.kintsugi-2.part")).doesNotExist();
       assertThat(files.resolve("lost+found/.kintsugi-1.part")).exists();
     }
-    assertThat(fixture.check("nas").health()).isEqualTo("healthy");
+    assertThat(fixture.check("nas").health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(health().lastErrors()).extracting(HealthError::operation).contains("list");
   }
 
@@ -303,7 +308,7 @@ class FileOriginHealthTest {
     var fingerprint = find("a");
     var frozen = new CountDownLatch(1);
     driver().hangOnSmall = frozen;
-    assertThat(fixture.check("nas").health()).isEqualTo("unhealthy");
+    assertThat(fixture.check("nas").health()).isEqualTo(HealthStatus.UNHEALTHY);
     assertThat(state().flags()).contains(OriginState.HUNG);
     int opened = driver().opened.get();
     assertFails(UNAVAILABLE, () -> read("a", fingerprint));
@@ -311,7 +316,8 @@ class FileOriginHealthTest {
     assertThat(driver().opened.get()).isEqualTo(opened);
     driver().hangOnSmall = null;
     frozen.countDown();
-    assertThat(fixture.checkUntil("nas", "healthy").flags()).doesNotContain(OriginState.HUNG);
+    assertThat(fixture.checkUntil("nas", HealthStatus.HEALTHY).flags())
+        .doesNotContain(OriginState.HUNG);
     assertThat(read("a", fingerprint)).hasSize(10);
   }
 }

@@ -9,6 +9,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -22,6 +25,8 @@ import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
@@ -30,6 +35,8 @@ import io.kintsugi.contract.origin.OriginRegistryContract.GetPool;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Vertx;
@@ -74,8 +81,8 @@ class FileOriginTest {
   }
 
   private static OriginDefinition definition(String id, Path path) {
-    return OriginDefinition.of(id, "local", Map.of("path", path.toString()))
-        .withRole(OriginDefinition.FILES);
+    return OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", path.toString()))
+        .withRole(OriginRole.FILES);
   }
 
   private OriginView create(String id, Path path) throws Exception {
@@ -137,7 +144,7 @@ class FileOriginTest {
   void fileOriginIsUnmodifiedAndExcludedFromPool() throws Exception {
     write("holiday/a.jpg", new byte[7]);
     var created = create("nas", files);
-    assertThat(created.state().health()).isEqualTo("healthy");
+    assertThat(created.state().health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(created.state().writable()).isFalse();
     assertThat(files.toFile().list()).containsExactly("holiday");
     assertThat(fixture.rows).doesNotContainKey("nas");
@@ -149,14 +156,16 @@ class FileOriginTest {
             fixture
                 .request(
                     OriginContract.PLACE_SHARDS,
-                    new PlacementRequest(2, List.of(), "RoundRobin", 10, 0))
+                    new PlacementRequest(2, List.of(), PlacementStrategy.ROUND_ROBIN, 10, 0))
                 .origins())
         .hasSize(1);
     assertThat(fixture.request(OriginRegistryContract.GET_POOL, new GetPool()).origins())
         .hasSize(1);
     assertFails(
         CONFLICT,
-        () -> fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("nas", "start")),
+        () ->
+            fixture.request(
+                OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("nas", DrainAction.START)),
         "is a file origin");
     fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("nas", false));
     assertThat(
@@ -191,20 +200,22 @@ class FileOriginTest {
     Files.createDirectory(files);
     assertFails(UNAVAILABLE, () -> find("a"));
     // A probe that was already running may have found no directory.
-    await().untilAsserted(() -> assertThat(fixture.check("nas").marker()).isEqualTo("foreign"));
+    await()
+        .untilAsserted(
+            () -> assertThat(fixture.check("nas").marker()).isEqualTo(MarkerState.FOREIGN));
     var state = fixture.check("nas");
-    assertThat(state.health()).isEqualTo("unhealthy");
+    assertThat(state.health()).isEqualTo(HealthStatus.UNHEALTHY);
     assertThat(state.reason()).contains("different directory");
     assertFails(
         UNAVAILABLE,
         () ->
             fixture.request(
                 OriginFileReadContract.LIST_FILES.at("nas"), new ListFiles("", "", 10, true)));
-    assertThat(fixture.replace("nas").health()).isEqualTo("healthy");
+    assertThat(fixture.replace("nas").health()).isEqualTo(HealthStatus.HEALTHY);
     assertFails(NOT_FOUND, () -> find("a"));
     Files.delete(files);
     Files.move(movedRoot, files);
-    assertThat(fixture.check("nas").marker()).isEqualTo("foreign");
+    assertThat(fixture.check("nas").marker()).isEqualTo(MarkerState.FOREIGN);
   }
 
   @Test
@@ -225,7 +236,7 @@ class FileOriginTest {
     assertFails(NOT_FOUND, () -> fixture.request(find, new FindFile("photos/b", "photos")));
     assertFails(
         UNAVAILABLE, () -> fixture.request(find, new FindFile("fotos/b", "fotos")), "fotos");
-    assertThat(state().health()).isEqualTo("healthy");
+    assertThat(state().health()).isEqualTo(HealthStatus.HEALTHY);
   }
 
   @Test
@@ -236,10 +247,11 @@ class FileOriginTest {
     Files.move(files, movedRoot);
     Files.createDirectory(files);
     fixture.start();
-    assertThat(state().marker()).isEqualTo("foreign");
+    assertThat(state().marker()).isEqualTo(MarkerState.FOREIGN);
     Files.delete(files);
     Files.move(movedRoot, files);
-    assertThat(fixture.checkUntil("nas", "healthy").marker()).isEqualTo("ours");
+    assertThat(fixture.checkUntil("nas", HealthStatus.HEALTHY).marker())
+        .isEqualTo(MarkerState.OURS);
   }
 
   @Test
@@ -247,9 +259,9 @@ class FileOriginTest {
   void configuredFileOriginSurvivesReloads() throws Exception {
     fixture.stop(deployment);
     write("a", new byte[3]);
-    fixture.origin("nas", "role", OriginDefinition.FILES, "path", files.toString());
+    fixture.origin("nas", "role", "files", "path", files.toString());
     deployment = fixture.start();
-    assertThat(state().health()).isEqualTo("healthy");
+    assertThat(state().health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(find("a").sizeBytes()).isEqualTo(3);
     assertFails(
         CONFLICT,
@@ -273,7 +285,7 @@ class FileOriginTest {
   void fileOriginInsideShardOriginFailsStartup() throws Exception {
     fixture.stop(deployment);
     var nested = Files.createDirectories(fixture.root("disk-1").resolve("objects/x"));
-    fixture.origin("nas", "role", OriginDefinition.FILES, "path", nested.toString());
+    fixture.origin("nas", "role", "files", "path", nested.toString());
     assertFails(CONFLICT, fixture::start, "nas", "disk-1");
   }
 
@@ -282,8 +294,14 @@ class FileOriginTest {
     fixture.stop(deployment);
     fixture.rows.put(
         "nas",
-        new OriginRow("nas", "local", files.toString(), "ready", "i", OriginFixture.CREATED));
-    fixture.origin("nas", "role", OriginDefinition.FILES);
+        new OriginRow(
+            "nas",
+            OriginKind.LOCAL,
+            files.toString(),
+            OriginLifecycle.READY,
+            "i",
+            OriginFixture.CREATED));
+    fixture.origin("nas", "role", "files");
     assertFails(CONFLICT, fixture::start, "nas holds shards");
   }
 
@@ -400,6 +418,6 @@ class FileOriginTest {
     write("a", new byte[1]);
     create("nas", files);
     assertFails(NOT_FOUND, () -> find("x".repeat(200) + "/y"));
-    assertThat(state().health()).isEqualTo("healthy");
+    assertThat(state().health()).isEqualTo(HealthStatus.HEALTHY);
   }
 }

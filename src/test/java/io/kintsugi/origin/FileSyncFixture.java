@@ -1,11 +1,14 @@
 package io.kintsugi.origin;
 
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.driver.CountingTcpProxy;
 import io.kintsugi.driver.ExternalS3Server;
 import io.kintsugi.driver.SambaServer;
@@ -69,7 +72,8 @@ final class FileSyncFixture implements AutoCloseable {
     origins.request(
         OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
-            OriginDefinition.of(kind, kind, settings).withRole(OriginDefinition.FILES),
+            OriginDefinition.of(kind, LabeledEnum.parse(OriginKind.class, kind), settings)
+                .withRole(OriginRole.FILES),
             new OriginCredentials(credentials)));
   }
 

@@ -18,6 +18,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.UsageList;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -87,7 +88,8 @@ final class OriginFakeRegistry {
     var old = definitions.get(id);
     long version = old == null ? 0 : old.version();
     var row = rows.get(id);
-    if (version != request.expectedVersion() || (row != null && row.state().equals("removed"))) {
+    if (version != request.expectedVersion()
+        || (row != null && row.state() == OriginLifecycle.REMOVED)) {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CONFLICT, "was removed, or changed"));
     }
@@ -109,7 +111,13 @@ final class OriginFakeRegistry {
     rows.computeIfPresent(
         id,
         (_, row) ->
-            new OriginRow(id, row.kind(), row.path(), "removed", row.incarnation(), row.created()));
+            new OriginRow(
+                id,
+                row.kind(),
+                row.path(),
+                OriginLifecycle.REMOVED,
+                row.incarnation(),
+                row.created()));
     return Future.succeededFuture(new OriginDropped(segments));
   }
 

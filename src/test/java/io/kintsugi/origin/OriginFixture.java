@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
@@ -38,8 +39,10 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -206,8 +209,8 @@ public final class OriginFixture {
     request(
         OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
-            OriginDefinition.of(id, "local", Map.of("path", root(id).toString()))
-                .withRole(OriginDefinition.FILES),
+            OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", root(id).toString()))
+                .withRole(OriginRole.FILES),
             OriginCredentials.NONE));
   }
 
@@ -250,7 +253,7 @@ public final class OriginFixture {
 
   /// Probes until the origin has this health. A single probe may have started before the fault was
   /// cleared.
-  OriginState checkUntil(String id, String health) throws Exception {
+  OriginState checkUntil(String id, HealthStatus health) throws Exception {
     long startNanos = System.nanoTime();
     var state = check(id);
     while (!state.health().equals(health) && System.nanoTime() - startNanos < TIMEOUT.toNanos()) {

@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.tuple;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPartitions;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -71,7 +72,7 @@ class OriginHealthTest {
     return fixture.request(OriginHealthContract.GET_ORIGIN_HEALTH, new GetOriginHealth(id));
   }
 
-  private OriginHealth force(String id, @Nullable String state, @Nullable Instant until)
+  private OriginHealth force(String id, @Nullable HealthStatus state, @Nullable Instant until)
       throws Exception {
     return fixture.request(OriginHealthContract.FORCE_HEALTH, new ForceHealth(id, state, until));
   }
@@ -96,14 +97,14 @@ class OriginHealthTest {
     fixture.read("disk-1", SHARDS, 0, 0, 10);
     fixture.check("disk-1");
     var health = health("disk-1");
-    assertThat(health.health()).isEqualTo("healthy");
+    assertThat(health.health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(health.probes().total()).isEqualTo(2);
     assertThat(health.operations().total()).isEqualTo(2);
     assertThat(health.operations().threads()).isPositive();
     assertThat(health.fall()).isEqualTo(1);
     assertThat(health.transitions())
         .extracting(HealthTransition::from, HealthTransition::to)
-        .containsExactly(tuple("unknown", "healthy"));
+        .containsExactly(tuple(HealthStatus.UNKNOWN, HealthStatus.HEALTHY));
     assertThat(health.nextProbe()).isBetween(Instant.now(), Instant.now().plusSeconds(36));
     assertThat(health.breakers()).extracting(BreakerStats::state).containsOnly("closed");
     assertFails(NOT_FOUND, () -> health("disk-9"));
@@ -115,22 +116,26 @@ class OriginHealthTest {
     fixture.origin("disk-1");
     start();
     var until = Instant.now().plusSeconds(600);
-    assertThat(force("disk-1", "unhealthy", until).health()).isEqualTo("unhealthy");
-    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(force("disk-1", HealthStatus.UNHEALTHY, until).health())
+        .isEqualTo(HealthStatus.UNHEALTHY);
+    assertThat(fixture.check("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY);
     assertThat(fixture.state("disk-1").writable()).isFalse();
-    assertThat(health("disk-1").measured()).isEqualTo("healthy");
-    assertThat(force("disk-1", null, null).health()).isEqualTo("healthy");
+    assertThat(health("disk-1").measured()).isEqualTo(HealthStatus.HEALTHY);
+    assertThat(force("disk-1", null, null).health()).isEqualTo(HealthStatus.HEALTHY);
 
     driver("disk-1").onRead = new DriverError.Io("x", "Input/output error");
-    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
-    assertThat(force("disk-1", "healthy", until).forcedUntil()).isEqualTo(until);
-    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
-    force("disk-1", "healthy", Instant.now().plusSeconds(2));
+    assertThat(fixture.check("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY);
+    assertThat(force("disk-1", HealthStatus.HEALTHY, until).forcedUntil()).isEqualTo(until);
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
+    force("disk-1", HealthStatus.HEALTHY, Instant.now().plusSeconds(2));
     await()
-        .untilAsserted(() -> assertThat(fixture.state("disk-1").health()).isEqualTo("unhealthy"));
-    assertFails(INVALID_REQUEST, () -> force("disk-1", "healthy", Instant.now().minusSeconds(1)));
-    assertFails(INVALID_REQUEST, () -> force("disk-1", "healthy", null));
-    assertFails(INVALID_REQUEST, () -> force("disk-1", "poorly", until));
+        .untilAsserted(
+            () -> assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY));
+    assertFails(
+        INVALID_REQUEST,
+        () -> force("disk-1", HealthStatus.HEALTHY, Instant.now().minusSeconds(1)));
+    assertFails(INVALID_REQUEST, () -> force("disk-1", HealthStatus.HEALTHY, null));
+    assertFails(INVALID_REQUEST, () -> force("disk-1", HealthStatus.fromLabel("poorly"), until));
   }
 
   @Test
@@ -139,23 +144,26 @@ class OriginHealthTest {
     fixture.origin("disk-1");
     var first = start();
     var until = Instant.now().plusSeconds(600);
-    force("disk-1", "unhealthy", until);
+    force("disk-1", HealthStatus.UNHEALTHY, until);
     fixture.stop(first);
     fixture.changes.clear();
     var second = start();
-    assertThat(fixture.state("disk-1").health()).isEqualTo("unhealthy");
-    assertThat(fixture.changes).extracting(OriginState::health).doesNotContain("healthy");
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY);
+    assertThat(fixture.changes)
+        .extracting(OriginState::health)
+        .doesNotContain(HealthStatus.HEALTHY);
     assertThat(health("disk-1").forcedUntil()).isEqualTo(until);
-    assertThat(health("disk-1").measured()).isEqualTo("healthy");
+    assertThat(health("disk-1").measured()).isEqualTo(HealthStatus.HEALTHY);
     force("disk-1", null, null);
     fixture.stop(second);
     var third = start();
-    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
     fixture.stop(third);
-    var expired = new HealthOverrideRow("disk-1", "unhealthy", Instant.now().minusMillis(1));
+    var expired =
+        new HealthOverrideRow("disk-1", HealthStatus.UNHEALTHY, Instant.now().minusMillis(1));
     fixture.registry.healthOverrides.put("disk-1", expired);
     start();
-    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
   }
 
   @Test
@@ -175,8 +183,9 @@ class OriginHealthTest {
     assertThat(events).hasSize(1);
     assertThat(events.getFirst().origins()).containsExactly("disk-2", "disk-1");
     driver("disk-1").onRead = null;
-    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
-    force("disk-1", "unhealthy", Instant.now().plusSeconds(600));
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).health())
+        .isEqualTo(HealthStatus.HEALTHY);
+    force("disk-1", HealthStatus.UNHEALTHY, Instant.now().plusSeconds(600));
     sleep(50);
     assertThat(events).hasSize(2);
   }
@@ -189,12 +198,12 @@ class OriginHealthTest {
     fixture.catalogFenceReason = "not verified yet";
     fixture.origin("disk-1");
     start();
-    assertThat(fixture.check("disk-1").health()).isEqualTo("unknown");
-    assertThat(fixture.state("disk-1").reason()).contains("waits");
+    assertThat(fixture.check("disk-1").health()).isEqualTo(HealthStatus.UNKNOWN);
+    assertThat(fixture.state("disk-1").reason()).contains("waiting");
     assertThat(fixture.saves).isEmpty();
     fixture.catalogFenceReason = null;
-    var state = fixture.checkUntil("disk-1", "healthy");
-    assertThat(state.health()).isEqualTo("healthy");
+    var state = fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
+    assertThat(state.health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(state.reason()).isNull();
     sleep(50);
     assertThat(events).isEmpty();
@@ -215,7 +224,7 @@ class OriginHealthTest {
     enable(true);
     frozen.countDown();
     sleep(100);
-    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
   }
 
   private void enable(boolean enabled) throws Exception {
@@ -244,7 +253,7 @@ class OriginHealthTest {
     assertThat(breaker(health("disk-1"), "read").openUntil())
         .isAfter(Instant.now().minusSeconds(3));
     driver.onRead = null;
-    fixture.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
     for (int i = 0; i < 3; i++) {
       assertThat(fixture.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
     }
@@ -265,7 +274,7 @@ class OriginHealthTest {
       fixture.read("disk-1", SHARDS, 0, 0, 10);
     }
     assertThat(breaker(health("disk-1"), "read").state()).isEqualTo("open");
-    assertThat(fixture.state("disk-1").health()).isEqualTo("degraded");
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.DEGRADED);
     assertThat(fixture.state("disk-1").reason()).contains("circuit breaker open for read");
     assertThat(health("disk-1").operations().slow()).isGreaterThanOrEqualTo(9);
     assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
@@ -293,7 +302,7 @@ class OriginHealthTest {
           "disk-1", ShardFiles.of(ShardFiles.writeId(i), new ErasureGeometry(2, 1), 1000), 0);
     }
     assertThat(breaker(health("disk-1"), "write").state()).isEqualTo("open");
-    assertThat(fixture.state("disk-1").health()).isEqualTo("degraded");
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.DEGRADED);
     assertThat(fixture.state("disk-1").writable()).isTrue();
   }
 
@@ -306,7 +315,7 @@ class OriginHealthTest {
     var driver = driver("disk-1");
     var frozen = new CountDownLatch(1);
     driver.hangOnSmall = frozen;
-    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(fixture.check("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY);
     assertThat(fixture.state("disk-1").flags()).contains(OriginState.HUNG);
     int opened = driver.opened.get();
     assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
@@ -314,7 +323,7 @@ class OriginHealthTest {
     assertThat(driver.opened.get()).isEqualTo(opened);
     frozen.countDown();
     driver.hangOnSmall = null;
-    assertThat(fixture.checkUntil("disk-1", "healthy").flags()).isEmpty();
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).flags()).isEmpty();
     assertThat(fixture.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
   }
 

@@ -8,6 +8,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalAppended;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
@@ -228,7 +229,7 @@ class OriginJournalTest {
         new String[] {"", OriginMarker.FILE_NAME, "objects", "journal", "journal/" + FIRST}) {
       Files.copy(old.resolve(name), root.resolve(name));
     }
-    assertThat(fixture.check(DISK).marker()).isEqualTo("ours");
+    assertThat(fixture.check(DISK).marker()).isEqualTo(MarkerState.OURS);
     assertFails(FailureCode.CONFLICT, () -> append(FIRST, 3, "two"));
     append(SECOND, 0, "two");
     assertThat(readText(SECOND)).isEqualTo("two");

@@ -202,7 +202,7 @@ class OriginPackCopyTest {
   void safeModeBlocksCopying() throws Exception {
     fixture.request(OriginGcContract.SET_SAFE_MODE.at(ID), new SetSafeMode("rot"));
     var failure = catchThrowable(this::copy);
-    assertThat(KintsugiException.from(failure).text()).contains("braked");
+    assertThat(KintsugiException.from(failure).text()).contains("safe mode");
     assertThat(fixture.listPacks(ID)).hasSize(1);
   }
 }

@@ -7,6 +7,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.Pack;
 import io.kintsugi.contract.origin.OriginContract.RecordWritten;
 import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
@@ -61,7 +63,7 @@ class OriginPackFaultsTest {
     await().untilAsserted(() -> assertThat(driver.closed).hasValue(1));
     assertThat(fixture.listPacks("disk-1")).extracting(Pack::open).containsExactly(false, true);
     assertThat(fixture.writePacked("disk-1", small(3), 0).pack()).isEqualTo(after.pack());
-    assertThat(fixture.check("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.check("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
   }
 
   @Test
@@ -69,7 +71,7 @@ class OriginPackFaultsTest {
     driver.onFlush.addAll(List.of(IO_ERROR, IO_ERROR));
     assertCode(
         "UNAVAILABLE", fixture.writeRecords("disk-1", small(1).record(0), small(2).record(0)));
-    fixture.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
     assertThat(fixture.writePacked("disk-1", small(1), 0).pack()).endsWith("-3");
   }
 
@@ -125,7 +127,7 @@ class OriginPackFaultsTest {
     assertThat(OriginFixture.await(second).records().getFirst().packLocation()).isNull();
     driver.hangOnFlush = null;
     hanging.countDown();
-    fixture.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
     var after = fixture.writePacked("disk-1", small(2), 0);
     assertThat(after.pack()).isNotEqualTo(before.pack());
     assertThat(bytes(after)).isEqualTo(small(2).packed(0));
@@ -160,7 +162,7 @@ class OriginPackFaultsTest {
     var response = startWrite(small(2).record(0));
     driver.awaitHanging();
     Files.delete(fixture.root("disk-1").resolve(OriginMarker.FILE_NAME));
-    assertThat(fixture.check("disk-1").marker()).isEqualTo("blank");
+    assertThat(fixture.check("disk-1").marker()).isEqualTo(MarkerState.BLANK);
     driver.hangOnFlush = null;
     flushing.countDown();
     assertCode("UNAVAILABLE", OriginFixture.await(response).records());
@@ -198,7 +200,8 @@ class OriginPackFaultsTest {
 
     Files.delete(fixture.root("disk-1"));
     Files.move(aside, fixture.root("disk-1"));
-    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).health())
+        .isEqualTo(HealthStatus.HEALTHY);
     var after = fixture.writePacked("disk-1", small(2), 0);
     assertThat(after.pack()).isNotEqualTo(before.pack());
     assertThat(read(small(1), before)).isEqualTo(small(1).file(0));

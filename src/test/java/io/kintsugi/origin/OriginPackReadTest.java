@@ -6,6 +6,7 @@ import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.OriginMarker;
@@ -86,7 +87,7 @@ class OriginPackReadTest {
     driver.onRead = new DriverError.Io("x", "Stale file handle");
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> read(SMALL, 0, small, 0, 10));
     driver.onRead = null;
-    fixture.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
     assertThat(read(SMALL, 0, small, 0, 10)).hasSize(10);
     assertThat(driver.opened).hasValue(2);
   }
@@ -98,7 +99,7 @@ class OriginPackReadTest {
     driver.disconnect();
     assertThat(read(SMALL, 0, small, 0, 10)).hasSize(10);
     assertThat(driver.opened).hasValue(2);
-    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(fixture.state("disk-1").consecutiveFailures()).isZero();
   }
 

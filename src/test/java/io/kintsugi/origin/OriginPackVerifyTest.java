@@ -16,6 +16,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ExpectedRecord;
 import io.kintsugi.contract.origin.OriginContract.ListPackedShards;
@@ -292,7 +293,7 @@ class OriginPackVerifyTest {
       assertThat(result.findings()).extracting(ShardFinding::name).containsExactly(name(VICTIM));
       assertThat(result.findings().getFirst().status()).isEqualTo(UNREACHABLE);
       driver.badSectorOffset = -1;
-      fixture.checkUntil("disk-1", "healthy");
+      fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
       driver.badSectorOffset = locations.get(VICTIM).offset() + 200;
     }
   }
@@ -305,7 +306,7 @@ class OriginPackVerifyTest {
         .extracting(ShardFinding::status)
         .containsOnly(UNREACHABLE);
     driver.onRead = null;
-    fixture.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
     assertThat(verifyPack(DEEP).findings()).isEmpty();
   }
 
@@ -321,7 +322,7 @@ class OriginPackVerifyTest {
         .containsOnly(UNREACHABLE);
     driver.hangOnRead = null;
     hanging.countDown();
-    fixture.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
     assertThat(verifyPack(DEEP).findings()).isEmpty();
   }
 

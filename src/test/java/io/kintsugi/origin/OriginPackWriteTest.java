@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.model.PackLocation;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.Pack;
 import io.kintsugi.contract.origin.OriginContract.RecordWritten;
@@ -243,7 +244,7 @@ class OriginPackWriteTest {
         .extracting(RecordWritten::failureCode)
         .containsExactly("UNAVAILABLE");
     assertThat(fixture.listPacks("disk-1")).isEmpty();
-    assertThat(fixture.check("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.check("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
     fixture.sessions.unavailable = false;
     fixture.writePacked("disk-1", small(1), 0);
   }

@@ -9,6 +9,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.DrainState;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -16,6 +20,8 @@ import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.contract.origin.OriginHealthContract.GetOriginHealth;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
@@ -27,6 +33,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.origin.config.CredentialCipher;
@@ -61,7 +68,7 @@ class OriginRegistryTest {
   }
 
   private OriginDefinition local(String id) {
-    return OriginDefinition.of(id, "local", Map.of("path", fixture.root(id).toString()));
+    return OriginDefinition.of(id, OriginKind.LOCAL, Map.of("path", fixture.root(id).toString()));
   }
 
   private OriginView create(OriginDefinition definition) throws Exception {
@@ -100,15 +107,15 @@ class OriginRegistryTest {
     fixture.origin("disk-1").start();
     var created = create(local("disk-2"));
     assertThat(created.source()).isEqualTo("runtime");
-    assertThat(created.state().marker()).isEqualTo("ours");
-    assertThat(created.state().health()).isEqualTo("healthy");
+    assertThat(created.state().marker()).isEqualTo(MarkerState.OURS);
+    assertThat(created.state().health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(fixture.saves).contains("disk-2 new", "disk-2 ready");
     assertThat(ids()).containsExactly("disk-1", "disk-2");
     var placement =
         fixture
             .request(
                 OriginContract.PLACE_SHARDS,
-                new PlacementRequest(2, List.of(), "RoundRobin", 10, 0))
+                new PlacementRequest(2, List.of(), PlacementStrategy.ROUND_ROBIN, 10, 0))
             .origins();
     assertThat(placement).hasSize(2);
   }
@@ -125,13 +132,14 @@ class OriginRegistryTest {
     assertThat(ids()).containsExactly("disk-1", "disk-2");
     assertThat(fixture.state("disk-1").priority()).isEqualTo(7);
     assertThat(fixture.state("disk-1").domain()).isEqualTo("shelf");
-    assertThat(fixture.state("disk-2").marker()).isEqualTo("ours");
+    assertThat(fixture.state("disk-2").marker()).isEqualTo(MarkerState.OURS);
   }
 
   @Test
   void originInDataDirectoryMovesWithIt() throws Exception {
     var data = directory.resolve("data");
-    var disk = OriginDefinition.of("disk-2", "local", Map.of("path", data + "/origins/disk-2"));
+    var disk =
+        OriginDefinition.of("disk-2", OriginKind.LOCAL, Map.of("path", data + "/origins/disk-2"));
     Files.createDirectories(data.resolve("origins"));
     var first = fixture.with("dataFolder", data.toString()).start();
     create(disk);
@@ -139,7 +147,7 @@ class OriginRegistryTest {
     var moved = directory.resolve("moved");
     Files.move(data, moved);
     fixture.with("dataFolder", moved.toString()).start();
-    assertThat(fixture.state("disk-2").marker()).isEqualTo("ours");
+    assertThat(fixture.state("disk-2").marker()).isEqualTo(MarkerState.OURS);
   }
 
   @Test
@@ -147,34 +155,40 @@ class OriginRegistryTest {
     fixture.origin("disk-1").start();
     assertFails(CONFLICT, () -> create(local("disk-1")), "already");
     var samePath = Map.of("path", fixture.root("disk-1").toString());
-    assertFails(CONFLICT, () -> create(OriginDefinition.of("disk-9", "local", samePath)), "disk-1");
+    assertFails(
+        CONFLICT,
+        () -> create(OriginDefinition.of("disk-9", OriginKind.LOCAL, samePath)),
+        "disk-1");
     var nestedPath = Map.of("path", fixture.root("disk-1").resolve("more").toString());
     assertFails(
-        CONFLICT, () -> create(OriginDefinition.of("disk-9", "local", nestedPath)), "disk-1");
+        CONFLICT,
+        () -> create(OriginDefinition.of("disk-9", OriginKind.LOCAL, nestedPath)),
+        "disk-1");
     assertFails(
         INVALID_REQUEST,
-        () -> create(OriginDefinition.of("disk-9", "local", Map.of("path", "mnt/disk"))),
+        () -> create(OriginDefinition.of("disk-9", OriginKind.LOCAL, Map.of("path", "mnt/disk"))),
         "must be absolute");
     Files.createDirectories(fixture.root("disk-3").resolve("holiday"));
     assertFails(CONFLICT, () -> create(local("disk-3")), "does not know");
     assertFails(INVALID_REQUEST, () -> create(local("Disk 4")), "Invalid origin id");
     assertFails(
-        INVALID_REQUEST, () -> create(OriginDefinition.of("d", "local", Map.of())), "path is");
+        INVALID_REQUEST,
+        () -> create(OriginDefinition.of("d", OriginKind.LOCAL, Map.of())),
+        "path is");
+
     assertFails(
         INVALID_REQUEST,
-        () -> create(OriginDefinition.of("d", "tape", Map.of())),
-        "unknown kind 'tape'",
-        "sftp");
-    assertFails(
-        INVALID_REQUEST,
-        () -> create(OriginDefinition.of("d", "local", Map.of("path", "/x", "bucket", "b"))),
+        () ->
+            create(OriginDefinition.of("d", OriginKind.LOCAL, Map.of("path", "/x", "bucket", "b"))),
         "unknown setting 'bucket' for kind local");
     assertFails(
         INVALID_REQUEST,
         () ->
             create(
                 OriginDefinition.of(
-                    "d", "sftp", Map.of("host", "h", "user", "u", "path", "/", "password", "p"))),
+                    "d",
+                    OriginKind.SFTP,
+                    Map.of("host", "h", "user", "u", "path", "/", "password", "p"))),
         "password is a credential",
         "password_file");
     assertThat(ids()).containsExactly("disk-1");
@@ -200,7 +214,8 @@ class OriginRegistryTest {
     assertThat(fixture.state("disk-1").writable()).isFalse();
     var placement =
         fixture.request(
-            OriginContract.PLACE_SHARDS, new PlacementRequest(2, List.of(), "RoundRobin", 10, 0));
+            OriginContract.PLACE_SHARDS,
+            new PlacementRequest(2, List.of(), PlacementStrategy.ROUND_ROBIN, 10, 0));
     assertThat(placement.origins()).hasSize(1);
     assertThat(placement.poolSize()).isEqualTo(2);
     change(
@@ -221,7 +236,7 @@ class OriginRegistryTest {
     var state = fixture.state("disk-1");
     assertThat(state.totalBytes()).isEqualTo(1000);
     assertThat(state.freeBytes()).isBetween(0L, 100L);
-    var request = new PlacementRequest(1, List.of(), "RoundRobin", 500, 0);
+    var request = new PlacementRequest(1, List.of(), PlacementStrategy.ROUND_ROBIN, 500, 0);
     var placement = fixture.request(OriginContract.PLACE_SHARDS, request);
     assertThat(placement.origins()).isEmpty();
     assertThat(placement.fullDomains()).isEqualTo(1);
@@ -239,16 +254,19 @@ class OriginRegistryTest {
                 OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
         "in use");
     var drain =
-        fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "start"));
-    assertThat(drain.state()).isEqualTo("running");
+        fixture.request(
+            OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", DrainAction.START));
+    assertThat(drain.state()).isEqualTo(DrainState.RUNNING);
     assertThat(drain.segmentsLeft()).isEqualTo(3);
     assertThat(fixture.state("disk-2").flags()).contains(OriginState.DRAINING);
     assertThat(fixture.state("disk-2").writable()).isFalse();
     assertThat(
             fixture
-                .request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-2", "pause"))
+                .request(
+                    OriginRegistryContract.DRAIN_ORIGIN,
+                    new DrainOrigin("disk-2", DrainAction.PAUSE))
                 .state())
-        .isEqualTo("paused");
+        .isEqualTo(DrainState.PAUSED);
     assertThat(fixture.state("disk-2").flags()).contains(OriginState.DRAINING);
     assertFails(
         CONFLICT,
@@ -270,7 +288,13 @@ class OriginRegistryTest {
   @DisplayName("B1: an origin that is no longer configured can be removed")
   void unconfiguredOriginCanBeRemoved() throws Exception {
     var dead =
-        new OriginRow("disk-9", "local", "/dead", "ready", "9".repeat(16), OriginFixture.CREATED);
+        new OriginRow(
+            "disk-9",
+            OriginKind.LOCAL,
+            "/dead",
+            OriginLifecycle.READY,
+            "9".repeat(16),
+            OriginFixture.CREATED);
     fixture.rows.put("disk-9", dead);
     fixture.origin("disk-1").start();
     fixture.registry.usages.put("disk-9", new SpaceUsage(300, 0, 3));
@@ -281,7 +305,7 @@ class OriginRegistryTest {
                 OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", false)),
         "3 segments");
     fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-9", true));
-    assertThat(fixture.rows.get("disk-9").state()).isEqualTo("removed");
+    assertThat(fixture.rows.get("disk-9").state()).isEqualTo(OriginLifecycle.REMOVED);
     assertFails(
         NOT_FOUND,
         () ->
@@ -292,11 +316,13 @@ class OriginRegistryTest {
   @Test
   void drainSurvivesRestartAndCanBeCancelled() throws Exception {
     var first = fixture.origin("disk-1").start();
-    fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
+    fixture.request(
+        OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", DrainAction.START));
     fixture.stop(first);
     fixture.start();
     assertThat(fixture.state("disk-1").flags()).contains(OriginState.DRAINING);
-    fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "cancel"));
+    fixture.request(
+        OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", DrainAction.CANCEL));
     assertThat(fixture.state("disk-1").flags()).doesNotContain(OriginState.DRAINING);
     assertThat(fixture.state("disk-1").writable()).isTrue();
   }
@@ -346,17 +372,18 @@ class OriginRegistryTest {
     fixture.origin("disk-1").origin("disk-2").start();
     var pool = fixture.request(OriginRegistryContract.CHANGE_POOL, pool(null, null, 3));
     assertThat(pool.minHealthyBackends()).isEqualTo(3);
-    var request = new PlacementRequest(1, List.of(), "RoundRobin", 10, 0);
+    var request = new PlacementRequest(1, List.of(), PlacementStrategy.ROUND_ROBIN, 10, 0);
     assertFails(
         UNAVAILABLE,
         () -> fixture.request(OriginContract.PLACE_SHARDS, request),
         "min_healthy_backends");
-    var repair = new PlacementRequest(1, List.of(), "RoundRobin", 10, 0, null, true);
+    var repair =
+        new PlacementRequest(1, List.of(), PlacementStrategy.ROUND_ROBIN, 10, 0, null, true);
     assertThat(fixture.request(OriginContract.PLACE_SHARDS, repair).origins()).hasSize(1);
     assertFails(
         INVALID_REQUEST,
-        () -> fixture.request(OriginRegistryContract.CHANGE_POOL, pool("Best", null, null)),
-        "Best");
+        () -> fixture.request(OriginRegistryContract.CHANGE_POOL, pool(null, null, 0)),
+        "min_healthy_backends");
   }
 
   @Test
@@ -391,7 +418,7 @@ class OriginRegistryTest {
   }
 
   private static ChangePool pool(
-      @Nullable String strategy, @Nullable Boolean failover, @Nullable Integer healthy) {
+      @Nullable PlacementStrategy strategy, @Nullable Boolean failover, @Nullable Integer healthy) {
     return new ChangePool(strategy, null, null, failover, healthy);
   }
 
@@ -400,14 +427,14 @@ class OriginRegistryTest {
   void poolViewListsConfigurationAndOrigins() throws Exception {
     fixture.origin("disk-1", "capacityBytes", 1000, "costPerGb", 0.023, "reserveBytes", 0).start();
     var pool = fixture.request(OriginRegistryContract.GET_POOL, new GetPool());
-    assertThat(pool.config().strategy()).isEqualTo("RoundRobin");
+    assertThat(pool.config().strategy()).isEqualTo(PlacementStrategy.ROUND_ROBIN);
     assertThat(pool.config().replicationFactor()).isEqualTo(1);
     assertThat(pool.config().healthCheckIntervalMillis()).isEqualTo(30_000);
     assertThat(pool.config().autoFailover()).isTrue();
     assertThat(pool.config().minHealthyBackends()).isEqualTo(1);
     assertThat(pool.origins()).hasSize(1);
     assertThat(pool.origins().getFirst().definition().capacityBytes()).isEqualTo(1000);
-    assertThat(pool.origins().getFirst().state().health()).isEqualTo("healthy");
+    assertThat(pool.origins().getFirst().state().health()).isEqualTo(HealthStatus.HEALTHY);
   }
 
   @Test
@@ -429,12 +456,13 @@ class OriginRegistryTest {
   @Test
   void explanationGivesReasonPerOrigin() throws Exception {
     fixture.origin("disk-1", "costPerGb", 0.5).origin("disk-2", "costPerGb", 0.1).start();
-    fixture.request(OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", "start"));
+    fixture.request(
+        OriginRegistryContract.DRAIN_ORIGIN, new DrainOrigin("disk-1", DrainAction.START));
     var found =
         fixture.request(
             OriginRegistryContract.EXPLAIN_PLACEMENT,
-            new PlacementRequest(1, List.of(), "CostAware", 10, 0));
-    assertThat(found.strategy()).isEqualTo("CostAware");
+            new PlacementRequest(1, List.of(), PlacementStrategy.COST_AWARE, 10, 0));
+    assertThat(found.strategy()).isEqualTo(PlacementStrategy.COST_AWARE);
     assertThat(found.rejectionReason()).isNull();
     assertThat(found.candidates())
         .extracting(v -> v.originId() + " " + v.position() + " " + v.reason() + " " + v.rank())

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
@@ -112,7 +113,7 @@ class OriginRemovalTest {
     var result = apply(OriginGcContract.REMOVE_PATHS, false);
     assertThat(result.done()).isFalse();
     driver.onDirectoryFlush = null;
-    fixture.checkUntil(ID, "healthy");
+    fixture.checkUntil(ID, HealthStatus.HEALTHY);
     assertThat(apply(OriginGcContract.REMOVE_PATHS, false).done()).isTrue();
   }
 
@@ -138,11 +139,11 @@ class OriginRemovalTest {
     var state = fixture.request(OriginGcContract.SET_SAFE_MODE.at(ID), new SetSafeMode("rot"));
     assertThat(state.safeModeReason()).isEqualTo("rot");
     assertThat(state.writable()).isFalse();
-    assertThat(state.health()).isEqualTo("degraded");
+    assertThat(state.health()).isEqualTo(HealthStatus.DEGRADED);
     assertThat(state.reason()).contains("rot");
-    assertThat(removalFailure(false).text()).contains("braked");
+    assertThat(removalFailure(false).text()).contains("safe mode");
     assertThat(KintsugiException.from(catchThrowable(() -> fixture.write(ID, SHARDS, 1))).text())
-        .contains("braked");
+        .contains("safe mode");
     assertThat(fixture.read(ID, SHARDS, 0, 0, 10)).hasSize(10);
     fixture.request(OriginGcContract.SET_SAFE_MODE.at(ID), new SetSafeMode(null));
     fixture.write(ID, SHARDS, 1);
@@ -226,7 +227,7 @@ class OriginRemovalTest {
     assertThat(other.state("disk-9").writable()).isFalse();
     assertThat(
             KintsugiException.from(catchThrowable(() -> other.write("disk-9", SHARDS, 1))).text())
-        .contains("braked");
+        .contains("safe mode");
     other.request(OriginGcContract.SET_SAFE_MODE.at("disk-9"), new SetSafeMode(null));
     assertThat(other.check("disk-9").safeModeReason())
         .as("a probe does not restore cleared safe mode")

@@ -9,6 +9,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPartitions;
 import io.kintsugi.core.FailureCode;
@@ -146,7 +148,7 @@ class OriginStreamsTest {
     latch.countDown();
     assertThat(writes)
         .allSatisfy(write -> assertFails(UNAVAILABLE, () -> fixture.onContext(() -> write)));
-    fixture.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
     fixture.write("disk-1", SHARDS, 2);
   }
 
@@ -200,7 +202,7 @@ class OriginStreamsTest {
             var old = Files.move(root, directory.resolve("elsewhere"));
             Files.createDirectories(fixture.path(SHARDS, 0, "disk-1").getParent());
             Files.copy(old.resolve(OriginMarker.FILE_NAME), root.resolve(OriginMarker.FILE_NAME));
-            assertThat(fixture.check("disk-1").marker()).isEqualTo("ours");
+            assertThat(fixture.check("disk-1").marker()).isEqualTo(MarkerState.OURS);
           } catch (Exception e) {
             throw new IllegalStateException(e);
           }
@@ -284,12 +286,13 @@ class OriginStreamsTest {
     }
     assertFails(UNAVAILABLE, UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
     assertThat(fixture.read("disk-2", SHARDS, 0, 0, 10)).hasSize(10);
-    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(fixture.check("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY);
     assertThat(fixture.check("disk-1").reason()).contains("2 operations are hung");
 
     hung.hangOnRead = null;
     latch.countDown();
-    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).health())
+        .isEqualTo(HealthStatus.HEALTHY);
     assertThat(fixture.read("disk-1", SHARDS, 0, 0, 10)).hasSize(10);
   }
 
@@ -318,7 +321,7 @@ class OriginStreamsTest {
       driver.closedReads.set(0);
     }
     assertThat(driver.closedDuringRead).hasValue(0);
-    assertThat(fixture.changes).noneMatch(state -> state.health().equals("unhealthy"));
+    assertThat(fixture.changes).noneMatch(state -> state.health() == HealthStatus.UNHEALTHY);
     assertThat(fixture.write("disk-1", SHARDS, 1).sizeBytes()).isPositive();
   }
 

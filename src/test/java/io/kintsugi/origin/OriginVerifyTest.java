@@ -17,6 +17,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
@@ -179,7 +181,7 @@ class OriginVerifyTest {
     driver.onRead = new DriverError.Io("x", "Input/output error");
     assertThat(verify(DEEP).status()).isEqualTo(UNREACHABLE);
     driver.onRead = null;
-    fixture.checkUntil("disk-1", "healthy");
+    fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
     assertThat(verify(DEEP).status()).isEqualTo(HEALTHY);
     assertThat(fixture.damages).as("a disk-wide error is not damage").isEmpty();
   }
@@ -201,7 +203,7 @@ class OriginVerifyTest {
     var result = fixture.damages.getFirst();
     assertThat(result.attemptId()).isEqualTo(SHARDS.name(0).attemptId().toString());
     assertThat(result.evidence()).isEqualTo(UNREACHABLE);
-    assertThat(fixture.state("disk-1").health()).isEqualTo("healthy");
+    assertThat(fixture.state("disk-1").health()).isEqualTo(HealthStatus.HEALTHY);
   }
 
   @Test
@@ -212,15 +214,15 @@ class OriginVerifyTest {
       assertThat(verify(depth).status()).isEqualTo(UNREACHABLE);
     }
     var degraded = fixture.check("disk-1");
-    assertThat(degraded.health()).isEqualTo("degraded");
+    assertThat(degraded.health()).isEqualTo(HealthStatus.DEGRADED);
     assertThat(degraded.reason()).contains("too many open files");
-    assertThat(degraded.marker()).isEqualTo("ours");
+    assertThat(degraded.marker()).isEqualTo(MarkerState.OURS);
     assertThat(degraded.writable()).isTrue();
     Files.delete(file());
     assertThat(verify(QUICK).status()).as("the marker cannot be verified").isEqualTo(UNREACHABLE);
     driver.onRead = null;
-    var recovered = fixture.checkUntil("disk-1", "healthy");
-    assertThat(recovered.health()).isEqualTo("healthy");
+    var recovered = fixture.checkUntil("disk-1", HealthStatus.HEALTHY);
+    assertThat(recovered.health()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(recovered.reason()).isNull();
     assertThat(verify(QUICK).status()).isEqualTo(MISSING);
   }
@@ -232,12 +234,17 @@ class OriginVerifyTest {
     OriginVerticleTest.assertFails(UNAVAILABLE, () -> fixture.write("disk-1", OTHERS, 0));
     // A probe may already have restored its health.
     await()
-        .untilAsserted(
-            () -> assertThat(fixture.changes).extracting(OriginState::health).contains("degraded"));
-    assertThat(fixture.changes).extracting(OriginState::health).doesNotContain("unhealthy");
+        .untilAsserted(() ->
+            assertThat(fixture.changes)
+                .extracting(OriginState::health)
+                .contains(HealthStatus.DEGRADED));
+    assertThat(fixture.changes)
+        .extracting(OriginState::health)
+        .doesNotContain(HealthStatus.UNHEALTHY);
     driver.onWrite = null;
     fixture.write("disk-1", OTHERS, 1);
-    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).health())
+        .isEqualTo(HealthStatus.HEALTHY);
   }
 
   @Test
@@ -256,7 +263,8 @@ class OriginVerifyTest {
     assertThat(verify(DEEP).status()).isEqualTo(UNREACHABLE);
     driver.hangOnRead = null;
     latch.countDown();
-    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).health())
+        .isEqualTo(HealthStatus.HEALTHY);
     assertThat(verify(DEEP).status()).isEqualTo(HEALTHY);
   }
 

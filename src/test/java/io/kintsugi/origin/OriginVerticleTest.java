@@ -9,11 +9,16 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
@@ -53,8 +58,8 @@ class OriginVerticleTest {
     fixture.origin("disk-1").start();
     assertThat(fixture.saves).containsExactly("disk-1 new", "disk-1 ready");
     var state = state("disk-1");
-    assertThat(state.health()).isEqualTo("healthy");
-    assertThat(state.marker()).isEqualTo("ours");
+    assertThat(state.health()).isEqualTo(HealthStatus.HEALTHY);
+    assertThat(state.marker()).isEqualTo(MarkerState.OURS);
     assertThat(state.writable()).isTrue();
     assertThat(state.incarnation()).isEqualTo(fixture.incarnation("disk-1"));
     assertThat(state.totalBytes()).isPositive();
@@ -70,12 +75,12 @@ class OriginVerticleTest {
     fixture.saves.clear();
     fixture.start();
     assertThat(fixture.saves).isEmpty();
-    assertThat(state("disk-1").marker()).isEqualTo("ours");
+    assertThat(state("disk-1").marker()).isEqualTo(MarkerState.OURS);
   }
 
   @Test
   void initializationResumesFromRowWithoutMarker() throws Exception {
-    fixture.rows.put("disk-1", row("new", "1".repeat(16)));
+    fixture.rows.put("disk-1", row(OriginLifecycle.NEW, "1".repeat(16)));
     Files.createDirectory(fixture.root("disk-1"));
     fixture.origin("disk-1").start();
     assertThat(fixture.saves).containsExactly("disk-1 ready");
@@ -89,9 +94,9 @@ class OriginVerticleTest {
     var marker = fixture.root("disk-1").resolve(OriginMarker.FILE_NAME);
     var complete = Files.readAllBytes(marker);
     Files.write(marker, Arrays.copyOf(complete, complete.length / 2));
-    fixture.rows.put("disk-1", row("new", fixture.incarnation("disk-1")));
+    fixture.rows.put("disk-1", row(OriginLifecycle.NEW, fixture.incarnation("disk-1")));
     fixture.start();
-    assertThat(state("disk-1").marker()).isEqualTo("ours");
+    assertThat(state("disk-1").marker()).isEqualTo(MarkerState.OURS);
     assertThat(Files.readAllBytes(marker)).isEqualTo(complete);
   }
 
@@ -99,7 +104,7 @@ class OriginVerticleTest {
   @Test
   void markerIsFlushedBeforeRowBecomesReady() throws Exception {
     fixture.stop(fixture.origin("disk-1").start());
-    fixture.rows.put("disk-1", row("new", fixture.incarnation("disk-1")));
+    fixture.rows.put("disk-1", row(OriginLifecycle.NEW, fixture.incarnation("disk-1")));
     fixture.saves.clear();
     var flushed = new ArrayList<String>();
     fixture.start(root ->
@@ -117,11 +122,11 @@ class OriginVerticleTest {
 
   @Test
   void missingRootIsNotRecreatedAtStartup() throws Exception {
-    fixture.rows.put("disk-1", row("ready", "1".repeat(16)));
+    fixture.rows.put("disk-1", row(OriginLifecycle.READY, "1".repeat(16)));
     fixture.origin("disk-1").start();
     assertThat(fixture.root("disk-1")).doesNotExist();
-    assertThat(state("disk-1").health()).isEqualTo("unhealthy");
-    assertThat(state("disk-1").marker()).isEqualTo("unreadable");
+    assertThat(state("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY);
+    assertThat(state("disk-1").marker()).isEqualTo(MarkerState.UNREADABLE);
     assertThat(state("disk-1").writable()).isFalse();
     assertFails(UNAVAILABLE, () -> fixture.write("disk-1", SHARDS, 0));
   }
@@ -130,7 +135,7 @@ class OriginVerticleTest {
   void directoryWithUnknownDataIsForeign() throws Exception {
     Files.createDirectories(fixture.root("disk-1").resolve("holiday"));
     fixture.origin("disk-1").start();
-    assertThat(state("disk-1").marker()).isEqualTo("foreign");
+    assertThat(state("disk-1").marker()).isEqualTo(MarkerState.FOREIGN);
     assertThat(state("disk-1").reason()).contains("data that this catalog does not know");
     assertFails(CONFLICT, () -> fixture.replace("disk-1"));
     assertThat(fixture.root("disk-1").toFile().list()).containsExactly("holiday");
@@ -145,10 +150,10 @@ class OriginVerticleTest {
                 OriginFixture.CLUSTER, "disk-2", "1".repeat(16), 1, OriginFixture.CREATED),
             new OriginMarker(
                 OriginFixture.CLUSTER, "disk-1", "2".repeat(16), 1, OriginFixture.CREATED))) {
-      fixture.rows.put("disk-1", row("ready", "1".repeat(16)));
+      fixture.rows.put("disk-1", row(OriginLifecycle.READY, "1".repeat(16)));
       writeMarker(marker.encode(ShardFiles.KEY));
       var deployment = fixture.origin("disk-1").start();
-      assertThat(state("disk-1").marker()).isEqualTo("foreign");
+      assertThat(state("disk-1").marker()).isEqualTo(MarkerState.FOREIGN);
       assertFails(CONFLICT, () -> fixture.replace("disk-1"));
       fixture.stop(deployment);
       fixture = new OriginFixture(fixture.vertx, Files.createTempDirectory(directory, "again"));
@@ -157,7 +162,7 @@ class OriginVerticleTest {
 
   @Test
   void wrongClusterKeyFailsStartup() throws Exception {
-    fixture.rows.put("disk-1", row("ready", "1".repeat(16)));
+    fixture.rows.put("disk-1", row(OriginLifecycle.READY, "1".repeat(16)));
     var marker =
         new OriginMarker(OriginFixture.CLUSTER, "disk-1", "1".repeat(16), 1, OriginFixture.CREATED);
     writeMarker(marker.encode(ShardFiles.OTHER_KEY));
@@ -168,7 +173,7 @@ class OriginVerticleTest {
 
   @Test
   void corruptMarkerExcludesOnlyItsOrigin() throws Exception {
-    fixture.rows.put("disk-1", row("ready", "1".repeat(16)));
+    fixture.rows.put("disk-1", row(OriginLifecycle.READY, "1".repeat(16)));
     var marker =
         new OriginMarker(OriginFixture.CLUSTER, "disk-1", "1".repeat(16), 1, OriginFixture.CREATED)
             .encode(ShardFiles.KEY);
@@ -176,8 +181,8 @@ class OriginVerticleTest {
     marker[last] = (byte) (marker[last] == '0' ? '1' : '0');
     writeMarker(marker);
     fixture.origin("disk-1").origin("disk-2").start();
-    assertThat(state("disk-1").marker()).isEqualTo("unreadable");
-    assertThat(state("disk-2").marker()).isEqualTo("ours");
+    assertThat(state("disk-1").marker()).isEqualTo(MarkerState.UNREADABLE);
+    assertThat(state("disk-2").marker()).isEqualTo(MarkerState.OURS);
   }
 
   @Test
@@ -195,13 +200,13 @@ class OriginVerticleTest {
     var before = fixture.incarnation("disk-1");
     fixture.write("disk-1", SHARDS, 0);
     wipe(fixture.root("disk-1"));
-    assertThat(fixture.check("disk-1").marker()).isEqualTo("blank");
+    assertThat(fixture.check("disk-1").marker()).isEqualTo(MarkerState.BLANK);
     assertFails(UNAVAILABLE, () -> fixture.write("disk-1", SHARDS, 1));
     assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
     assertThat(fixture.root("disk-1").toFile().list()).isEmpty();
 
     var replaced = fixture.replace("disk-1");
-    assertThat(replaced.marker()).isEqualTo("ours");
+    assertThat(replaced.marker()).isEqualTo(MarkerState.OURS);
     assertThat(replaced.writable()).isTrue();
     assertThat(replaced.incarnation())
         .isNotEqualTo(before)
@@ -209,7 +214,7 @@ class OriginVerticleTest {
     assertThat(fixture.replace("disk-1").incarnation()).isEqualTo(replaced.incarnation());
     fixture.write("disk-1", SHARDS, 1);
     assertFails(NOT_FOUND, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
-    assertThat(fixture.changes).extracting(OriginState::marker).contains("blank");
+    assertThat(fixture.changes).extracting(OriginState::marker).contains(MarkerState.BLANK);
   }
 
   @Test
@@ -217,7 +222,7 @@ class OriginVerticleTest {
     fixture.origin("disk-1").start();
     fixture.write("disk-1", SHARDS, 0);
     Files.delete(fixture.root("disk-1").resolve(OriginMarker.FILE_NAME));
-    assertThat(fixture.check("disk-1").marker()).isEqualTo("blank");
+    assertThat(fixture.check("disk-1").marker()).isEqualTo(MarkerState.BLANK);
     fixture.replace("disk-1");
     assertThat(fixture.path(SHARDS, 0, "disk-1")).hasBinaryContent(SHARDS.file(0));
   }
@@ -228,11 +233,11 @@ class OriginVerticleTest {
     fixture.write("disk-1", SHARDS, 0);
     fixture.stop(first);
     Files.delete(fixture.root("disk-1").resolve(OriginMarker.FILE_NAME));
-    fixture.rows.put("disk-1", row("new", "5".repeat(16)));
+    fixture.rows.put("disk-1", row(OriginLifecycle.NEW, "5".repeat(16)));
     fixture.start();
-    assertThat(state("disk-1").marker()).isEqualTo("foreign");
+    assertThat(state("disk-1").marker()).isEqualTo(MarkerState.FOREIGN);
     var replaced = fixture.replace("disk-1");
-    assertThat(replaced.marker()).isEqualTo("ours");
+    assertThat(replaced.marker()).isEqualTo(MarkerState.OURS);
     assertThat(replaced.incarnation()).isEqualTo("5".repeat(16));
   }
 
@@ -245,14 +250,15 @@ class OriginVerticleTest {
     Files.move(fixture.root("disk-1"), disk);
     Files.createDirectory(fixture.root("disk-1"));
     driver.readOnly = true;
-    assertThat(fixture.check("disk-1").marker()).isEqualTo("blank");
+    assertThat(fixture.check("disk-1").marker()).isEqualTo(MarkerState.BLANK);
     assertFails(CONFLICT, () -> fixture.replace("disk-1"));
     assertThat(fixture.root("disk-1").toFile().list()).isEmpty();
 
     Files.delete(fixture.root("disk-1"));
     Files.move(disk, fixture.root("disk-1"));
     driver.readOnly = false;
-    assertThat(fixture.checkUntil("disk-1", "healthy").marker()).isEqualTo("ours");
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).marker())
+        .isEqualTo(MarkerState.OURS);
     assertThat(fixture.read("disk-1", SHARDS, 0, 0, 3)).hasSize(3);
   }
 
@@ -281,11 +287,12 @@ class OriginVerticleTest {
     assertFails(UNAVAILABLE, () -> fixture.write("disk-1", SHARDS, 1));
     assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
     assertThat(fixture.root("disk-1").toFile().list()).isEmpty();
-    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(fixture.check("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY);
 
     Files.delete(fixture.root("disk-1"));
     Files.move(aside, fixture.root("disk-1"));
-    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).health())
+        .isEqualTo(HealthStatus.HEALTHY);
     fixture.write("disk-1", SHARDS, 1);
     assertThat(fixture.read("disk-1", SHARDS, 0, 0, 3)).hasSize(3);
   }
@@ -301,7 +308,7 @@ class OriginVerticleTest {
     assertFails(STORAGE_ERROR, () -> fixture.write("disk-1", SHARDS, 1));
     driver.freeBytes = 1000;
     assertThat(fixture.check("disk-1").writable()).isFalse();
-    assertThat(state("disk-1").health()).isEqualTo("degraded");
+    assertThat(state("disk-1").health()).isEqualTo(HealthStatus.DEGRADED);
     driver.freeBytes = -1;
     assertThat(fixture.check("disk-1").writable()).isTrue();
     fixture.write("disk-1", SHARDS, 1);
@@ -316,7 +323,7 @@ class OriginVerticleTest {
     driver.readOnly = true;
     assertFails(UNAVAILABLE, () -> fixture.write("disk-1", SHARDS, 1));
     assertThat(fixture.check("disk-1").writable()).isFalse();
-    assertThat(state("disk-1").health()).isEqualTo("degraded");
+    assertThat(state("disk-1").health()).isEqualTo(HealthStatus.DEGRADED);
     assertThat(fixture.read("disk-1", SHARDS, 0, 0, 3)).hasSize(3);
     driver.readOnly = false;
     assertThat(fixture.check("disk-1").writable()).isTrue();
@@ -329,10 +336,11 @@ class OriginVerticleTest {
     fixture.write("disk-1", SHARDS, 0);
     driver.onRead = new DriverError.Io("x", "Input/output error");
     assertFails(UNAVAILABLE, () -> fixture.read("disk-1", SHARDS, 0, 0, 10));
-    assertThat(fixture.check("disk-1").health()).isEqualTo("unhealthy");
+    assertThat(fixture.check("disk-1").health()).isEqualTo(HealthStatus.UNHEALTHY);
     assertThat(place(1, List.of()).origins()).isEmpty();
     driver.onRead = null;
-    assertThat(fixture.checkUntil("disk-1", "healthy").health()).isEqualTo("healthy");
+    assertThat(fixture.checkUntil("disk-1", HealthStatus.HEALTHY).health())
+        .isEqualTo(HealthStatus.HEALTHY);
     assertThat(fixture.check("disk-1").consecutiveFailures()).isZero();
   }
 
@@ -357,8 +365,7 @@ class OriginVerticleTest {
         INVALID_REQUEST,
         () ->
             fixture.request(
-                OriginContract.PLACE_SHARDS,
-                new PlacementRequest(1, List.of(), "Astrology", 1, 0)));
+                OriginContract.PLACE_SHARDS, new PlacementRequest(-1, List.of(), null, 1, 0)));
   }
 
   @Test
@@ -370,7 +377,8 @@ class OriginVerticleTest {
 
   private OriginContract.Placement place(int count, List<String> avoid) throws Exception {
     return fixture.request(
-        OriginContract.PLACE_SHARDS, new PlacementRequest(count, avoid, "RoundRobin", 1000, 0));
+        OriginContract.PLACE_SHARDS,
+        new PlacementRequest(count, avoid, PlacementStrategy.ROUND_ROBIN, 1000, 0));
   }
 
   private OriginState state(String id) throws Exception {
@@ -380,10 +388,10 @@ class OriginVerticleTest {
         .orElseThrow();
   }
 
-  private OriginRow row(String state, String incarnation) {
+  private OriginRow row(OriginLifecycle state, String incarnation) {
     return new OriginRow(
         "disk-1",
-        "local",
+        OriginKind.LOCAL,
         fixture.root("disk-1").toString(),
         state,
         incarnation,

@@ -3,8 +3,10 @@ package io.kintsugi.origin;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.format.OriginMarker;
@@ -40,11 +42,11 @@ class WrongKeyTest {
 
     fixture.start();
 
-    assertThat(fixture.state("disk-1").marker()).isEqualTo("ours");
-    assertThat(fixture.state("disk-2").marker()).isEqualTo("unreadable");
+    assertThat(fixture.state("disk-1").marker()).isEqualTo(MarkerState.OURS);
+    assertThat(fixture.state("disk-2").marker()).isEqualTo(MarkerState.UNREADABLE);
     assertThat(fixture.state("disk-2").writable()).isFalse();
     Files.writeString(marker, text);
-    assertThat(fixture.check("disk-2").marker()).isEqualTo("ours");
+    assertThat(fixture.check("disk-2").marker()).isEqualTo(MarkerState.OURS);
   }
 
   @Test
@@ -53,7 +55,8 @@ class WrongKeyTest {
     fixture.request(
         OriginRegistryContract.CREATE_ORIGIN,
         new CreateOrigin(
-            OriginDefinition.of("late", "local", Map.of("path", fixture.root("late").toString())),
+            OriginDefinition.of(
+                "late", OriginKind.LOCAL, Map.of("path", fixture.root("late").toString())),
             OriginCredentials.NONE));
     fixture.stop(running);
     Files.writeString(directory.resolve("cluster.key"), ShardFiles.OTHER_KEY.revealHex() + "\n");

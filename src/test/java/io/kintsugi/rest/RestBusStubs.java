@@ -71,6 +71,9 @@ import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.DrainState;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
@@ -83,6 +86,7 @@ import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
 import io.kintsugi.contract.origin.OriginHealthContract.HealthTransition;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.contract.origin.OriginHealthContract.ProbeStats;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CandidateExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
@@ -94,6 +98,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
@@ -113,13 +118,14 @@ import org.jspecify.annotations.Nullable;
 /// override responses and make calls fail or hang.
 public final class RestBusStubs {
   static final Instant AT = Instant.parse("2024-01-15T10:30:00.250Z");
-  public static final OriginState DISK = origin("disk-1", "healthy", "ours");
-  private static final DrainView DRAIN = new DrainView("disk-1", "running", AT, 12, 3_400, 5, 600);
+  public static final OriginState DISK = origin("disk-1", HealthStatus.HEALTHY, MarkerState.OURS);
+  private static final DrainView DRAIN =
+      new DrainView("disk-1", DrainState.RUNNING, AT, 12, 3_400, 5, 600);
   private static final RebalanceView REBALANCE =
-      new RebalanceView("running", null, AT, 3, 900, Map.of("disk-1", 0.25));
+      new RebalanceView(DrainState.RUNNING, null, AT, 3, 900, Map.of("disk-1", 0.25));
   private static final OriginView VIEW =
       new OriginView(
-          OriginDefinition.of("disk-1", "local", Map.of("path", "/data/disk-1")),
+          OriginDefinition.of("disk-1", OriginKind.LOCAL, Map.of("path", "/data/disk-1")),
           DISK,
           "file",
           List.of("password"),
@@ -443,7 +449,7 @@ public final class RestBusStubs {
     stub(OriginContract.LIST_ORIGINS, _ -> new Origins(List.of(DISK)));
     stub(
         OriginFileReadContract.LIST_FILE_ORIGINS,
-        _ -> new Origins(List.of(origin("nas", "healthy", "ours"))));
+        _ -> new Origins(List.of(origin("nas", HealthStatus.HEALTHY, MarkerState.OURS))));
     stubTrees();
     stubRegistry();
     stub(OriginContract.CHECK_ORIGIN, _ -> DISK);
@@ -477,7 +483,14 @@ public final class RestBusStubs {
 
   public static Bucket bucket() {
     return new Bucket(
-        "user-uploads", new ErasureLayout(6, 2), "critical", "RoundRobin", "degrade", null, AT, 7);
+        "user-uploads",
+        new ErasureLayout(6, 2),
+        "critical",
+        PlacementStrategy.ROUND_ROBIN,
+        "degrade",
+        null,
+        AT,
+        7);
   }
 
   private void stubTrees() {
@@ -532,7 +545,7 @@ public final class RestBusStubs {
         OriginRegistryContract.EXPLAIN_PLACEMENT,
         _ ->
             new PlacementExplanation(
-                "CostAware",
+                PlacementStrategy.COST_AWARE,
                 List.of(new CandidateExplanation("disk-1", 0, "chosen", "cost_per_gb 0.5")),
                 null));
   }
@@ -540,8 +553,8 @@ public final class RestBusStubs {
   private static OriginHealth health(@Nullable Instant forcedUntil) {
     return new OriginHealth(
         "disk-1",
-        forcedUntil == null ? "degraded" : "healthy",
-        "degraded",
+        forcedUntil == null ? HealthStatus.DEGRADED : HealthStatus.HEALTHY,
+        HealthStatus.DEGRADED,
         forcedUntil,
         List.of("full"),
         "it is full",
@@ -555,14 +568,16 @@ public final class RestBusStubs {
         new ProbeStats(6, 7, AT, 8.5),
         new OriginHealthContract.OperationStats(9, 10, 11, 12, 13.5, 14.5, 15.5, 4, 1),
         List.of(new HealthError(AT, "read", "UNAVAILABLE", "Input/output error")),
-        List.of(new HealthTransition(AT, "unknown", "healthy", "probe succeeded")),
+        List.of(
+            new HealthTransition(
+                AT, HealthStatus.UNKNOWN, HealthStatus.HEALTHY, "probe succeeded")),
         List.of(new BreakerStats("read", "open", 16, 17, 18, 19, 20, AT)));
   }
 
-  public static OriginState origin(String id, String health, String marker) {
+  public static OriginState origin(String id, HealthStatus health, MarkerState marker) {
     return new OriginState(
         id,
-        "local",
+        OriginKind.LOCAL,
         "/data/" + id,
         id,
         100,

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.buffer.Buffer;
@@ -63,7 +64,7 @@ final class S3FakeCatalog {
             create.name(),
             new ErasureLayout(1, 0),
             "standard",
-            "RoundRobin",
+            PlacementStrategy.ROUND_ROBIN,
             "degrade",
             null,
             Instant.now(),

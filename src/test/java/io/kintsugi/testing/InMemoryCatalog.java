@@ -50,6 +50,7 @@ import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -193,7 +194,14 @@ public final class InMemoryCatalog {
 
   private static Bucket bucket(String name) {
     return new Bucket(
-        name, new ErasureLayout(4, 2), "standard", "RoundRobin", "degrade", null, Instant.EPOCH, 1);
+        name,
+        new ErasureLayout(4, 2),
+        "standard",
+        PlacementStrategy.ROUND_ROBIN,
+        "degrade",
+        null,
+        Instant.EPOCH,
+        1);
   }
 
   private void registerSessions(RuntimeEnvironment env, MessageBus bus) {

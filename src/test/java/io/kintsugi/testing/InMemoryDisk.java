@@ -2,9 +2,12 @@ package io.kintsugi.testing;
 
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.ShardChecker;
 import io.kintsugi.format.ShardFooter;
@@ -61,7 +64,7 @@ public final class InMemoryDisk {
 
   public volatile boolean reportsAllHealthy;
 
-  public volatile String marker = "ours";
+  public volatile MarkerState marker = MarkerState.OURS;
   public volatile String incarnation = INCARNATION;
 
   InMemoryDisk(String id) {
@@ -71,11 +74,11 @@ public final class InMemoryDisk {
   public OriginState state() {
     return new OriginState(
         id,
-        "local",
+        OriginKind.LOCAL,
         "/" + id,
         id,
         100,
-        down ? "unhealthy" : "healthy",
+        down ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY,
         marker,
         incarnation,
         !down && !draining,

@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.Origins;
@@ -181,7 +182,7 @@ public final class InMemoryOrigins {
     placementRequests.add(request);
     var candidates =
         disks.values().stream()
-            .filter(disk -> !disk.down && !disk.full && disk.marker.equals("ours"))
+            .filter(disk -> !disk.down && !disk.full && disk.marker == MarkerState.OURS)
             .filter(disk -> !draining.contains(disk.id))
             .filter(disk -> !request.avoid().contains(disk.id))
             .limit(request.count())

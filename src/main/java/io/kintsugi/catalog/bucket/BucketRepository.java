@@ -15,6 +15,8 @@ import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -24,6 +26,7 @@ import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Creates, reads, updates and deletes buckets.
@@ -36,7 +39,7 @@ public final class BucketRepository {
       String name,
       ErasureLayout layout,
       String bucketClass,
-      String strategy,
+      PlacementStrategy strategy,
       String onShortage,
       @Nullable String region,
       Instant created,
@@ -124,7 +127,7 @@ public final class BucketRepository {
                 layout == null ? null : layout.k(),
                 layout == null ? null : layout.m(),
                 request.bucketClass(),
-                request.strategy(),
+                Objects.toString(request.strategy(), null),
                 request.onShortage(),
                 request.versioning());
           })
@@ -179,7 +182,7 @@ public final class BucketRepository {
         row.getString("name"),
         layout,
         row.getString("class"),
-        row.getString("strategy"),
+        LabeledEnum.parse(PlacementStrategy.class, row.getString("strategy")),
         row.getString("on_shortage"),
         BucketValidator.layoutWarning(layout),
         row.getOffsetDateTime("created").toInstant(),

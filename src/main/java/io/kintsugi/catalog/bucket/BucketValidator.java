@@ -23,15 +23,6 @@ public final class BucketValidator {
 
   private static final Set<String> CLASSES = Set.of("critical", "important", "standard");
   private static final Set<String> SHORTAGE_POLICIES = Set.of("degrade", "refuse");
-  private static final Set<String> STRATEGIES =
-      Set.of(
-          "RoundRobin",
-          "SizeBased",
-          "LeastLoaded",
-          "CostAware",
-          "LatencyAware",
-          "Replicated",
-          "ConsistentHash");
 
   private BucketValidator() {}
 
@@ -74,9 +65,7 @@ public final class BucketValidator {
     if (update.bucketClass() != null) {
       requireClass(update.bucketClass());
     }
-    if (update.strategy() != null) {
-      requireOneOf("strategy", update.strategy(), STRATEGIES);
-    }
+
     if (update.onShortage() != null) {
       requireOneOf("on_shortage", update.onShortage(), SHORTAGE_POLICIES);
     }

@@ -224,9 +224,7 @@ public final class DurabilityReportQuery {
   }
 
   private static List<OriginState> filterReadable(Origins origins) {
-    return origins.origins().stream()
-        .filter(origin -> origin.marker().equals("ours") && isReadable(origin.health()))
-        .toList();
+    return origins.origins().stream().filter(OriginState::online).toList();
   }
 
   /// An origin's identity changes when it is replaced or moved to another failure domain.
@@ -234,10 +232,6 @@ public final class DurabilityReportQuery {
     return origins.stream()
         .map(origin -> origin.id() + "/" + origin.incarnation() + "/" + origin.domain())
         .collect(Collectors.toSet());
-  }
-
-  private static boolean isReadable(String health) {
-    return health.equals("healthy") || health.equals("degraded");
   }
 
   /// Accumulates a bucket's result rows, of which there is one per redundancy level.

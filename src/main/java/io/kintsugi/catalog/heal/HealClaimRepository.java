@@ -20,8 +20,10 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.EnumLabels;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -310,7 +312,9 @@ public final class HealClaimRepository {
         PriorityCodec.decodePriority(row.getInteger("priority")),
         EnumLabels.parse(HealMode.class, row.getString("mode")),
         EnumLabels.parse(HealCause.class, row.getString("cause")),
-        row.getString("strategy"));
+        row.getString("strategy") == null
+            ? null
+            : LabeledEnum.parse(PlacementStrategy.class, row.getString("strategy")));
   }
 
   private static Damage toDamage(Row row) {

@@ -16,6 +16,8 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.UsageList;
 import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -26,8 +28,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
-import java.util.Set;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -35,7 +35,6 @@ import org.jspecify.annotations.Nullable;
 /// tasks.
 public final class DrainRepository {
   private static final int MAX_TASKS = 10_000;
-  private static final Set<String> STATES = Set.of("running", "paused", "done");
 
   /// SQL condition: location `l` is on one of the origins `$1`, and no other origin that is not out
   /// has an undamaged copy.
@@ -230,7 +229,7 @@ public final class DrainRepository {
       drains.add(
           new Drain(
               id,
-              row.getString("state"),
+              LabeledEnum.parse(DrainState.class, row.getString("state")),
               row.getString("towards"),
               row.getOffsetDateTime("began").toInstant(),
               segments,
@@ -244,13 +243,13 @@ public final class DrainRepository {
   /// The change log payload for a drain; a null `state` deletes it.
   public record DrainSaved(
       String originId,
-      @Nullable String state,
+      @Nullable DrainState state,
       @JsonProperty("towards") @Nullable String targetOriginId) {}
 
   public Future<CatalogRegistryContract.DrainList> save(SaveDrain request) {
     var state = request.state();
-    if (state != null && !STATES.contains(state)) {
-      throw SqlIds.invalid("The drain state must be one of " + STATES.stream().sorted().toList());
+    if (state == DrainState.NONE || state == DrainState.DRAINED) {
+      throw SqlIds.invalid("The drain state must be running, paused or done");
     }
     var cause =
         request.originId().equals(CatalogRegistryContract.REBALANCE)
@@ -263,7 +262,7 @@ public final class DrainRepository {
               sequencer.addChange("drain-saved", saved);
               return apply(tx, saved, null)
                   .compose(_ ->
-                      Objects.equals(state, "running")
+                      state == DrainState.RUNNING
                           ? Future.succeededFuture()
                           : Database.run(tx, LOCK_QUEUED, cause.toString())
                               .compose(_ -> Database.run(tx, DEQUEUE, cause.toString())))
@@ -288,7 +287,7 @@ public final class DrainRepository {
                 + " moved_bytes = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0"
                 + " ELSE d.moved_bytes END",
             saved.originId(),
-            saved.state(),
+            saved.state().label(),
             saved.targetOriginId(),
             at);
   }

@@ -4,6 +4,7 @@ import io.kintsugi.catalog.db.Database;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.GetHealthOverride;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.vertx.core.Future;
 import java.time.OffsetDateTime;
 import java.time.ZoneOffset;
@@ -25,7 +26,8 @@ public final class HealthOverrideRepository {
             return new HealthOverrideRow(id, null, null);
           }
           var row = rows.iterator().next();
-          return new HealthOverrideRow(id, row.getString(0), row.getOffsetDateTime(1).toInstant());
+          return new HealthOverrideRow(
+              id, HealthStatus.fromLabel(row.getString(0)), row.getOffsetDateTime(1).toInstant());
         });
   }
 
@@ -40,7 +42,7 @@ public final class HealthOverrideRepository {
                 "INSERT INTO forced_health (origin_id, state, until_when) VALUES ($1, $2, $3)"
                     + " ON CONFLICT (origin_id) DO UPDATE SET state = $2, until_when = $3",
                 id,
-                state,
+                state.label(),
                 OffsetDateTime.ofInstant(until, ZoneOffset.UTC));
     return saved.map(new EmptyResponse());
   }

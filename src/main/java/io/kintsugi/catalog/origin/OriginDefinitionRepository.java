@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
@@ -72,7 +73,8 @@ public final class OriginDefinitionRepository {
     return db.inTransaction(tx ->
         Database.run(tx, "SELECT state FROM origin WHERE origin_id = $1 FOR SHARE", id)
             .compose(rows -> {
-              if (rows.size() > 0 && rows.iterator().next().getString(0).equals("removed")) {
+              if (rows.size() > 0
+                  && rows.iterator().next().getString(0).equals(OriginLifecycle.REMOVED.label())) {
                 throw SqlIds.conflict(
                     FailureReason.ORIGIN,
                     "Origin "

@@ -11,6 +11,9 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -22,12 +25,10 @@ import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.Map;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /// Stores the cluster id and the lifecycle state and incarnation of each origin.
 public final class OriginRepository {
-  private static final Set<String> STATES = Set.of("new", "ready", "removed");
   private static final String COLUMNS = "origin_id, kind, path, state, incarnation, created";
 
   /// Counts live segments that are readable now but would not be without origin `$1`. Readability
@@ -106,9 +107,7 @@ public final class OriginRepository {
   }
 
   public Future<OriginRow> save(SaveOriginRow request) {
-    if (!STATES.contains(request.state())) {
-      throw SqlIds.invalid("The origin state must be new, ready or removed");
-    }
+
     return db.inTransaction(tx ->
         Database.run(
                 tx,
@@ -134,7 +133,7 @@ public final class OriginRepository {
       SqlConnection tx, @Nullable OriginRow current, SaveOriginRow request) {
     boolean replaced =
         current != null
-            && current.state().equals("ready")
+            && current.state() == OriginLifecycle.READY
             && !current.incarnation().equals(request.incarnation());
     return replaced
         ? Database.run(tx, COUNT_DEPENDENT_SEGMENTS, request.originId())
@@ -170,11 +169,11 @@ public final class OriginRepository {
         return request.expectedIncarnation() == null ? WRITE : REJECT;
       }
       boolean sameIncarnation = current.incarnation().equals(request.incarnation());
-      if (sameIncarnation && current.state().equals(request.state())) {
+      if (sameIncarnation && current.state() == request.state()) {
         return UNCHANGED;
       }
-      boolean revertsToNew = sameIncarnation && request.state().equals("new");
-      boolean removed = current.state().equals("removed");
+      boolean revertsToNew = sameIncarnation && request.state() == OriginLifecycle.NEW;
+      boolean removed = current.state() == OriginLifecycle.REMOVED;
       return !removed
               && !revertsToNew
               && current.incarnation().equals(request.expectedIncarnation())
@@ -192,9 +191,9 @@ public final class OriginRepository {
                 + " WHERE origin.incarnation = $6 RETURNING "
                 + COLUMNS,
             request.originId(),
-            request.kind(),
+            request.kind().label(),
             request.path(),
-            request.state(),
+            request.state().label(),
             request.incarnation(),
             request.expectedIncarnation())
         .compose((RowSet<Row> rows) -> {
@@ -227,9 +226,9 @@ public final class OriginRepository {
   private static OriginRow toOrigin(Row row, @Nullable String safeModeReason) {
     return new OriginRow(
         row.getString("origin_id"),
-        row.getString("kind"),
+        LabeledEnum.parse(OriginKind.class, row.getString("kind")),
         row.getString("path"),
-        row.getString("state"),
+        LabeledEnum.parse(OriginLifecycle.class, row.getString("state")),
         row.getString("incarnation"),
         row.getOffsetDateTime("created").toInstant(),
         safeModeReason);

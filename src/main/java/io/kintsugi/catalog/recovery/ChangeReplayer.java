@@ -230,7 +230,7 @@ public final class ChangeReplayer {
         bucket.layout().k(),
         bucket.layout().m(),
         bucket.bucketClass(),
-        bucket.strategy(),
+        bucket.strategy().label(),
         bucket.onShortage(),
         bucket.region(),
         bucket.created().atOffset(ZoneOffset.UTC),
@@ -246,7 +246,7 @@ public final class ChangeReplayer {
         bucket.layout().k(),
         bucket.layout().m(),
         bucket.bucketClass(),
-        bucket.strategy(),
+        bucket.strategy().label(),
         bucket.onShortage(),
         bucket.version(),
         bucket.versioning());
@@ -340,9 +340,9 @@ public final class ChangeReplayer {
                     + " VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (origin_id) DO UPDATE"
                     + " SET kind = $2, path = $3, state = $4, incarnation = $5",
                 origin.originId(),
-                origin.kind(),
+                origin.kind().label(),
                 origin.path(),
-                origin.state(),
+                origin.state().label(),
                 origin.incarnation(),
                 origin.created().atOffset(ZoneOffset.UTC)));
   }

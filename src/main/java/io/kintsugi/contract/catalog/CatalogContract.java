@@ -6,6 +6,7 @@ import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -71,7 +72,7 @@ public final class CatalogContract {
       String name,
       ErasureLayout layout,
       String bucketClass,
-      String strategy,
+      PlacementStrategy strategy,
       String onShortage,
       @Nullable String warning,
       Instant created,
@@ -81,7 +82,7 @@ public final class CatalogContract {
         String name,
         ErasureLayout layout,
         String bucketClass,
-        String strategy,
+        PlacementStrategy strategy,
         String onShortage,
         @Nullable String warning,
         Instant created,
@@ -120,7 +121,7 @@ public final class CatalogContract {
       String name,
       @Nullable ErasureLayout layout,
       @Nullable String bucketClass,
-      @Nullable String strategy,
+      @Nullable PlacementStrategy strategy,
       @Nullable String onShortage,
       @Nullable Long ifVersion,
       @Nullable String versioning) {
@@ -128,7 +129,7 @@ public final class CatalogContract {
         String name,
         @Nullable ErasureLayout layout,
         @Nullable String bucketClass,
-        @Nullable String strategy,
+        @Nullable PlacementStrategy strategy,
         @Nullable String onShortage,
         @Nullable Long ifVersion) {
       this(name, layout, bucketClass, strategy, onShortage, ifVersion, null);

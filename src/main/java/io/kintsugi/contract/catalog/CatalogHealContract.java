@@ -9,6 +9,7 @@ import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -219,7 +220,7 @@ public final class CatalogHealContract {
       Priority priority,
       HealMode mode,
       HealCause cause,
-      @Nullable String strategy) {
+      @Nullable PlacementStrategy strategy) {
     public HealTask {
       knownDamage = List.copyOf(knownDamage);
     }

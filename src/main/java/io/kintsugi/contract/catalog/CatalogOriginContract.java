@@ -1,6 +1,8 @@
 package io.kintsugi.contract.catalog;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
@@ -46,17 +48,17 @@ public final class CatalogOriginContract {
   /// @param safeModeReason why writes and deletes are suspended, or null; set only in listings
   public record OriginRow(
       String originId,
-      String kind,
+      OriginKind kind,
       String path,
-      String state,
+      OriginLifecycle state,
       String incarnation,
       Instant created,
       @JsonProperty("braked") @Nullable String safeModeReason) {
     public OriginRow(
         String originId,
-        String kind,
+        OriginKind kind,
         String path,
-        String state,
+        OriginLifecycle state,
         String incarnation,
         Instant created) {
       this(originId, kind, path, state, incarnation, created, null);
@@ -69,9 +71,9 @@ public final class CatalogOriginContract {
   /// @param expectedIncarnation the current incarnation, or null if the origin must not exist yet
   public record SaveOriginRow(
       String originId,
-      String kind,
+      OriginKind kind,
       String path,
-      String state,
+      OriginLifecycle state,
       String incarnation,
       @Nullable String expectedIncarnation) {}
 

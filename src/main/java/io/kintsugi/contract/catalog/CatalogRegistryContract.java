@@ -3,6 +3,8 @@ package io.kintsugi.contract.catalog;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.origin.DrainState;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.core.bus.RpcMethod;
@@ -95,7 +97,7 @@ public final class CatalogRegistryContract {
   /// @param segmentsLeft live segments with a shard that has no copy elsewhere; -1 if not counted
   public record Drain(
       String originId,
-      String state,
+      DrainState state,
       @Nullable String targetOriginId,
       Instant startedAt,
       long segmentsLeft,
@@ -106,7 +108,7 @@ public final class CatalogRegistryContract {
   /// Sets the state of a drain, or deletes it if `state` is null. Any state other than running
   /// dequeues its unclaimed tasks. The change is journaled.
   public record SaveDrain(
-      String originId, @Nullable String state, @Nullable String targetOriginId) {}
+      String originId, @Nullable DrainState state, @Nullable String targetOriginId) {}
 
   /// Enqueues move tasks for live segments that have a shard on a source origin, no open task and a
   /// free failure domain. Segments of Replicated buckets are also drained if enough replicas exist
@@ -163,7 +165,7 @@ public final class CatalogRegistryContract {
   /// @param state `healthy` or `unhealthy`; null if there is no override
   /// @param until the expiry time; null if there is no override
   public record HealthOverrideRow(
-      String originId, @Nullable String state, @Nullable Instant until) {}
+      String originId, @Nullable HealthStatus state, @Nullable Instant until) {}
 
   private CatalogRegistryContract() {}
 }

@@ -114,7 +114,6 @@ public final class OriginContract {
 
   /// The current state of an origin.
   ///
-  /// @param kind local, nfs, smb, s3 or sftp
   /// @param marker the result of the ownership check; only an owned origin may be written
   /// @param incarnation 16 hex digits, or null before the first marker is written
   /// @param domain the failure domain; no two shards of a segment share one
@@ -123,12 +122,12 @@ public final class OriginContract {
   /// @param flags any of `hung`, `full`, `read-only`, `misconfigured` and `draining`
   public record OriginState(
       String id,
-      String kind,
+      OriginKind kind,
       String path,
       String domain,
       int priority,
-      String health,
-      String marker,
+      HealthStatus health,
+      MarkerState marker,
       @Nullable String incarnation,
       boolean writable,
       long totalBytes,
@@ -151,6 +150,16 @@ public final class OriginContract {
       // Older nodes send no flags.
       flags = flags == null ? List.of() : List.copyOf(flags);
     }
+
+    /// Returns whether the origin passed its ownership check.
+    public boolean owned() {
+      return marker == MarkerState.OURS;
+    }
+
+    /// Returns whether the origin is owned and known to respond.
+    public boolean online() {
+      return owned() && health.isUp();
+    }
   }
 
   public record CheckOrigin(String originId) {}
@@ -160,7 +169,7 @@ public final class OriginContract {
   /// Requests writable origins in distinct failure domains for `count` shards.
   ///
   /// @param avoid origins to exclude, because they hold a shard of the segment or have just failed
-  /// @param strategy the placement strategy, or empty for the pool's default
+  /// @param strategy the placement strategy, or null for the pool's default
   /// @param shardBytes the free space that each shard needs
   /// @param seed differs per segment, so that parity shards are spread evenly
   /// @param sizeBytes the shard size for size-based placement, or null to use `shardBytes`
@@ -168,7 +177,7 @@ public final class OriginContract {
   public record PlacementRequest(
       int count,
       List<String> avoid,
-      String strategy,
+      @Nullable PlacementStrategy strategy,
       long shardBytes,
       long seed,
       @Nullable Long sizeBytes,
@@ -179,7 +188,11 @@ public final class OriginContract {
 
     /// Creates a request for newly written shards.
     public PlacementRequest(
-        int count, List<String> avoid, String strategy, long shardBytes, long seed) {
+        int count,
+        List<String> avoid,
+        @Nullable PlacementStrategy strategy,
+        long shardBytes,
+        long seed) {
       this(count, avoid, strategy, shardBytes, seed, null, null);
     }
   }

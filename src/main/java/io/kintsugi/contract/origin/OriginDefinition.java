@@ -5,7 +5,6 @@ import org.jspecify.annotations.Nullable;
 
 /// The operator's configuration of one origin. It contains no credentials.
 ///
-/// @param kind local, nfs, smb, sftp or s3
 /// @param settings the connection settings listed in [OriginKind]
 /// @param priority lower values are preferred
 /// @param domain the failure domain; no two shards of a segment share one
@@ -19,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 ///   that stores shards
 public record OriginDefinition(
     String id,
-    String kind,
+    OriginKind kind,
     Map<String, String> settings,
     int priority,
     String domain,
@@ -31,9 +30,7 @@ public record OriginDefinition(
     double costPerGb,
     @Nullable Long sizeThresholdBytes,
     double weight,
-    @Nullable String role) {
-  public static final String SHARDS = "shards";
-  public static final String FILES = "files";
+    @Nullable OriginRole role) {
   public static final int DEFAULT_PRIORITY = 100;
 
   /// Leaves space for markers, the journal and heals.
@@ -44,11 +41,11 @@ public record OriginDefinition(
   }
 
   public boolean holdsFiles() {
-    return FILES.equals(role);
+    return role == OriginRole.FILES;
   }
 
   /// Creates a definition with default values.
-  public static OriginDefinition of(String id, String kind, Map<String, String> settings) {
+  public static OriginDefinition of(String id, OriginKind kind, Map<String, String> settings) {
     return new OriginDefinition(
         id,
         kind,
@@ -66,7 +63,7 @@ public record OriginDefinition(
         null);
   }
 
-  public OriginDefinition withRole(String newRole) {
+  public OriginDefinition withRole(OriginRole newRole) {
     return toBuilder().role(newRole).build();
   }
 
@@ -77,7 +74,7 @@ public record OriginDefinition(
   /// Builds a modified definition. Passing null to a setter keeps the current value.
   public static final class Builder {
     private final String id;
-    private final String kind;
+    private final OriginKind kind;
     private Map<String, String> settings;
     private int priority;
     private String domain;
@@ -89,7 +86,7 @@ public record OriginDefinition(
     private double costPerGb;
     private @Nullable Long sizeThresholdBytes;
     private double weight;
-    private @Nullable String role;
+    private @Nullable OriginRole role;
 
     private Builder(OriginDefinition source) {
       id = source.id;
@@ -166,7 +163,7 @@ public record OriginDefinition(
       return this;
     }
 
-    public Builder role(@Nullable String value) {
+    public Builder role(@Nullable OriginRole value) {
       role = value == null ? role : value;
       return this;
     }

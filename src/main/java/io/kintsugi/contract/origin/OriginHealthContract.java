@@ -37,7 +37,8 @@ public final class OriginHealthContract {
   ///
   /// @param state healthy or unhealthy; null clears the override
   /// @param until within the next 30 days; ignored when clearing
-  public record ForceHealth(String originId, @Nullable String state, @Nullable Instant until) {}
+  public record ForceHealth(
+      String originId, @Nullable HealthStatus state, @Nullable Instant until) {}
 
   /// The detailed health report of one origin.
   ///
@@ -54,8 +55,8 @@ public final class OriginHealthContract {
   /// @param transitions oldest first
   public record OriginHealth(
       String id,
-      String health,
-      String measured,
+      HealthStatus health,
+      HealthStatus measured,
       @Nullable Instant forcedUntil,
       List<String> flags,
       @Nullable String reason,
@@ -105,7 +106,7 @@ public final class OriginHealthContract {
   /// @param operation `probe`, `read`, `write` or `list`
   public record HealthError(Instant at, String operation, String code, String message) {}
 
-  public record HealthTransition(Instant at, String from, String to, String reason) {}
+  public record HealthTransition(Instant at, HealthStatus from, HealthStatus to, String reason) {}
 
   /// The state of the circuit breaker for one operation type.
   ///

@@ -1,9 +1,8 @@
 package io.kintsugi.contract.origin;
 
-import java.util.ArrayList;
+import io.kintsugi.contract.model.LabeledEnum;
 import java.util.LinkedHashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
@@ -13,7 +12,7 @@ import java.util.TreeSet;
 ///
 /// A credential is never a setting. Settings can only name the file (`<name>_file`) or environment
 /// variable (`<name>_env`) that contains it.
-public enum OriginKind {
+public enum OriginKind implements LabeledEnum {
   LOCAL("path", "", ""),
   NFS("path", "mount_point", ""),
   SMB("host share user", "port path workgroup encrypt", "password"),
@@ -38,9 +37,9 @@ public enum OriginKind {
     this.credentials = credentials;
   }
 
-  /// Returns the name used in configuration files.
-  public String label() {
-    return name().toLowerCase(Locale.ROOT);
+  @Override
+  public String toString() {
+    return label();
   }
 
   public List<String> requiredSettings() {
@@ -74,24 +73,6 @@ public enum OriginKind {
       all.addAll(kind.settings());
     }
     return all;
-  }
-
-  public static Optional<OriginKind> parse(String label) {
-    for (var kind : values()) {
-      if (kind.label().equals(label)) {
-        return Optional.of(kind);
-      }
-    }
-    return Optional.empty();
-  }
-
-  /// Returns the comma-separated labels of all kinds.
-  public static String labels() {
-    var labels = new ArrayList<String>();
-    for (var kind : values()) {
-      labels.add(kind.label());
-    }
-    return String.join(", ", labels);
   }
 
   /// Returns the first problem with the settings, or empty if they are valid.

@@ -98,9 +98,7 @@ public final class OriginRegistryContract {
   public record OriginRemoved(String originId, long segments) {}
 
   /// Controls a drain.
-  ///
-  /// @param action start, pause, resume or cancel
-  public record DrainOrigin(String originId, String action) {}
+  public record DrainOrigin(String originId, DrainAction action) {}
 
   /// The progress of a drain.
   ///
@@ -108,7 +106,7 @@ public final class OriginRegistryContract {
   /// @param movedSegments shards moved since the drain started
   public record DrainView(
       String originId,
-      String state,
+      DrainState state,
       @Nullable Instant startedAt,
       long segmentsLeft,
       long bytesLeft,
@@ -119,7 +117,7 @@ public final class OriginRegistryContract {
   ///
   /// @param originId the origin to move shards to or from, or null for all origins
   /// @param action start or cancel
-  public record Rebalance(@Nullable String originId, String action) {}
+  public record Rebalance(@Nullable String originId, DrainAction action) {}
 
   /// The progress of a rebalance.
   ///
@@ -127,7 +125,7 @@ public final class OriginRegistryContract {
   /// @param originId null if all origins take part
   /// @param utilization the used fraction of each origin, from 0 to 1
   public record RebalanceView(
-      String state,
+      DrainState state,
       @Nullable String originId,
       @Nullable Instant startedAt,
       long movedSegments,
@@ -197,7 +195,7 @@ public final class OriginRegistryContract {
 
   /// A partial update of [PoolConfig]. Null fields are unchanged.
   public record ChangePool(
-      @Nullable String strategy,
+      @Nullable PlacementStrategy strategy,
       @Nullable Integer replicationFactor,
       @Nullable Long healthCheckIntervalMillis,
       @Nullable Boolean autoFailover,
@@ -207,7 +205,9 @@ public final class OriginRegistryContract {
   ///
   /// @param rejectionReason why the pool rejects all writes, or null
   public record PlacementExplanation(
-      String strategy, List<CandidateExplanation> candidates, @Nullable String rejectionReason) {
+      PlacementStrategy strategy,
+      List<CandidateExplanation> candidates,
+      @Nullable String rejectionReason) {
     public PlacementExplanation {
       candidates = List.copyOf(candidates);
     }

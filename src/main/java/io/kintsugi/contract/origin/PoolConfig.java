@@ -10,10 +10,11 @@ package io.kintsugi.contract.origin;
 ///   is not written
 /// @param minHealthyBackends writes are rejected with fewer healthy origins
 public record PoolConfig(
-    String strategy,
+    PlacementStrategy strategy,
     int replicationFactor,
     long healthCheckIntervalMillis,
     boolean autoFailover,
     int minHealthyBackends) {
-  public static final PoolConfig DEFAULT = new PoolConfig("RoundRobin", 1, 30_000, true, 1);
+  public static final PoolConfig DEFAULT =
+      new PoolConfig(PlacementStrategy.ROUND_ROBIN, 1, 30_000, true, 1);
 }

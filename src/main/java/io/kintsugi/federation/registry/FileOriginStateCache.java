@@ -1,9 +1,11 @@
 package io.kintsugi.federation.registry;
 
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileReplica;
@@ -75,7 +77,7 @@ public final class FileOriginStateCache {
 
   public boolean isRemote(String id) {
     var state = states.get(id);
-    return state != null && !state.kind().equals("local");
+    return state != null && state.kind() != OriginKind.LOCAL;
   }
 
   /// Returns why an origin should be skipped, or null if it should be tried. An unhealthy origin
@@ -86,7 +88,7 @@ public final class FileOriginStateCache {
     if (state == null) {
       return "origin is not registered with role files";
     }
-    if (!state.health().equals("unhealthy") || state.consecutiveFailures() == 0) {
+    if (state.health() != HealthStatus.UNHEALTHY || state.consecutiveFailures() == 0) {
       return null;
     }
     return state.reason() == null ? "origin is unhealthy" : state.reason();
@@ -107,8 +109,8 @@ public final class FileOriginStateCache {
     }
     var tier =
         switch (state.health()) {
-          case "healthy" -> OriginRank.Tier.HEALTHY;
-          case "unhealthy" -> OriginRank.Tier.UNHEALTHY;
+          case HEALTHY -> OriginRank.Tier.HEALTHY;
+          case UNHEALTHY -> OriginRank.Tier.UNHEALTHY;
           default -> OriginRank.Tier.DEGRADED;
         };
     return new OriginRank(tier, state.consecutiveFailures(), priority, state.latencyP50Millis());

@@ -2,6 +2,7 @@ package io.kintsugi.federation.write;
 
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
@@ -57,7 +58,7 @@ record WriteTargets(List<Source> required, List<Source> spare, Map<String, Strin
   }
 
   private static int healthRank(@Nullable OriginState state) {
-    return state != null && state.health().equals("healthy") ? 0 : 1;
+    return state != null && state.health() == HealthStatus.HEALTHY ? 0 : 1;
   }
 
   private static @Nullable String rejectionReason(
@@ -68,7 +69,7 @@ record WriteTargets(List<Source> required, List<Source> spare, Map<String, Strin
     if (unreachableReason != null) {
       return unreachableReason;
     }
-    if (state.health().equals("unhealthy")) {
+    if (state.health() == HealthStatus.UNHEALTHY) {
       return state.reason() == null ? "origin is unhealthy" : state.reason();
     }
     for (var flag :

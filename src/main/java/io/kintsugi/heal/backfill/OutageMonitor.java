@@ -18,6 +18,7 @@ import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -219,7 +220,7 @@ public final class OutageMonitor {
           var now = env.clock().instant();
           var all = new HashMap<String, Availability>();
           for (var row : rows.rows()) {
-            if (row.state().equals("ready")) {
+            if (row.state() == OriginLifecycle.READY) {
               all.put(row.originId(), new Availability(false, now));
             }
           }
@@ -277,8 +278,7 @@ public final class OutageMonitor {
 
   /// An origin is up if it is readable, even if it rejects writes.
   private static boolean isUp(OriginState origin) {
-    boolean responding = origin.health().equals("healthy") || origin.health().equals("degraded");
-    return responding && origin.marker().equals("ours");
+    return origin.online();
   }
 
   private void applyDecision(Decision decision, HealPolicy currentPolicy) {

@@ -13,15 +13,17 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.model.HealCause;
+import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.heal.repair.PlacementConstraints;
 import io.kintsugi.heal.repair.ShardObservation;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -138,7 +140,7 @@ public final class RebalanceCoordinator {
         .compose(rows -> {
           var removedIds = new HashSet<String>();
           rows.rows().stream()
-              .filter(row -> row.state().equals("removed"))
+              .filter(row -> row.state() == OriginLifecycle.REMOVED)
               .forEach(row -> removedIds.add(row.originId()));
           if (!removedIds.equals(removed)) {
             nextRemovedSweepAt = Instant.EPOCH;
@@ -180,7 +182,7 @@ public final class RebalanceCoordinator {
   }
 
   private Future<?> advanceDrains(List<Drain> drains) {
-    var running = drains.stream().filter(drain -> drain.state().equals("running")).toList();
+    var running = drains.stream().filter(drain -> drain.state() == DrainState.RUNNING).toList();
     draining =
         running.stream()
             .map(Drain::originId)
@@ -226,7 +228,7 @@ public final class RebalanceCoordinator {
     return env.bus()
         .request(
             OriginContract.PLACE_SHARDS,
-            new PlacementRequest(0, List.of(), PlacementConstraints.REPLICATED, 0, 0, null, true))
+            new PlacementRequest(0, List.of(), PlacementStrategy.REPLICATED, 0, 0, null, true))
         .map(Placement::requiredAcks)
         .otherwiseEmpty();
   }
@@ -298,6 +300,7 @@ public final class RebalanceCoordinator {
     return env.bus()
         .request(
             CatalogRegistryContract.SAVE_DRAIN,
-            new SaveDrain(CatalogRegistryContract.REBALANCE, "done", rebalance.targetOriginId()));
+            new SaveDrain(
+                CatalogRegistryContract.REBALANCE, DrainState.DONE, rebalance.targetOriginId()));
   }
 }

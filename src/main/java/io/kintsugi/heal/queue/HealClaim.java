@@ -6,8 +6,8 @@ import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.Pure;
-import io.kintsugi.heal.repair.PlacementConstraints;
 import io.kintsugi.heal.repair.ShardObservation;
 import org.jspecify.annotations.Nullable;
 
@@ -54,8 +54,7 @@ public record HealClaim(HealTask task, String owner) {
 
   /// Returns whether every origin should hold a full copy of the segment.
   public boolean isFullyReplicated() {
-    return PlacementConstraints.REPLICATED.equals(task.strategy())
-        && task.segment().layout().k() == 1;
+    return task.strategy() == PlacementStrategy.REPLICATED && task.segment().layout().k() == 1;
   }
 
   /// Returns whether the task has no damage report and must therefore verify every shard.

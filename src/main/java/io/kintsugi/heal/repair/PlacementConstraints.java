@@ -2,34 +2,35 @@ package io.kintsugi.heal.repair;
 
 import io.kintsugi.common.PlacementHash;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.ShardFooter;
 import io.kintsugi.format.WriteId;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Placement parameters that make rebuilt shards follow the same rules as the original write.
 ///
-/// @param strategy the bucket's strategy, or empty for the pool default
+/// @param strategy the bucket's strategy, or null for the pool default
 /// @param spread the key hash under ConsistentHash, otherwise the write counter
 /// @param sizeBytes the size that the strategy considers, or null for the shard size
 @Pure
-public record PlacementConstraints(String strategy, long spread, @Nullable Long sizeBytes) {
-  public static final String REPLICATED = "Replicated";
-  private static final String CONSISTENT_HASH = "ConsistentHash";
+public record PlacementConstraints(
+    @Nullable PlacementStrategy strategy, long spread, @Nullable Long sizeBytes) {
 
   /// @param footer the segment's committed footer
   static PlacementConstraints forTask(HealTask task, byte[] footer, KeyRing keys) {
     var segment = task.segment();
-    var strategy = Objects.requireNonNullElse(task.strategy(), "");
+    var strategy = task.strategy();
     long writeCounter = WriteId.parse(segment.writeId()).counter();
     boolean small =
         segment.layout().k() == 1 && segment.sizeBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
     return new PlacementConstraints(
         strategy,
-        strategy.equals(CONSISTENT_HASH) ? hashObjectKey(footer, keys, writeCounter) : writeCounter,
+        strategy == PlacementStrategy.CONSISTENT_HASH
+            ? hashObjectKey(footer, keys, writeCounter)
+            : writeCounter,
         small ? 0L : null);
   }
 

@@ -23,7 +23,6 @@ public record ShardObservation(
     boolean deep,
     boolean hasFooter,
     String detail) {
-  private static final String OURS = "ours";
 
   /// Derives the state without I/O, or returns null if the shard must be verified on its origin.
   public static @Nullable ShardObservation inferFromMetadata(
@@ -31,7 +30,7 @@ public record ShardObservation(
     if (!location.durable()) {
       return of(location, ShardStatus.MISSING, true, "shard was never written");
     }
-    if (origin == null || !origin.marker().equals(OURS)) {
+    if (origin == null || !origin.owned()) {
       return of(location, ShardStatus.UNREACHABLE, false, "origin is unavailable");
     }
     if (!location.incarnation().equals(origin.incarnation())) {
@@ -102,9 +101,7 @@ public record ShardObservation(
 
   /// Such a shard is repaired in place if no other origin can take it.
   boolean isDamagedOnDrainingOrigin(OriginState origin) {
-    return isDamaged()
-        && origin.marker().equals(OURS)
-        && origin.flags().contains(OriginState.DRAINING);
+    return isDamaged() && origin.owned() && origin.flags().contains(OriginState.DRAINING);
   }
 
   public int index() {

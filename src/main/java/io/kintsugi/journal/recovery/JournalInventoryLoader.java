@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -51,7 +52,7 @@ public final class JournalInventoryLoader {
         .compose(files -> scanFiles(origin, files))
         .otherwise(cause -> {
           var reason = KintsugiException.from(cause).text();
-          if (!origin.marker().equals("new")) {
+          if (origin.marker() != MarkerState.NEW) {
             rejections.add(origin.id() + ": journal cannot be read: " + reason);
           }
           return OriginJournal.unreachable(origin, reason);

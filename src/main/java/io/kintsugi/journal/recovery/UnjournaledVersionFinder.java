@@ -64,7 +64,7 @@ final class UnjournaledVersionFinder {
   }
 
   private static boolean hasValidMarker(OriginState origin) {
-    return origin.marker().equals("ours") && origin.incarnation() != null;
+    return origin.owned() && origin.incarnation() != null;
   }
 
   private Future<?> searchOrigin(OriginState origin) {

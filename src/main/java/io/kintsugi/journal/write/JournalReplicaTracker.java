@@ -1,6 +1,8 @@
 package io.kintsugi.journal.write;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -15,8 +17,8 @@ public final class JournalReplicaTracker {
   /// Pools of this size default to a parity of two.
   private static final int MIN_ORIGINS_FOR_DOUBLE_PARITY = 4;
 
-  /// S3 cannot append, so every record becomes a separate object.
-  private static final String NON_APPENDABLE_KIND = "s3";
+  /// S3 cannot append, so every journal record would need its own object.
+  private static final OriginKind NON_APPENDABLE_KIND = OriginKind.S3;
 
   private JournalReplicaTracker() {}
 
@@ -30,10 +32,10 @@ public final class JournalReplicaTracker {
 
   /// Full origins are usable: records are small, and deletions must be journaled to free space.
   static boolean isUsable(OriginState origin) {
-    return origin.marker().equals("ours")
+    return origin.owned()
         && !origin.flags().contains(OriginState.DRAINING)
         && origin.incarnation() != null
-        && (origin.health().equals("healthy") || origin.health().equals("degraded"));
+        && origin.health().isUp();
   }
 
   /// Chooses additional origins in unused failure domains. Prefers those without a recent failure,
@@ -57,9 +59,9 @@ public final class JournalReplicaTracker {
         .sorted(
             Comparator.<OriginState, Boolean>comparing(
                     origin -> recentlyFailed.contains(origin.id()))
-                .thenComparing(origin -> origin.kind().equals(NON_APPENDABLE_KIND))
+                .thenComparing(origin -> origin.kind() == NON_APPENDABLE_KIND)
                 .thenComparing(origin -> !origin.writable())
-                .thenComparing(origin -> !origin.health().equals("healthy"))
+                .thenComparing(origin -> origin.health() != HealthStatus.HEALTHY)
                 .thenComparingInt(OriginState::priority)
                 .thenComparing(Comparator.comparingLong(OriginState::freeBytes).reversed())
                 .thenComparing(OriginState::id))

@@ -3,6 +3,7 @@ package io.kintsugi.object.write;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.HashMap;
@@ -27,7 +28,7 @@ public final class PackPlacementCache {
   private final Map<PlacementKey, Future<Placement>> pendingRequests = new HashMap<>();
   private final Map<String, Long> avoidedUntilNanos = new HashMap<>();
 
-  private record PlacementKey(String strategy, int count) {}
+  private record PlacementKey(PlacementStrategy strategy, int count) {}
 
   private static final class CachedPlacement {
     private final Placement placement;
@@ -46,7 +47,7 @@ public final class PackPlacementCache {
   }
 
   /// Returns `count` origins, or fewer if not enough are writable.
-  Future<Placement> select(String strategy, int count, long shardBytes) {
+  Future<Placement> select(PlacementStrategy strategy, int count, long shardBytes) {
     var key = new PlacementKey(strategy, count);
     long window = env.clock().instant().toEpochMilli() / WINDOW_MILLIS;
     var entry = entries.get(key);
@@ -61,7 +62,7 @@ public final class PackPlacementCache {
   }
 
   /// Bypasses the cache, because the placement depends on the object key.
-  Future<Placement> selectByKey(String strategy, int count, long placementHash) {
+  Future<Placement> selectByKey(PlacementStrategy strategy, int count, long placementHash) {
     return requestPlacement(new PlacementKey(strategy, count), placementHash);
   }
 

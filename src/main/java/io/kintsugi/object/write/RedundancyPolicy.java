@@ -1,14 +1,13 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.ErasureGeometry;
 
 /// Derives the erasure geometry of a segment from its bucket's placement strategy and layout.
 @Pure
 public record RedundancyPolicy(Bucket bucket) {
-  private static final String REPLICATED = "Replicated";
-  private static final String CONSISTENT_HASH = "ConsistentHash";
 
   public static RedundancyPolicy of(Bucket bucket) {
     return new RedundancyPolicy(bucket);
@@ -16,11 +15,11 @@ public record RedundancyPolicy(Bucket bucket) {
 
   /// Returns whether every origin stores a full replica, regardless of the layout.
   boolean isReplicated() {
-    return bucket.strategy().equals(REPLICATED);
+    return bucket.strategy() == PlacementStrategy.REPLICATED;
   }
 
   public boolean isPlacedByKey() {
-    return bucket.strategy().equals(CONSISTENT_HASH);
+    return bucket.strategy() == PlacementStrategy.CONSISTENT_HASH;
   }
 
   /// Returns the widest geometry for a segment of this size.

@@ -70,7 +70,7 @@ public final class DriverFactory {
   /// Opens a driver, blocking while credential files are read. Fails with INVALID_REQUEST if the
   /// definition is unusable.
   public StorageDriver open(OriginDefinition definition, OriginCredentials credentials) {
-    var kind = parseKind(definition);
+    var kind = definition.kind();
     var provider = providers.get(kind);
     if (provider == null) {
       throw invalidDefinition(
@@ -122,14 +122,6 @@ public final class DriverFactory {
     }
   }
 
-  private static OriginKind parseKind(OriginDefinition definition) {
-    return OriginKind.parse(definition.kind())
-        .orElseThrow(() ->
-            invalidDefinition(
-                definition,
-                "unknown kind '" + definition.kind() + "'; valid kinds: " + OriginKind.labels()));
-  }
-
   private static KintsugiException invalidDefinition(OriginDefinition definition, String problem) {
     return KintsugiException.of(
         FailureCode.INVALID_REQUEST,
@@ -146,7 +138,8 @@ public final class DriverFactory {
           "field",
           "id");
     }
-    parseKind(definition)
+    definition
+        .kind()
         .validate(definition.settings())
         .ifPresent(problem -> {
           throw invalidDefinition(definition, problem);
@@ -156,11 +149,7 @@ public final class DriverFactory {
     } catch (IllegalArgumentException e) {
       throw invalidDefinition(definition, String.valueOf(e.getMessage()));
     }
-    var role = definition.role();
-    require(
-        definition,
-        role == null || role.equals(OriginDefinition.SHARDS) || role.equals(OriginDefinition.FILES),
-        "role must be shards or files");
+
     require(definition, !definition.domain().isBlank(), "domain must not be empty");
     require(definition, definition.reserveBytes() >= 0, "reserve_bytes must not be negative");
     require(definition, definition.capacityBytes() >= 0, "capacity must not be negative");
@@ -181,7 +170,8 @@ public final class DriverFactory {
   }
 
   private static OriginDefinition normalizePath(OriginDefinition definition) {
-    boolean hasLocalPath = definition.kind().equals("local") || definition.kind().equals("nfs");
+    boolean hasLocalPath =
+        definition.kind() == OriginKind.LOCAL || definition.kind() == OriginKind.NFS;
     if (!hasLocalPath) {
       return definition;
     }
@@ -202,11 +192,11 @@ public final class DriverFactory {
     var settings = definition.settings();
     var path = settings.getOrDefault("path", "");
     return switch (definition.kind()) {
-      case "smb" ->
+      case SMB ->
           "smb://" + hostAndPort(settings) + "/" + settings.get("share") + withLeadingSlash(path);
-      case "sftp" ->
+      case SFTP ->
           "sftp://" + settings.get("user") + "@" + hostAndPort(settings) + withLeadingSlash(path);
-      case "s3" ->
+      case S3 ->
           "s3://"
               + settings.get("bucket")
               + withLeadingSlash(settings.getOrDefault("prefix", ""))
@@ -226,7 +216,7 @@ public final class DriverFactory {
   /// Returns the location with the broadest component first, for prefix comparison.
   private static String hierarchicalAddress(OriginDefinition definition) {
     var settings = definition.settings();
-    return definition.kind().equals("s3")
+    return definition.kind() == OriginKind.S3
         ? settings.getOrDefault("endpoint", "s3:")
             + "/"
             + settings.get("bucket")

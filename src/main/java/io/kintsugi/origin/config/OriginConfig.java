@@ -1,6 +1,10 @@
 package io.kintsugi.origin.config;
 
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.origin.placement.PoolConstraints;
 import io.vertx.core.json.JsonArray;
@@ -82,7 +86,7 @@ public record OriginConfig(
       return definition.id();
     }
 
-    public String kind() {
+    public OriginKind kind() {
       return definition.kind();
     }
 
@@ -159,8 +163,11 @@ public record OriginConfig(
     if (entry.containsKey("path")) {
       settings.put("path", parsePath("path", requireString(entry, "path")).toString());
     }
+    var role = entry.getString("role");
     return DriverFactory.validateAndNormalize(
-        OriginDefinition.of(id, entry.getString("kind", "local"), settings).toBuilder()
+        OriginDefinition.of(
+                id, LabeledEnum.parse(OriginKind.class, entry.getString("kind", "local")), settings)
+            .toBuilder()
             .priority(entry.getInteger("priority"))
             .domain(entry.getString("domain"))
             .enabled(entry.getBoolean("enabled"))
@@ -171,7 +178,7 @@ public record OriginConfig(
             .costPerGb(entry.getDouble("costPerGb"))
             .sizeThresholdBytes(entry.getLong("sizeThresholdBytes"))
             .weight(entry.getDouble("weight"))
-            .role(entry.getString("role"))
+            .role(role == null ? null : LabeledEnum.parse(OriginRole.class, role))
             .build());
   }
 
@@ -182,7 +189,8 @@ public record OriginConfig(
     }
     return PoolConstraints.validate(
         new PoolConfig(
-            entry.getString("strategy", defaults.strategy()),
+            LabeledEnum.parse(
+                PlacementStrategy.class, entry.getString("strategy", defaults.strategy().label())),
             entry.getInteger("replicationFactor", defaults.replicationFactor()),
             entry.getLong("healthCheckIntervalMillis", defaults.healthCheckIntervalMillis()),
             entry.getBoolean("autoFailover", defaults.autoFailover()),

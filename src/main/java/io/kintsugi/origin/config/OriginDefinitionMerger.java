@@ -2,6 +2,7 @@ package io.kintsugi.origin.config;
 
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
@@ -48,7 +49,7 @@ public final class OriginDefinitionMerger {
       OriginDefinition definition, @Nullable String dataDirectory) {
     var path = definition.settings().getOrDefault("path", "");
     boolean inDataDirectory =
-        definition.kind().equals("local") && path.startsWith(dataDirectory + "/");
+        definition.kind() == OriginKind.LOCAL && path.startsWith(dataDirectory + "/");
     return dataDirectory != null && inDataDirectory
         ? withPath(definition, path.substring(dataDirectory.length() + 1))
         : definition;
@@ -58,7 +59,7 @@ public final class OriginDefinitionMerger {
   public static OriginDefinition resolve(OriginDefinition stored, @Nullable String dataDirectory) {
     var path = stored.settings().getOrDefault("path", "");
     boolean inDataDirectory =
-        stored.kind().equals("local") && !path.isEmpty() && !path.startsWith("/");
+        stored.kind() == OriginKind.LOCAL && !path.isEmpty() && !path.startsWith("/");
     return dataDirectory != null && inDataDirectory
         ? withPath(stored, dataDirectory + "/" + path)
         : stored;
@@ -73,7 +74,7 @@ public final class OriginDefinitionMerger {
   public static boolean requiresReopen(OriginDefinition current, OriginDefinition changed) {
     return !current.settings().equals(changed.settings())
         || current.enabled() != changed.enabled()
-        || (current.kind().equals("s3") && current.capacityBytes() != changed.capacityBytes());
+        || (current.kind() == OriginKind.S3 && current.capacityBytes() != changed.capacityBytes());
   }
 
   /// Returns the names of the fields that differ.

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.health;
 
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.core.Pure;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
@@ -21,15 +22,6 @@ public sealed interface FileOriginProbeResult {
 
   /// The process ran out of file descriptors. The backend may be healthy.
   record OutOfDescriptors(String reason) implements FileOriginProbeResult {}
-
-  /// Whether the probed root is the registered one.
-  enum RootState {
-    OURS,
-    /// A different directory is at the path, such as another disk or an empty mount point.
-    FOREIGN,
-    /// The root could not be examined.
-    UNREADABLE
-  }
 
   /// Probes the root. Blocks.
   ///
@@ -53,12 +45,12 @@ public sealed interface FileOriginProbeResult {
 
   /// Compares the result with the registered root. Any root matches if none is registered.
   @Pure
-  static RootState classify(FileOriginProbeResult result, @Nullable String registeredRoot) {
+  static MarkerState classify(FileOriginProbeResult result, @Nullable String registeredRoot) {
     return result instanceof RootFound(var identity, _, _)
         ? registeredRoot == null || registeredRoot.equals(identity)
-            ? RootState.OURS
-            : RootState.FOREIGN
-        : RootState.UNREADABLE;
+            ? MarkerState.OURS
+            : MarkerState.FOREIGN
+        : MarkerState.UNREADABLE;
   }
 
   /// Describes the problem, or returns null if the registered root was found.
@@ -66,7 +58,7 @@ public sealed interface FileOriginProbeResult {
   static @Nullable String reason(FileOriginProbeResult result, @Nullable String registeredRoot) {
     return switch (result) {
       case RootFound _ ->
-          classify(result, registeredRoot) == RootState.OURS
+          classify(result, registeredRoot) == MarkerState.OURS
               ? null
               : "the root is a different directory than the registered one; mount the correct disk,"
                   + " or replace the origin if the change is intended";

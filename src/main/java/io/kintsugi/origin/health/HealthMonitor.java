@@ -1,5 +1,6 @@
 package io.kintsugi.origin.health;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
 import io.kintsugi.contract.origin.OriginHealthContract.HealthTransition;
 import io.kintsugi.contract.origin.OriginHealthContract.ProbeStats;
@@ -27,7 +28,7 @@ final class HealthMonitor {
   private final ArrayDeque<HealthError> errors = new ArrayDeque<>();
   private final ArrayDeque<HealthTransition> transitions = new ArrayDeque<>();
   private HealthState health = HealthState.UNKNOWN;
-  private HealthState.HealthStatus reportedStatus = HealthState.HealthStatus.UNKNOWN;
+  private HealthStatus reportedStatus = HealthStatus.UNKNOWN;
   private @Nullable ActiveOverride override;
   private RuntimeEnvironment.@Nullable Timer timer;
   private @Nullable Instant nextProbe;
@@ -39,7 +40,7 @@ final class HealthMonitor {
   private boolean closed;
 
   private record ActiveOverride(
-      HealthState.HealthStatus status, Instant until, RuntimeEnvironment.Timer expiryTimer) {}
+      HealthStatus status, Instant until, RuntimeEnvironment.Timer expiryTimer) {}
 
   /// @param interval the time between probes of a healthy origin
   /// @param probe starts a probe, whose result is passed to [#recordProbe]
@@ -84,9 +85,9 @@ final class HealthMonitor {
       recordError(IoOperationType.PROBE, FailureCode.UNAVAILABLE.name(), failure);
       health = health.onProbeFailed(thresholds, nowMillis(), failure);
     }
-    boolean healthy = health.status() == HealthState.HealthStatus.HEALTHY;
+    boolean healthy = health.status() == HealthStatus.HEALTHY;
     scheduleNextProbe(healthy && !circuitOpen);
-    return healthy && previous != HealthState.HealthStatus.HEALTHY;
+    return healthy && previous != HealthStatus.HEALTHY;
   }
 
   /// Schedules an early probe after an inconclusive one.
@@ -167,8 +168,8 @@ final class HealthMonitor {
       transitions.add(
           new HealthTransition(
               env.clock().instant(),
-              previous.label(),
-              reportedStatus.label(),
+              previous,
+              reportedStatus,
               String.valueOf(transitionReason(degradedReason))));
       if (transitions.size() > MAX_TRANSITIONS) {
         transitions.remove();
@@ -195,14 +196,13 @@ final class HealthMonitor {
     return health.reason() != null ? health.reason() : degradedReason;
   }
 
-  HealthState.HealthStatus reportedStatus() {
+  HealthStatus reportedStatus() {
     return reportedStatus;
   }
 
   /// @param status null to clear the override
   /// @param onChanged called immediately and again when the override expires
-  void setOverride(
-      HealthState.@Nullable HealthStatus status, @Nullable Instant until, Runnable onChanged) {
+  void setOverride(@Nullable HealthStatus status, @Nullable Instant until, Runnable onChanged) {
     if (override != null) {
       override.expiryTimer().cancel();
       override = null;

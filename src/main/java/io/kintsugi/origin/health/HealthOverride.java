@@ -3,6 +3,7 @@ package io.kintsugi.origin.health;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.GetHealthOverride;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.core.FailureCode;
@@ -11,7 +12,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.origin.runtime.MonitoredOrigin;
 import io.vertx.core.Future;
 import java.time.Duration;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -68,13 +68,19 @@ public final class HealthOverride {
           stored.originId(),
           stored.state(),
           until);
-      origin.healthTracker().setOverride(parseStatus(stored.state()), until);
+      origin.healthTracker().setOverride(stored.state(), until);
     }
   }
 
   public Future<OriginHealth> set(ForceHealth request) {
     var state = request.state();
-    var status = state == null ? null : parseStatus(state);
+    if (state == HealthStatus.DEGRADED || state == HealthStatus.UNKNOWN) {
+      throw KintsugiException.of(
+          FailureCode.INVALID_REQUEST,
+          "state must be healthy or unhealthy, not " + state,
+          "field",
+          "state");
+    }
     var until = state == null ? null : request.until();
     var now = env.clock().instant();
     if (state != null
@@ -90,21 +96,8 @@ public final class HealthOverride {
           initialized = true;
           LOG.info(
               "Health override set origin={} state={} until={}", request.originId(), state, until);
-          origin.healthTracker().setOverride(status, until);
+          origin.healthTracker().setOverride(state, until);
           return origin.healthReport();
         });
-  }
-
-  private static HealthState.@Nullable HealthStatus parseStatus(String state) {
-    return switch (state) {
-      case "healthy" -> HealthState.HealthStatus.HEALTHY;
-      case "unhealthy" -> HealthState.HealthStatus.UNHEALTHY;
-      default ->
-          throw KintsugiException.of(
-              FailureCode.INVALID_REQUEST,
-              "state must be healthy or unhealthy, not " + state,
-              "field",
-              "state");
-    };
   }
 }

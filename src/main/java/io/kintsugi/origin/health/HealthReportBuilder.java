@@ -19,7 +19,7 @@ final class HealthReportBuilder {
     return new OriginHealth(
         state.id(),
         state.health(),
-        health.status().label(),
+        health.status(),
         monitor.forcedUntil(),
         state.flags(),
         state.reason(),

@@ -1,7 +1,7 @@
 package io.kintsugi.origin.health;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.core.Pure;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Immutable health state machine of an origin. Failed probes and failed operations both count
@@ -25,22 +25,6 @@ public record HealthState(
     long lastFailureMillis,
     @Nullable String reason) {
   static final HealthState UNKNOWN = new HealthState(HealthStatus.UNKNOWN, 0, 0, 0, 0, 0, 0, null);
-
-  /// The health of an origin, from best to worst. Unknown never counts as healthy.
-  public enum HealthStatus {
-    HEALTHY,
-    DEGRADED,
-    UNKNOWN,
-    UNHEALTHY;
-
-    public String label() {
-      return name().toLowerCase(Locale.ROOT);
-    }
-
-    public boolean isUsable() {
-      return this != UNHEALTHY;
-    }
-  }
 
   int failures() {
     return probeFailures + operationFailures;

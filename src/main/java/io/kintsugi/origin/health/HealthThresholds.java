@@ -1,5 +1,6 @@
 package io.kintsugi.origin.health;
 
+import io.kintsugi.contract.origin.OriginKind;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 
@@ -40,20 +41,20 @@ public record HealthThresholds(
         Duration.ofSeconds(2));
   }
 
-  static HealthThresholds forKind(String kind) {
-    return kind.equals("local") ? LOCAL : REMOTE;
+  static HealthThresholds forKind(OriginKind kind) {
+    return kind == OriginKind.LOCAL ? LOCAL : REMOTE;
   }
 
   /// Overrides the defaults with `health.remote` (unless the kind is `local`) and then with
   /// `health.<kind>` from the verticle's configuration.
-  public static HealthThresholds parse(JsonObject config, String kind) {
+  public static HealthThresholds parse(JsonObject config, OriginKind kind) {
     var defaults = forKind(kind);
     var health = config.getJsonObject("health", new JsonObject());
     var overrides = new JsonObject();
     if (!defaults.equals(LOCAL)) {
       overrides.mergeIn(health.getJsonObject("remote", new JsonObject()));
     }
-    overrides.mergeIn(health.getJsonObject(kind, new JsonObject()));
+    overrides.mergeIn(health.getJsonObject(kind.label(), new JsonObject()));
     return new HealthThresholds(
         (int) parsePositive(overrides, "fall", defaults.fall()),
         (int) parsePositive(overrides, "rise", defaults.rise()),

@@ -1,5 +1,7 @@
 package io.kintsugi.origin.health;
 
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.core.KintsugiException;
@@ -48,7 +50,7 @@ public final class OriginHealthTracker {
     return capabilities;
   }
 
-  public HealthState.HealthStatus status() {
+  public HealthStatus status() {
     return monitor.reportedStatus();
   }
 
@@ -72,10 +74,9 @@ public final class OriginHealthTracker {
   public void recordProbe(@Nullable String failure, long nanos) {
     var reason = ioExecutor.stuckThreads() > 0 ? capabilities.degradedReason() : failure;
     var previous = monitor.health();
-    boolean wasEjected =
-        previous.status() == HealthState.HealthStatus.UNHEALTHY && previous.ejections() > 0;
+    boolean wasEjected = previous.status() == HealthStatus.UNHEALTHY && previous.ejections() > 0;
     boolean recovered = monitor.recordProbe(reason, nanos, breakers.openReason() != null);
-    if (wasEjected && monitor.health().status() != HealthState.HealthStatus.UNHEALTHY) {
+    if (wasEjected && monitor.health().status() != HealthStatus.UNHEALTHY) {
       ioExecutor.beginSlowStart();
     }
     if (reason == null) {
@@ -135,12 +136,12 @@ public final class OriginHealthTracker {
   }
 
   /// Overrides the measured health. A null status clears the override.
-  void setOverride(HealthState.@Nullable HealthStatus status, @Nullable Instant until) {
+  void setOverride(@Nullable HealthStatus status, @Nullable Instant until) {
     monitor.setOverride(status, until, this::publishState);
   }
 
   public OriginState state(
-      String marker, @Nullable String incarnation, boolean writable, List<String> extraFlags) {
+      MarkerState marker, @Nullable String incarnation, boolean writable, List<String> extraFlags) {
     var freeSpace = capabilities.freeSpace();
     var flags = capabilities.flags();
     flags.addAll(extraFlags);
@@ -150,7 +151,7 @@ public final class OriginHealthTracker {
         liveConfig.path(),
         liveConfig.domain(),
         liveConfig.priority(),
-        monitor.reportedStatus().label(),
+        monitor.reportedStatus(),
         marker,
         incarnation,
         writable,

@@ -4,14 +4,13 @@ import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.Pure;
-import io.kintsugi.origin.health.HealthState;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -27,47 +26,6 @@ public final class PlacementPolicy {
   static final long RESERVE_INODES = 1024;
 
   private PlacementPolicy() {}
-
-  /// Determines the order of eligible origins.
-  enum Strategy {
-    ROUND_ROBIN("RoundRobin"),
-    /// Prefers the highest size threshold that the shard reaches, then the nearest tier.
-    SIZE_BASED("SizeBased"),
-    /// Prefers the lowest utilization, in 5% steps so that similar origins still alternate.
-    LEAST_LOADED("LeastLoaded"),
-    /// Prefers the lowest cost.
-    COST_AWARE("CostAware"),
-    /// Prefers the lowest latency, but occasionally samples other origins.
-    LATENCY_AWARE("LatencyAware"),
-    /// Uses all writable origins, regardless of the requested count.
-    REPLICATED("Replicated"),
-    /// Uses weighted rendezvous hashing. Adding or losing an origin moves only that origin's share
-    /// of the keys.
-    CONSISTENT_HASH("ConsistentHash");
-
-    private final String label;
-
-    Strategy(String label) {
-      this.label = label;
-    }
-
-    String label() {
-      return label;
-    }
-
-    /// Parses a label. An empty label means [#LEAST_LOADED].
-    static Optional<Strategy> parse(String name) {
-      if (name.isEmpty()) {
-        return Optional.of(LEAST_LOADED);
-      }
-      for (var strategy : values()) {
-        if (strategy.label.equals(name)) {
-          return Optional.of(strategy);
-        }
-      }
-      return Optional.empty();
-    }
-  }
 
   /// Why an origin was chosen or skipped.
   enum Reason {
@@ -103,7 +61,7 @@ public final class PlacementPolicy {
       Map<String, OriginDefinition> definitions,
       PoolConfig pool,
       PlacementRequest request,
-      Strategy strategy) {
+      PlacementStrategy strategy) {
     var candidates = new ArrayList<Candidate>();
     var usedDomains = avoidedDomains(origins, request);
     var eligible = new ArrayList<OriginState>();
@@ -127,10 +85,11 @@ public final class PlacementPolicy {
       }
     }
     var ordered = new PlacementRanking(definitions, request, strategy, failover).order(eligible);
-    boolean useAll = strategy == Strategy.REPLICATED && !Boolean.TRUE.equals(request.repair());
+    boolean useAll =
+        strategy == PlacementStrategy.REPLICATED && !Boolean.TRUE.equals(request.repair());
     int count = useAll ? eligible.size() : request.count();
     var chosen = choose(ordered, usedDomains, unhealthy, count, candidates);
-    if (strategy == Strategy.LEAST_LOADED) {
+    if (strategy == PlacementStrategy.LEAST_LOADED) {
       // Otherwise the rarely read parity shards would always go to the fullest origins.
       PlacementRanking.rotate(chosen, PlacementRanking.hash("", request.seed()));
     }
@@ -186,13 +145,13 @@ public final class PlacementPolicy {
     if (request.avoid().contains(origin.id())) {
       return Reason.AVOIDED;
     }
-    if (!origin.marker().equals("ours") || origin.incarnation() == null) {
+    if (!origin.owned() || origin.incarnation() == null) {
       return Reason.NOT_OURS;
     }
     if (origin.flags().contains(OriginState.DRAINING)) {
       return Reason.DRAINING;
     }
-    if (PlacementRanking.health(origin).compareTo(HealthState.HealthStatus.DEGRADED) > 0) {
+    if (!origin.health().isUp()) {
       return Reason.UNHEALTHY;
     }
     if (usedDomains.contains(origin.domain())) {

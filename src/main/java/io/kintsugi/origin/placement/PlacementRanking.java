@@ -1,11 +1,11 @@
 package io.kintsugi.origin.placement;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.Pure;
-import io.kintsugi.origin.health.HealthState;
-import io.kintsugi.origin.placement.PlacementPolicy.Strategy;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -25,7 +25,7 @@ import java.util.zip.CRC32C;
 record PlacementRanking(
     Map<String, OriginDefinition> definitions,
     PlacementRequest request,
-    Strategy strategy,
+    PlacementStrategy strategy,
     boolean byHealth) {
   private static final double LOAD_STEPS = 20;
 
@@ -40,8 +40,7 @@ record PlacementRanking(
     sorted.sort(Comparator.comparing(OriginState::id));
     rotate(sorted, request.seed());
     var order =
-        Comparator.comparing(
-                (OriginState o) -> byHealth ? health(o) : HealthState.HealthStatus.HEALTHY)
+        Comparator.comparing((OriginState o) -> byHealth ? o.health() : HealthStatus.HEALTHY)
             .thenComparingInt(OriginState::priority);
     sorted.sort(
         switch (strategy) {
@@ -74,15 +73,6 @@ record PlacementRanking(
 
   private boolean isExploring() {
     return Math.floorMod(hash("explore", request.seed()), (long) EXPLORATION_PERIOD) == 0;
-  }
-
-  static HealthState.HealthStatus health(OriginState origin) {
-    for (var status : HealthState.HealthStatus.values()) {
-      if (status.label().equals(origin.health())) {
-        return status;
-      }
-    }
-    return HealthState.HealthStatus.UNKNOWN;
   }
 
   private long reserveBytes(OriginState origin) {

@@ -6,10 +6,8 @@ import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.Objects;
-import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// Validates the pool configuration and decides whether enough origins are healthy to accept
@@ -37,17 +35,6 @@ public final class PoolConstraints {
 
   /// Returns the configuration, or fails with INVALID_REQUEST.
   public static PoolConfig validate(PoolConfig config) {
-    var strategy = PlacementPolicy.Strategy.parse(config.strategy());
-    if (config.strategy().isEmpty() || strategy.isEmpty()) {
-      throw invalidField(
-          "strategy",
-          "unknown strategy '%s'; valid strategies: %s"
-              .formatted(
-                  config.strategy(),
-                  Arrays.stream(PlacementPolicy.Strategy.values())
-                      .map(PlacementPolicy.Strategy::label)
-                      .collect(Collectors.joining(", "))));
-    }
     requireCount("replication_factor", config.replicationFactor());
     requireCount("min_healthy_backends", config.minHealthyBackends());
     long millis = config.healthCheckIntervalMillis();
@@ -71,7 +58,7 @@ public final class PoolConstraints {
 
   /// Returns why the pool rejects writes, or null if it accepts them.
   static @Nullable String rejectionReason(PoolConfig config, Collection<OriginState> origins) {
-    long healthy = origins.stream().filter(PoolConstraints::isHealthy).count();
+    long healthy = origins.stream().filter(OriginState::online).count();
     // With a minimum of one, placement itself gives a more specific reason.
     return config.minHealthyBackends() == 1 || healthy >= config.minHealthyBackends()
         ? null
@@ -82,11 +69,5 @@ public final class PoolConstraints {
   /// Returns the number of durable copies that the Replicated strategy requires.
   static int requiredAcks(PoolConfig config) {
     return Math.max(config.minHealthyBackends(), config.replicationFactor());
-  }
-
-  /// Degraded origins, such as full ones, count as healthy here.
-  static boolean isHealthy(OriginState origin) {
-    return origin.marker().equals("ours")
-        && (origin.health().equals("healthy") || origin.health().equals("degraded"));
   }
 }

@@ -12,19 +12,20 @@ import io.kintsugi.contract.origin.OriginRegistryContract.CandidateExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
 import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.origin.placement.PlacementPolicy.Strategy;
 import io.kintsugi.origin.registry.OriginRegistry;
 import io.kintsugi.origin.registry.OriginViewBuilder;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Locale;
+import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -123,16 +124,14 @@ public final class PoolManager {
         .map(all -> new PoolView(config, all.resultAt(0), views.toRebalanceView(all.resultAt(1))));
   }
 
-  private Strategy resolveStrategy(PlacementRequest request) {
-    var name = request.strategy().isEmpty() ? config.strategy() : request.strategy();
-    var strategy = Strategy.parse(name);
-    if (strategy.isEmpty() || request.count() < 0 || request.shardBytes() < 0) {
+  private PlacementStrategy resolveStrategy(PlacementRequest request) {
+    if (request.count() < 0 || request.shardBytes() < 0) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
           "Invalid placement request: " + request,
           FailureReason.STRATEGY);
     }
-    return strategy.get();
+    return Objects.requireNonNullElse(request.strategy(), config.strategy());
   }
 
   public Placement place(PlacementRequest request) {
@@ -157,7 +156,7 @@ public final class PoolManager {
         decision.chosen(),
         states.size(),
         decision.fullDomains(),
-        strategy == Strategy.REPLICATED ? PoolConstraints.requiredAcks(config) : null);
+        strategy == PlacementStrategy.REPLICATED ? PoolConstraints.requiredAcks(config) : null);
   }
 
   private PlacementExplanation explain(PlacementRequest request) {
@@ -187,6 +186,6 @@ public final class PoolManager {
               ranking.describeRank(state)));
     }
     return new PlacementExplanation(
-        strategy.label(), candidates, PoolConstraints.rejectionReason(config, states));
+        strategy, candidates, PoolConstraints.rejectionReason(config, states));
   }
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.KintsugiException;
@@ -78,7 +79,7 @@ public final class CredentialReloader {
     boolean changed = !fingerprints.equals(previous.fingerprints());
     boolean openFailed = !entry.isDeployed() && state.flags().contains(OriginState.MISCONFIGURED);
     boolean retryDue = openFailed && now - previous.atNanos() > RETRY_INTERVAL.toNanos();
-    if (!retryDue && !(changed && (openFailed || state.health().equals("unhealthy")))) {
+    if (!retryDue && !(changed && (openFailed || state.health() == HealthStatus.UNHEALTHY))) {
       return;
     }
     lastAttempts.put(id, new OpenAttempt(fingerprints, now));

@@ -9,6 +9,8 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -20,7 +22,6 @@ import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.health.ShardOriginProbeResult;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.CatalogFacts;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.MarkerState;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Step;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
@@ -250,8 +251,8 @@ public final class OriginInitializer {
           runIo(attempt, () -> driver.rewriteSmall(OriginMarker.FILE_NAME, markerBytes(attempt)));
       case Step.SaveReady() ->
           runIo(attempt, this::syncRoot)
-              .compose(_ ->
-                  saveRow(attempt, OriginMarkerPolicy.READY, requireRow(attempt).incarnation()));
+              .compose(
+                  _ -> saveRow(attempt, OriginLifecycle.READY, requireRow(attempt).incarnation()));
       case Step.Reject(var reason, var hint) ->
           Future.failedFuture(
               new KintsugiException(
@@ -265,7 +266,7 @@ public final class OriginInitializer {
   private Future<Attempt> saveNewIncarnation(
       Attempt attempt, @Nullable String previousIncarnation, StepPolicy policy) {
     var incarnation = HexFormat.of().toHexDigits(env.random().nextLong());
-    var saved = saveRow(attempt, OriginMarkerPolicy.NEW, incarnation);
+    var saved = saveRow(attempt, OriginLifecycle.NEW, incarnation);
     // A replaced origin may still contain data directories, which normal initialization would
     // reject.
     return previousIncarnation == null
@@ -273,7 +274,7 @@ public final class OriginInitializer {
         : saved.compose(next -> execute(next, new Step.WriteMarker(), policy));
   }
 
-  private Future<Attempt> saveRow(Attempt attempt, String state, String incarnation) {
+  private Future<Attempt> saveRow(Attempt attempt, OriginLifecycle state, String incarnation) {
     var row = attempt.row();
     return env.bus()
         .request(
@@ -310,9 +311,7 @@ public final class OriginInitializer {
   private Function<byte[], Observation> markerDecoder(Attempt attempt) {
     var row = attempt.row();
     byte[] expected =
-        row != null && row.state().equals(OriginMarkerPolicy.NEW)
-            ? markerBytes(attempt)
-            : new byte[0];
+        row != null && row.state() == OriginLifecycle.NEW ? markerBytes(attempt) : new byte[0];
     return bytes ->
         isTorn(bytes, expected)
             ? new Observation.MarkerTorn()

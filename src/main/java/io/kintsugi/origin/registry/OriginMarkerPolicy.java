@@ -1,9 +1,10 @@
 package io.kintsugi.origin.registry;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.OriginMarker;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Decides from an origin's marker file and catalog row whether this cluster owns it, and which
@@ -13,28 +14,6 @@ import org.jspecify.annotations.Nullable;
 /// row as `ready`. After a crash between any two, the next process resumes from what it finds.
 @Pure
 public final class OriginMarkerPolicy {
-  static final String NEW = "new";
-  static final String READY = "ready";
-  static final String REMOVED = "removed";
-
-  /// The result of an origin's ownership check.
-  public enum MarkerState {
-    OURS,
-    /// Initialization is in progress.
-    NEW,
-    /// The expected marker is missing. An operator must replace the origin.
-    BLANK,
-    /// The root belongs to another origin or cluster, or contains unknown data.
-    FOREIGN,
-    /// Ownership cannot be determined at the moment.
-    UNREADABLE,
-    /// The cluster key does not verify the marker.
-    KEY_MISMATCH;
-
-    public String label() {
-      return name().toLowerCase(Locale.ROOT).replace('_', '-');
-    }
-  }
 
   /// The catalog's view of the origin.
   ///
@@ -109,7 +88,7 @@ public final class OriginMarkerPolicy {
 
   private static Step stepFor(CatalogFacts facts, Observation observation) {
     var row = facts.row();
-    if (row != null && row.state().equals(REMOVED)) {
+    if (row != null && row.state() == OriginLifecycle.REMOVED) {
       return foreign("an origin with this id was removed, and ids cannot be reused");
     }
     return switch (observation) {
@@ -130,7 +109,7 @@ public final class OriginMarkerPolicy {
 
   private static Step stepWithoutMarker(
       CatalogFacts facts, @Nullable OriginRow row, RootContent content) {
-    if (row != null && row.state().equals(READY)) {
+    if (row != null && row.state() == OriginLifecycle.READY) {
       return new Step.Finish(
           MarkerState.BLANK, "the marker is missing; if this is a new disk, replace the origin");
     }
@@ -169,7 +148,9 @@ public final class OriginMarkerPolicy {
     if (!marker.incarnation().equals(row.incarnation())) {
       return foreign("the marker has another incarnation, " + marker.incarnation());
     }
-    return row.state().equals(NEW) ? new Step.SaveReady() : new Step.Finish(MarkerState.OURS, null);
+    return row.state() == OriginLifecycle.NEW
+        ? new Step.SaveReady()
+        : new Step.Finish(MarkerState.OURS, null);
   }
 
   /// Returns the first step of an operator's replacement. Once the new marker is written,
@@ -186,11 +167,13 @@ public final class OriginMarkerPolicy {
             "the root directory is not empty",
             "Provide an empty directory, then replace the origin.");
       }
-      if (row == null || row.state().equals(REMOVED)) {
+      if (row == null || row.state() == OriginLifecycle.REMOVED) {
         return nextStep(facts, observation);
       }
       // An interrupted replacement keeps the incarnation that it already stored.
-      return row.state().equals(NEW) ? new Step.WriteMarker() : new Step.SaveNew(row.incarnation());
+      return row.state() == OriginLifecycle.NEW
+          ? new Step.WriteMarker()
+          : new Step.SaveNew(row.incarnation());
     }
     var step = nextStep(facts, observation);
     if (step instanceof Step.Finish(var markerState, var reason)

@@ -8,7 +8,9 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -22,7 +24,6 @@ import io.kintsugi.origin.config.DriverFactory;
 import io.kintsugi.origin.health.FileOriginProbeResult;
 import io.kintsugi.origin.health.ShardOriginProbeResult;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.CatalogFacts;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.MarkerState;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Step;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
@@ -181,8 +182,8 @@ public final class OriginPreflightCheck {
 
   /// A missing root on a network share may indicate a missing mount, so it is not created. An S3
   /// prefix cannot be created in advance.
-  private static boolean canCreateRoot(String kind) {
-    return kind.equals("local") || kind.equals("s3");
+  private static boolean canCreateRoot(OriginKind kind) {
+    return kind == OriginKind.LOCAL || kind == OriginKind.S3;
   }
 
   private static KintsugiException rejection(

@@ -12,6 +12,8 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -189,7 +191,7 @@ public final class OriginRegistry {
   /// A misconfigured local disk from the configuration file fails startup, before data is written
   /// elsewhere. Other origins, which may only lack a credential, do not.
   private Future<?> deployAtStartup(OriginRegistryEntry entry) {
-    boolean required = entry.version() == 0 && entry.definition().kind().equals("local");
+    boolean required = entry.version() == 0 && entry.definition().kind() == OriginKind.LOCAL;
     return required ? deploy(entry) : deploy(entry).otherwise(cause -> null);
   }
 
@@ -231,7 +233,7 @@ public final class OriginRegistry {
 
   private static Set<String> ids(OriginRows rows, boolean removed) {
     return rows.rows().stream()
-        .filter(row -> row.state().equals(OriginMarkerPolicy.REMOVED) == removed)
+        .filter(row -> row.state() == OriginLifecycle.REMOVED == removed)
         .map(row -> row.originId())
         .collect(Collectors.toSet());
   }

@@ -1,5 +1,7 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -193,8 +195,8 @@ final class OriginRegistryEntry {
         DriverFactory.location(definition),
         definition.domain(),
         definition.priority(),
-        deployFailure == null ? "unknown" : "unhealthy",
-        "unreadable",
+        deployFailure == null ? HealthStatus.UNKNOWN : HealthStatus.UNHEALTHY,
+        MarkerState.UNREADABLE,
         null,
         false,
         0,

@@ -5,6 +5,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
+import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
@@ -184,12 +185,12 @@ public final class OriginViewBuilder {
 
   static DrainView toDrainView(String id, @Nullable Drain drain) {
     if (drain == null) {
-      return new DrainView(id, "none", null, 0, 0, 0, 0);
+      return new DrainView(id, DrainState.NONE, null, 0, 0, 0, 0);
     }
     boolean empty = drain.segmentsLeft() == 0;
     return new DrainView(
         id,
-        empty ? "drained" : drain.state(),
+        empty ? DrainState.DRAINED : drain.state(),
         drain.startedAt(),
         drain.segmentsLeft(),
         drain.bytesLeft(),

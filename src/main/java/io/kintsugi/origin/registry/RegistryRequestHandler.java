@@ -8,8 +8,11 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
@@ -39,7 +42,6 @@ import org.slf4j.LoggerFactory;
 /// Handles operator requests to add, change, drain, rebalance and remove origins.
 public final class RegistryRequestHandler {
   private static final Logger LOG = LoggerFactory.getLogger(RegistryRequestHandler.class);
-  private static final String RUNNING = "running";
 
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
@@ -131,10 +133,7 @@ public final class RegistryRequestHandler {
 
   private static void validateCredentials(
       OriginDefinition definition, OriginCredentials credentials) {
-    var validNames =
-        io.kintsugi.contract.origin.OriginKind.parse(definition.kind())
-            .orElseThrow()
-            .credentialNames();
+    var validNames = definition.kind().credentialNames();
     for (var name : credentials.values().keySet()) {
       if (!validNames.contains(name)) {
         throw KintsugiException.of(
@@ -258,7 +257,7 @@ public final class RegistryRequestHandler {
               rows.rows().stream()
                   .anyMatch(row ->
                       row.originId().equals(request.originId())
-                          && !row.state().equals(OriginMarkerPolicy.REMOVED));
+                          && row.state() != OriginLifecycle.REMOVED);
           if (!inCatalog) {
             registry.require(request.originId());
           }
@@ -274,15 +273,13 @@ public final class RegistryRequestHandler {
         .loadDrains()
         .compose(current -> {
           var existing = findDrain(current, id);
-          boolean cancel = request.action().equals("cancel");
+
           var state = nextDrainState(request, existing);
           return env.bus()
-              .request(
-                  CatalogRegistryContract.SAVE_DRAIN,
-                  new SaveDrain(id, cancel ? null : state, null));
+              .request(CatalogRegistryContract.SAVE_DRAIN, new SaveDrain(id, state, null));
         })
         .compose(_ -> {
-          entry.setDraining(!request.action().equals("cancel"));
+          entry.setDraining(request.action() != DrainAction.CANCEL);
           LOG.info("Drain updated origin={} action={}", id, request.action());
           return registry.reload();
         })
@@ -298,22 +295,17 @@ public final class RegistryRequestHandler {
     }
   }
 
-  private static String nextDrainState(DrainOrigin request, @Nullable Drain existing) {
+  /// Returns the state to store, or null to delete the drain.
+  private static @Nullable DrainState nextDrainState(
+      DrainOrigin request, @Nullable Drain existing) {
+    if (existing == null && request.action() != DrainAction.START) {
+      throw conflict(
+          "Origin " + request.originId() + " is not being drained", "Start a drain first.");
+    }
     return switch (request.action()) {
-      case "start" -> RUNNING;
-      case "pause", "resume", "cancel" -> {
-        if (existing == null) {
-          throw conflict(
-              "Origin " + request.originId() + " is not being drained", "Start a drain first.");
-        }
-        yield request.action().equals("resume") ? RUNNING : "paused";
-      }
-      default ->
-          throw KintsugiException.of(
-              FailureCode.INVALID_REQUEST,
-              "action must be start, pause, resume or cancel, not '" + request.action() + "'",
-              "field",
-              "action");
+      case START, RESUME -> DrainState.RUNNING;
+      case PAUSE -> DrainState.PAUSED;
+      case CANCEL -> null;
     };
   }
 
@@ -328,8 +320,8 @@ public final class RegistryRequestHandler {
     if (request.originId() != null) {
       requireShardOrigin(registry.require(request.originId()));
     }
-    boolean start = request.action().equals("start");
-    if (!start && !request.action().equals("cancel")) {
+    boolean start = request.action() == DrainAction.START;
+    if (!start && request.action() != DrainAction.CANCEL) {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST,
           "action must be start or cancel, not '" + request.action() + "'",
@@ -340,11 +332,13 @@ public final class RegistryRequestHandler {
         .request(
             CatalogRegistryContract.SAVE_DRAIN,
             new SaveDrain(
-                CatalogRegistryContract.REBALANCE, start ? RUNNING : null, request.originId()))
+                CatalogRegistryContract.REBALANCE,
+                start ? DrainState.RUNNING : null,
+                request.originId()))
         .compose(_ -> env.bus().request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false)))
         .map(drains ->
             Objects.requireNonNullElseGet(
                 views.toRebalanceView(drains),
-                () -> new RebalanceView("none", null, null, 0, 0, new HashMap<>())));
+                () -> new RebalanceView(DrainState.NONE, null, null, 0, 0, new HashMap<>())));
   }
 }

@@ -6,6 +6,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -34,7 +35,7 @@ public final class UnconfiguredOriginCheck {
         .map(_ -> {
           var unconfigured = new TreeSet<String>();
           rows.result().rows().stream()
-              .filter(row -> row.state().equals(OriginMarkerPolicy.READY))
+              .filter(row -> row.state() == OriginLifecycle.READY)
               .forEach(row -> unconfigured.add(row.originId()));
           int readyCount = unconfigured.size();
           fromConfigFile.forEach(definition -> unconfigured.remove(definition.id()));

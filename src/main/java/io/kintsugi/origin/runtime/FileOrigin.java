@@ -5,7 +5,9 @@ import static io.kintsugi.contract.catalog.CatalogTreeContract.SAVE_FILE_ROOT;
 
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -23,7 +25,6 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
@@ -53,7 +54,7 @@ public final class FileOrigin implements MonitoredOrigin {
   private boolean written;
   private final SyncedDirectoryCache directories;
   private final Map<String, Future<Void>> pathQueues = new HashMap<>();
-  private FileOriginProbeResult.RootState rootState = FileOriginProbeResult.RootState.UNREADABLE;
+  private MarkerState rootState = MarkerState.UNREADABLE;
 
   /// The path of the last I/O error, or null if an operation has succeeded since.
   private @Nullable String lastFailedPath;
@@ -90,7 +91,7 @@ public final class FileOrigin implements MonitoredOrigin {
 
   /// Returns whether the backend has real directories, and therefore possibly symbolic links.
   public boolean hasDirectories() {
-    return !liveConfig.kind().equals("s3");
+    return liveConfig.kind() != OriginKind.S3;
   }
 
   @Override
@@ -202,19 +203,19 @@ public final class FileOrigin implements MonitoredOrigin {
         result instanceof FileOriginProbeResult.RootFound(_, var probedSpace, _)
             ? probedSpace
             : null;
-    healthTracker.capabilities().update(newState == FileOriginProbeResult.RootState.FOREIGN, space);
+    healthTracker.capabilities().update(newState == MarkerState.FOREIGN, space);
     healthTracker.recordProbe(reason, nanos);
   }
 
   @Override
   public OriginState state() {
-    var marker = rootState.name().toLowerCase(Locale.ROOT);
+
     var extraFlags = liveConfig.writeEnabled() ? List.<String>of() : List.of(OriginState.READ_ONLY);
-    return healthTracker.state(marker, null, false, extraFlags);
+    return healthTracker.state(rootState, null, false, extraFlags);
   }
 
   private void requireRegisteredRoot(String action) {
-    if (rootState != FileOriginProbeResult.RootState.OURS) {
+    if (rootState != MarkerState.OURS) {
       throw unavailable(
           "cannot be " + action + ": " + FileOriginProbeResult.reason(lastProbe, registeredRoot));
     }
@@ -236,7 +237,7 @@ public final class FileOrigin implements MonitoredOrigin {
   }
 
   public boolean isWritable() {
-    return rootState == FileOriginProbeResult.RootState.OURS && liveConfig.writeEnabled();
+    return rootState == MarkerState.OURS && liveConfig.writeEnabled();
   }
 
   /// Returns whether a file was written since the origin started.

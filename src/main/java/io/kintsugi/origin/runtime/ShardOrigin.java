@@ -1,5 +1,6 @@
 package io.kintsugi.origin.runtime;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -204,7 +205,7 @@ public final class ShardOrigin implements MonitoredOrigin {
       LOG.info(
           "Origin ownership changed origin={} marker={} incarnation={} reason={}",
           id(),
-          result.markerState().label(),
+          result.markerState(),
           result.incarnation(),
           result.reason());
       directorySync = new DirectorySyncBatcher(this, driver);
@@ -227,20 +228,20 @@ public final class ShardOrigin implements MonitoredOrigin {
   @Override
   public OriginState state() {
     return healthTracker.state(
-        ownership.markerState().label(), ownership.incarnation(), isWritable(), List.of());
+        ownership.markerState(), ownership.incarnation(), isWritable(), List.of());
   }
 
   private boolean isWritable() {
     return ownership.isOwned()
         && liveConfig.writeEnabled()
         && capabilities.acceptsShards()
-        && healthTracker.status().isUsable();
+        && healthTracker.status() != HealthStatus.UNHEALTHY;
   }
 
   /// Fails with UNAVAILABLE unless the origin is owned and has this incarnation.
   public void requireOwned(String incarnation) {
     if (!ownership.isOwned()) {
-      throw unavailable("is " + ownership.markerState().label() + ": " + ownership.reason());
+      throw unavailable("is " + ownership.markerState() + ": " + ownership.reason());
     }
     if (!incarnation.equals(ownership.incarnation())) {
       throw unavailable("has a different incarnation than the requested " + incarnation);

@@ -61,13 +61,8 @@ public final class OriginWatcher {
 
   /// Starts or stops the watch according to the origin's state.
   public void onStateChanged(OriginState state) {
-    boolean usable = state.health().equals("healthy") || state.health().equals("degraded");
-    shouldWatch =
-        watchConfig.enabled()
-            && !closed
-            && usable
-            && state.marker().equals("ours")
-            && state.incarnation() != null;
+
+    shouldWatch = watchConfig.enabled() && !closed && state.online() && state.incarnation() != null;
     if (watch != null && (!shouldWatch || !Objects.equals(incarnation, state.incarnation()))) {
       stopWatch();
     }

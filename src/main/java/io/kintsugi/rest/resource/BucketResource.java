@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -92,7 +93,7 @@ public final class BucketResource {
         name,
         layout(body.object("layout")),
         body.choice("class", ApiEnumValues.BUCKET_CLASSES),
-        body.choice("strategy", ApiEnumValues.PLACEMENTS),
+        body.choice("strategy", PlacementStrategy.class),
         body.choice("on_shortage", ApiEnumValues.ON_SHORTAGE),
         ifMatch,
         body.choice("versioning", ApiEnumValues.VERSIONING));
@@ -175,7 +176,7 @@ public final class BucketResource {
         .put("name", bucket.name())
         .put("layout", toJson(bucket.layout()))
         .put("class", bucket.bucketClass())
-        .put("strategy", bucket.strategy())
+        .put("strategy", bucket.strategy().label())
         .put("on_shortage", bucket.onShortage())
         .put("warning", bucket.warning())
         .put("created_at", ResponseEnvelope.time(bucket.created()))

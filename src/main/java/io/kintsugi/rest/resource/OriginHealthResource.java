@@ -1,5 +1,6 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.contract.origin.OriginHealthContract.BreakerStats;
 import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
@@ -67,7 +68,7 @@ final class OriginHealthResource {
     }
     var end =
         forMillis == null ? instant(fields, until) : env.clock().instant().plusMillis(forMillis);
-    return new ForceHealth(id, state, end);
+    return new ForceHealth(id, state == null ? null : HealthStatus.fromLabel(state), end);
   }
 
   private static @Nullable Instant instant(JsonFieldReader fields, @Nullable String text) {
@@ -94,16 +95,16 @@ final class OriginHealthResource {
       transitions.add(
           new JsonObject()
               .put("at", ResponseEnvelope.time(transition.at()))
-              .put("from", transition.from())
-              .put("to", transition.to())
+              .put("from", transition.from().label())
+              .put("to", transition.to().label())
               .put("reason", transition.reason()));
     }
     var breakers = new JsonArray();
     health.breakers().forEach(breaker -> breakers.add(toJson(breaker)));
     return new JsonObject()
         .put("id", health.id())
-        .put("health", health.health())
-        .put("measured", health.measured())
+        .put("health", health.health().label())
+        .put("measured", health.measured().label())
         .put("forced_until", ResponseEnvelope.timeOrNull(health.forcedUntil()))
         .put("flags", new JsonArray(health.flags()))
         .put("reason", health.reason())

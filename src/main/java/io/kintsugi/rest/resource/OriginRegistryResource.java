@@ -1,5 +1,8 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.origin.DrainAction;
+import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
@@ -13,11 +16,12 @@ import io.kintsugi.contract.origin.OriginRegistryContract.OriginChange;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.Rebalance;
 import io.kintsugi.contract.origin.OriginRegistryContract.RemoveOrigin;
+import io.kintsugi.contract.origin.OriginRole;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.rest.support.ApiEnumValues;
 import io.kintsugi.rest.support.PoolJsonMapper;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -34,7 +38,6 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints to add, update, drain, rebalance and remove origins at runtime, and to configure
 /// the pool. Credentials are write-only.
 public final class OriginRegistryResource {
-  private static final List<String> KINDS = List.of("local", "nfs", "smb", "s3", "sftp");
   private static final int MAX_PORT = 65_535;
 
   private final RuntimeEnvironment env;
@@ -92,7 +95,7 @@ public final class OriginRegistryResource {
     var request =
         httpRequest.body(body -> {
           var id = body.requiredText("id");
-          var kind = body.choice(body.has("kind") ? "kind" : "origin_type", KINDS);
+          var kind = body.choice(body.has("kind") ? "kind" : "origin_type", OriginKind.class);
           if (!body.has("kind") && !body.has("origin_type")) {
             body.reject("origin_type", "is missing");
           }
@@ -100,9 +103,9 @@ public final class OriginRegistryResource {
           var defaults =
               OriginDefinition.of(
                   id,
-                  Objects.requireNonNullElse(kind, "local"),
+                  Objects.requireNonNullElse(kind, OriginKind.LOCAL),
                   Objects.requireNonNullElse(change.settings(), Map.of()));
-          var role = body.choice("role", List.of("shards", "files"));
+          var role = body.choice("role", OriginRole.class);
           return new CreateOrigin(
               change.applyTo(defaults).role(role).build(),
               Objects.requireNonNullElse(change.credentials(), OriginCredentials.NONE));
@@ -203,7 +206,7 @@ public final class OriginRegistryResource {
     var action =
         httpRequest.body(body ->
             Objects.requireNonNullElse(
-                body.choice("action", List.of("start", "pause", "resume", "cancel")), "start"));
+                body.choice("action", DrainAction.class), DrainAction.START));
     return env.bus()
         .request(
             OriginRegistryContract.DRAIN_ORIGIN,
@@ -221,7 +224,7 @@ public final class OriginRegistryResource {
                     view.drain() == null
                         ? new OriginRegistryContract.DrainView(
                             id,
-                            "none",
+                            DrainState.NONE,
                             null,
                             view.usage().segments(),
                             view.usage().liveBytes(),
@@ -235,7 +238,9 @@ public final class OriginRegistryResource {
         httpRequest.body(body ->
             Objects.requireNonNullElse(body.choice("action", List.of("start", "cancel")), "start"));
     return env.bus()
-        .request(OriginRegistryContract.REBALANCE, new Rebalance(id, action))
+        .request(
+            OriginRegistryContract.REBALANCE,
+            new Rebalance(id, LabeledEnum.parse(DrainAction.class, action)))
         .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
   }
 
@@ -257,7 +262,7 @@ public final class OriginRegistryResource {
     var change =
         httpRequest.body(body ->
             new OriginRegistryContract.ChangePool(
-                body.choice("strategy", ApiEnumValues.PLACEMENTS),
+                body.choice("strategy", PlacementStrategy.class),
                 body.intValue("replication_factor", 1, Integer.MAX_VALUE),
                 body.durationMillis("health_check_interval"),
                 body.flag("auto_failover"),
@@ -273,7 +278,7 @@ public final class OriginRegistryResource {
             new PlacementRequest(
                 (int) query.longValue("count", 1, PoolJsonMapper.MAX_EXPLAIN_COUNT, 1),
                 List.of(),
-                Objects.requireNonNullElse(query.choice("strategy", ApiEnumValues.PLACEMENTS), ""),
+                query.choice("strategy", PlacementStrategy.class),
                 query.longValue("size", 0, Long.MAX_VALUE >> 1, 0),
                 query.longValue("key", 0, Long.MAX_VALUE, 0)));
     return env.bus()

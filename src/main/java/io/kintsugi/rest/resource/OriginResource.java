@@ -12,9 +12,9 @@ import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ReplaceOrigin;
-import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
+import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -107,7 +107,7 @@ public final class OriginResource {
   }
 
   public static String role(boolean files) {
-    return files ? OriginDefinition.FILES : OriginDefinition.SHARDS;
+    return (files ? OriginRole.FILES : OriginRole.SHARDS).label();
   }
 
   private Future<RestResponse> describe(String id) {
@@ -165,12 +165,12 @@ public final class OriginResource {
   public static JsonObject toJson(OriginState origin) {
     return new JsonObject()
         .put("id", origin.id())
-        .put("kind", origin.kind())
+        .put("kind", origin.kind().label())
         .put("path", origin.path())
         .put("domain", origin.domain())
         .put("priority", origin.priority())
-        .put("health", origin.health())
-        .put("marker", origin.marker())
+        .put("health", origin.health().label())
+        .put("marker", origin.marker().label())
         .put("incarnation", origin.incarnation())
         .put("writable", origin.writable())
         .put("total_bytes", origin.totalBytes())

@@ -11,15 +11,6 @@ public final class ApiEnumValues {
 
   static final List<String> PRIORITIES =
       Arrays.stream(Priority.values()).map(Priority::label).toList();
-  public static final List<String> PLACEMENTS =
-      List.of(
-          "RoundRobin",
-          "SizeBased",
-          "LeastLoaded",
-          "CostAware",
-          "LatencyAware",
-          "Replicated",
-          "ConsistentHash");
   public static final List<String> BUCKET_CLASSES = List.of("critical", "important", "standard");
   public static final List<String> ON_SHORTAGE = List.of("degrade", "refuse");
   public static final List<String> VERSIONING = List.of("Enabled", "Suspended");

@@ -1,6 +1,7 @@
 package io.kintsugi.rest.support;
 
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.core.FailureCode;
@@ -147,15 +148,15 @@ public record ComponentHealth(
   }
 
   private static boolean isHealthy(OriginState origin) {
-    return origin.health().equals("healthy") && origin.marker().equals("ours");
+    return origin.health() == HealthStatus.HEALTHY && origin.owned();
   }
 
   private static boolean isUsable(OriginState origin) {
-    return !origin.health().equals("unhealthy") && origin.marker().equals("ours");
+    return origin.health() != HealthStatus.UNHEALTHY && origin.owned();
   }
 
   private static String describeProblem(OriginState origin) {
-    var state = origin.marker().equals("ours") ? origin.health() : origin.marker();
+    var state = origin.owned() ? origin.health() : origin.marker();
     var reason = origin.reason();
     return origin.id() + " is " + state + (reason == null ? "" : " (" + reason + ")");
   }

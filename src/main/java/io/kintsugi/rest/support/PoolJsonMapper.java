@@ -1,6 +1,5 @@
 package io.kintsugi.rest.support;
 
-import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
@@ -26,7 +25,7 @@ public final class PoolJsonMapper {
     new TreeMap<>(definition.settings()).forEach(settings::put);
     var body =
         OriginResource.toJson(view.state())
-            .put("origin_type", definition.kind())
+            .put("origin_type", definition.kind().label())
             .put("settings", settings)
             .put("credentials", new JsonArray(view.credentials()))
             .put("source", view.source())
@@ -46,16 +45,11 @@ public final class PoolJsonMapper {
         .put("cost_per_gb", definition.costPerGb())
         .put("avg_latency_ms", JsonNumbers.rounded(view.state().latencyP50Millis()))
         .put("size_threshold", definition.sizeThresholdBytes())
-        .put("healthy", isHealthy(view.state()))
+        .put("healthy", view.state().online())
         .put("read_enabled", definition.readEnabled())
         .put("write_enabled", definition.writeEnabled())
         .put("reserve_bytes", definition.reserveBytes())
         .put("weight", definition.weight());
-  }
-
-  private static boolean isHealthy(OriginState state) {
-    return state.marker().equals("ours")
-        && (state.health().equals("healthy") || state.health().equals("degraded"));
   }
 
   public static JsonObject stats(OriginView view) {
@@ -75,7 +69,7 @@ public final class PoolJsonMapper {
         .put("segments", view.usage().segments())
         .put("avg_latency_ms", JsonNumbers.rounded(view.state().latencyP50Millis()))
         .put("latency_p99_ms", JsonNumbers.rounded(view.state().latencyP99Millis()))
-        .put("healthy", isHealthy(view.state()));
+        .put("healthy", view.state().online());
   }
 
   /// Returns the configured capacity in bytes, or the measured one if none is configured.
@@ -88,7 +82,7 @@ public final class PoolJsonMapper {
     var startedAt = drain.startedAt();
     return new JsonObject()
         .put("id", drain.originId())
-        .put("state", drain.state())
+        .put("state", drain.state().label())
         .put("started_at", startedAt == null ? null : ResponseEnvelope.time(startedAt))
         .put("segments_left", drain.segmentsLeft())
         .put("bytes_left", drain.bytesLeft())
@@ -101,7 +95,7 @@ public final class PoolJsonMapper {
     new TreeMap<>(view.utilization()).forEach(fill::put);
     var startedAt = view.startedAt();
     return new JsonObject()
-        .put("state", view.state())
+        .put("state", view.state().label())
         .put("origin", view.originId())
         .put("started_at", startedAt == null ? null : ResponseEnvelope.time(startedAt))
         .put("moved", view.movedSegments())
@@ -111,7 +105,7 @@ public final class PoolJsonMapper {
 
   public static JsonObject toJson(PoolConfig config) {
     return new JsonObject()
-        .put("strategy", config.strategy())
+        .put("strategy", config.strategy().label())
         .put("replication_factor", config.replicationFactor())
         .put(
             "health_check_interval", DurationFormat.formatExact(config.healthCheckIntervalMillis()))
@@ -147,7 +141,7 @@ public final class PoolJsonMapper {
       reads += view.ioCounters().reads();
       writes += view.ioCounters().writes();
       errors += view.ioCounters().errors();
-      healthy += isHealthy(view.state()) ? 1 : 0;
+      healthy += view.state().online() ? 1 : 0;
       cost += view.definition().costPerGb();
       latency += view.state().latencyP50Millis();
     }
@@ -175,7 +169,7 @@ public final class PoolJsonMapper {
               .put("rank", decision.rank()));
     }
     return new JsonObject()
-        .put("strategy", explanation.strategy())
+        .put("strategy", explanation.strategy().label())
         .put("origins", origins)
         .put("refused", explanation.rejectionReason());
   }

@@ -23,7 +23,6 @@ import org.jspecify.annotations.Nullable;
 /// that could not be checked is neither healthy nor damaged.
 @Pure
 public final class DamageClassifier {
-  private static final String OURS = "ours";
 
   private DamageClassifier() {}
 
@@ -90,7 +89,7 @@ public final class DamageClassifier {
   }
 
   public static boolean hasValidMarker(@Nullable OriginState origin) {
-    return origin != null && origin.marker().equals(OURS) && origin.incarnation() != null;
+    return origin != null && origin.owned() && origin.incarnation() != null;
   }
 
   static SegmentAssessment classify(

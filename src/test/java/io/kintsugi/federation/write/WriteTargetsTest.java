@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginKind;
 import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
@@ -24,17 +27,17 @@ class WriteTargetsTest {
 
   private final Map<String, OriginState> states = new HashMap<>();
 
-  private void state(String id, String health, long freeBytes, String... flags) {
+  private void state(String id, HealthStatus health, long freeBytes, String... flags) {
     states.put(
         id,
         new OriginState(
             id,
-            "local",
+            OriginKind.LOCAL,
             "/" + id,
             id,
             100,
             health,
-            "ours",
+            MarkerState.OURS,
             null,
             false,
             1000,
@@ -56,18 +59,18 @@ class WriteTargetsTest {
   @Test
   @DisplayName("priority dominates, then health; each origin is taken once")
   void ordersByPriorityThenHealth() {
-    state("a", "degraded", 500);
-    state("b", "healthy", 500);
-    state("c", "degraded", 500);
+    state("a", HealthStatus.DEGRADED, 500);
+    state("b", HealthStatus.HEALTHY, 500);
+    state("c", HealthStatus.DEGRADED, 500);
     assertThat(choose(Set.of(), Map.of()).spare()).containsExactly(C_SECOND, A, B);
   }
 
   @Test
   @DisplayName("every source that has the key is overwritten")
   void sourcesWithKeyAreRequired() {
-    state("a", "healthy", 500);
-    state("b", "healthy", 500);
-    state("c", "healthy", 500);
+    state("a", HealthStatus.HEALTHY, 500);
+    state("b", HealthStatus.HEALTHY, 500);
+    state("c", HealthStatus.HEALTHY, 500);
     var targets = choose(Set.of(C, B), Map.of());
     assertThat(targets.required()).containsExactlyInAnyOrder(C, B);
     assertThat(targets.spare()).containsExactly(A);
@@ -75,9 +78,9 @@ class WriteTargetsTest {
 
   @Test
   void reportsRejectionReasons() {
-    state("a", "healthy", 99);
-    state("b", "healthy", 500, OriginState.READ_ONLY);
-    state("c", "unhealthy", 500);
+    state("a", HealthStatus.HEALTHY, 99);
+    state("b", HealthStatus.HEALTHY, 500, OriginState.READ_ONLY);
+    state("c", HealthStatus.UNHEALTHY, 500);
     var targets = choose(Set.of(B), Map.of());
     assertThat(targets.required()).isEmpty();
     assertThat(targets.spare()).isEmpty();
@@ -85,7 +88,7 @@ class WriteTargetsTest {
         .containsEntry("a", "origin has only 99 bytes free")
         .containsEntry("b", "origin is read-only")
         .containsEntry("c", "origin is unhealthy");
-    state("c", "healthy", 500);
+    state("c", HealthStatus.HEALTHY, 500);
     assertThat(choose(Set.of(), Map.of("c", "no answer")).rejected())
         .containsEntry("c", "no answer");
   }

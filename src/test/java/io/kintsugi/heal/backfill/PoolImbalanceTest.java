@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.heal.repair.ShardObservation;
 import java.time.Instant;
@@ -19,12 +22,12 @@ class PoolImbalanceTest {
   private static OriginState origin(String id, String domain, long free) {
     return new OriginState(
         id,
-        "local",
+        OriginKind.LOCAL,
         "/" + id,
         domain,
         100,
-        "healthy",
-        "ours",
+        HealthStatus.HEALTHY,
+        MarkerState.OURS,
         "1".repeat(16),
         true,
         100 * MB,

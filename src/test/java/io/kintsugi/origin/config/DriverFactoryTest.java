@@ -31,7 +31,7 @@ class DriverFactoryTest {
                   throw new IllegalArgumentException("seen");
                 });
     assertThatThrownBy(
-            () -> driverFactory.open(OriginDefinition.of("backup", "s3", settings), given))
+            () -> driverFactory.open(OriginDefinition.of("backup", OriginKind.S3, settings), given))
         .isInstanceOf(KintsugiException.class)
         .hasMessageContaining("seen");
     return received;
@@ -53,7 +53,7 @@ class DriverFactoryTest {
   }
 
   private static boolean overlaps(
-      String kind, Map<String, String> first, Map<String, String> second) {
+      OriginKind kind, Map<String, String> first, Map<String, String> second) {
     var a = OriginDefinition.of("a", kind, first);
     var b = OriginDefinition.of("b", kind, second);
     assertThat(DriverFactory.overlaps(a, b)).isEqualTo(DriverFactory.overlaps(b, a));
@@ -63,17 +63,20 @@ class DriverFactoryTest {
   @Test
   @DisplayName("B2: nested local, SFTP and S3 locations overlap")
   void nestedLocationsOverlap() {
-    assertThat(overlaps("local", Map.of("path", "/a"), Map.of("path", "/a/b"))).isTrue();
-    assertThat(overlaps("local", Map.of("path", "/a"), Map.of("path", "/ab"))).isFalse();
+    assertThat(overlaps(OriginKind.LOCAL, Map.of("path", "/a"), Map.of("path", "/a/b"))).isTrue();
+    assertThat(overlaps(OriginKind.LOCAL, Map.of("path", "/a"), Map.of("path", "/ab"))).isFalse();
     var server = Map.of("host", "h", "user", "u");
-    assertThat(overlaps("sftp", with(server, "path", "/srv"), with(server, "path", "/srv/x")))
+    assertThat(
+            overlaps(OriginKind.SFTP, with(server, "path", "/srv"), with(server, "path", "/srv/x")))
         .isTrue();
-    assertThat(overlaps("sftp", with(server, "path", "/srv"), with(server, "path", "/home")))
+    assertThat(
+            overlaps(OriginKind.SFTP, with(server, "path", "/srv"), with(server, "path", "/home")))
         .isFalse();
     var bucket = Map.of("bucket", "b", "endpoint", "http://s");
-    assertThat(overlaps("s3", bucket, with(bucket, "prefix", "x"))).isTrue();
-    assertThat(overlaps("s3", with(bucket, "prefix", "x"), with(bucket, "prefix", "y"))).isFalse();
-    assertThat(overlaps("s3", bucket, with(bucket, "endpoint", "http://t"))).isFalse();
+    assertThat(overlaps(OriginKind.S3, bucket, with(bucket, "prefix", "x"))).isTrue();
+    assertThat(overlaps(OriginKind.S3, with(bucket, "prefix", "x"), with(bucket, "prefix", "y")))
+        .isFalse();
+    assertThat(overlaps(OriginKind.S3, bucket, with(bucket, "endpoint", "http://t"))).isFalse();
   }
 
   private static Map<String, String> with(Map<String, String> all, String name, String value) {

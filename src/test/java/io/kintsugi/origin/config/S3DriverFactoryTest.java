@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.util.Map;
@@ -15,7 +16,7 @@ import org.junit.jupiter.api.extension.ExtendWith;
 class S3DriverFactoryTest {
   private static OriginDefinition bucket(long capacityBytes) {
     var settings = Map.of("bucket", "b", "endpoint", "http://127.0.0.1:9");
-    return OriginDefinition.of("s3-1", "s3", settings).toBuilder()
+    return OriginDefinition.of("s3-1", OriginKind.S3, settings).toBuilder()
         .reserveBytes(0L)
         .capacityBytes(capacityBytes)
         .build();

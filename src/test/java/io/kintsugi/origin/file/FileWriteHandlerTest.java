@@ -22,8 +22,10 @@ import io.kintsugi.contract.origin.OriginFileWriteContract.PublishFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.SealFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.StagingHandle;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
+import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
@@ -92,8 +94,8 @@ class FileWriteHandlerTest {
     files = Files.createDirectories(fixture.root("files"));
     fixture.origin("disk-1").start(root -> new SyncRecordingDriver(root, flushed));
     var definition =
-        OriginDefinition.of(ID, "local", Map.of("path", files.toString()))
-            .withRole(OriginDefinition.FILES);
+        OriginDefinition.of(ID, OriginKind.LOCAL, Map.of("path", files.toString()))
+            .withRole(OriginRole.FILES);
     fixture.request(
         OriginRegistryContract.CREATE_ORIGIN, new CreateOrigin(definition, OriginCredentials.NONE));
   }

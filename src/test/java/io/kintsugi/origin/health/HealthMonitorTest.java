@@ -3,6 +3,7 @@ package io.kintsugi.origin.health;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.tuple;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginHealthContract.HealthError;
 import io.kintsugi.contract.origin.OriginHealthContract.HealthTransition;
 import io.kintsugi.core.FailureCode;
@@ -44,7 +45,7 @@ class HealthMonitorTest {
     }
     assertThat(probedMillis.stream().map(millis -> millis % 1_000).distinct().count())
         .isGreaterThan(20);
-    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(monitor.probeStats().failed()).isZero();
     assertThat(monitor.probeStats().lastMillis()).isEqualTo(5);
   }
@@ -67,7 +68,7 @@ class HealthMonitorTest {
     error = "gone";
     monitor.recordFailure(IoOperationType.READ, failure("Input/output error"));
     monitor.updateReportedStatus(null);
-    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.UNHEALTHY);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.UNHEALTHY);
     time.advance(Duration.ofMillis(1));
     assertThat(probedMillis).hasSize(2);
     assertThat(monitor.errors())
@@ -75,7 +76,7 @@ class HealthMonitorTest {
         .containsExactly(tuple("read", "Input/output error"), tuple("probe", "gone"));
     error = null;
     time.advance(Duration.ofMillis(2_500));
-    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.HEALTHY);
   }
 
   /// Simulates a client that sends ten requests per second unless the origin is unhealthy.
@@ -87,7 +88,7 @@ class HealthMonitorTest {
     int failed = 0;
     for (int tenth = 0; tenth < 3_000; tenth++) {
       error = tenth / 50 % 2 == 1 ? "down" : null;
-      if (monitor.reportedStatus().isUsable()) {
+      if (monitor.reportedStatus() != HealthStatus.UNHEALTHY) {
         requests++;
         if (error == null) {
           monitor.recordSuccess();
@@ -103,11 +104,11 @@ class HealthMonitorTest {
     assertThat(requests).isGreaterThan(60);
     // Includes the initial transition from unknown.
     assertThat(monitor.transitions()).hasSizeBetween(2, 10);
-    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.UNHEALTHY);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.UNHEALTHY);
     assertThat(monitor.ejectedUntil()).isNotNull();
     error = null;
     time.advance(Duration.ofMinutes(5));
-    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(monitor.ejectedUntil()).isNull();
   }
 
@@ -115,23 +116,25 @@ class HealthMonitorTest {
   void overrideAppliesUntilExpiry() {
     probe();
     var until = time.clock().instant().plusSeconds(60);
-    monitor.setOverride(
-        HealthState.HealthStatus.UNHEALTHY, until, () -> monitor.updateReportedStatus(null));
-    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.UNHEALTHY);
+    monitor.setOverride(HealthStatus.UNHEALTHY, until, () -> monitor.updateReportedStatus(null));
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.UNHEALTHY);
     assertThat(monitor.forcedUntil()).isEqualTo(until);
     assertThat(monitor.reason(null)).contains("operator");
     time.advance(Duration.ofSeconds(59));
-    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.UNHEALTHY);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.UNHEALTHY);
     time.advance(Duration.ofSeconds(1));
-    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.HEALTHY);
     monitor.setOverride(
-        HealthState.HealthStatus.UNHEALTHY,
-        until.plusSeconds(60),
-        () -> monitor.updateReportedStatus(null));
+        HealthStatus.UNHEALTHY, until.plusSeconds(60), () -> monitor.updateReportedStatus(null));
     monitor.setOverride(null, null, () -> monitor.updateReportedStatus(null));
-    assertThat(monitor.reportedStatus()).isEqualTo(HealthState.HealthStatus.HEALTHY);
+    assertThat(monitor.reportedStatus()).isEqualTo(HealthStatus.HEALTHY);
     assertThat(monitor.transitions())
         .extracting(HealthTransition::to)
-        .containsExactly("healthy", "unhealthy", "healthy", "unhealthy", "healthy");
+        .containsExactly(
+            HealthStatus.HEALTHY,
+            HealthStatus.UNHEALTHY,
+            HealthStatus.HEALTHY,
+            HealthStatus.UNHEALTHY,
+            HealthStatus.HEALTHY);
   }
 }

@@ -3,7 +3,8 @@ package io.kintsugi.origin.health;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.origin.health.HealthState.HealthStatus;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
@@ -24,14 +25,14 @@ class HealthStateTest {
         .isEqualTo(HealthStatus.UNKNOWN);
     assertThat(HealthState.UNKNOWN.onProbeSucceeded(REMOTE, 0).reportedStatus(false))
         .isEqualTo(HealthStatus.HEALTHY);
-    assertThat(HealthStatus.UNKNOWN.isUsable()).isTrue();
+    assertThat(HealthStatus.UNKNOWN.isUp()).isFalse();
   }
 
   @Test
   @DisplayName("test_per_origin_health_threshold")
   void localOriginFailsAfterOneErrorAndRemoteAfterThree() {
-    assertThat(HealthThresholds.forKind("local").fall()).isEqualTo(1);
-    assertThat(HealthThresholds.forKind("sftp").fall()).isEqualTo(3);
+    assertThat(HealthThresholds.forKind(OriginKind.LOCAL).fall()).isEqualTo(1);
+    assertThat(HealthThresholds.forKind(OriginKind.SFTP).fall()).isEqualTo(3);
     var local = HealthState.UNKNOWN.onProbeSucceeded(LOCAL, 0).onOperationFailed(LOCAL, 1, "x");
     assertThat(local.status()).isEqualTo(HealthStatus.UNHEALTHY);
     assertThat(local.onProbeSucceeded(LOCAL, 2).status()).isEqualTo(HealthStatus.HEALTHY);
@@ -57,15 +58,16 @@ class HealthStateTest {
                     .put("local", new JsonObject().put("fall", 2))
                     .put("sftp", new JsonObject().put("fall", 5))
                     .put("remote", new JsonObject().put("rise", 4).put("slowMillis", 700)));
-    assertThat(HealthThresholds.parse(config, "local").fall()).isEqualTo(2);
-    assertThat(HealthThresholds.parse(config, "s3").fall()).isEqualTo(3);
-    assertThat(HealthThresholds.parse(config, "s3").rise()).isEqualTo(4);
-    assertThat(HealthThresholds.parse(config, "sftp").fall()).isEqualTo(5);
-    assertThat(HealthThresholds.parse(config, "sftp").rise()).isEqualTo(4);
-    assertThat(HealthThresholds.parse(config, "nfs").slowThreshold())
+    assertThat(HealthThresholds.parse(config, OriginKind.LOCAL).fall()).isEqualTo(2);
+    assertThat(HealthThresholds.parse(config, OriginKind.S3).fall()).isEqualTo(3);
+    assertThat(HealthThresholds.parse(config, OriginKind.S3).rise()).isEqualTo(4);
+    assertThat(HealthThresholds.parse(config, OriginKind.SFTP).fall()).isEqualTo(5);
+    assertThat(HealthThresholds.parse(config, OriginKind.SFTP).rise()).isEqualTo(4);
+    assertThat(HealthThresholds.parse(config, OriginKind.NFS).slowThreshold())
         .isEqualTo(Duration.ofMillis(700));
     config.getJsonObject("health").getJsonObject("local").put("fall", 0);
-    assertThatThrownBy(() -> HealthThresholds.parse(config, "local")).hasMessageContaining("fall");
+    assertThatThrownBy(() -> HealthThresholds.parse(config, OriginKind.LOCAL))
+        .hasMessageContaining("fall");
   }
 
   @Test

@@ -2,14 +2,18 @@ package io.kintsugi.origin.placement;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.origin.placement.PlacementPolicy.Candidate;
 import io.kintsugi.origin.placement.PlacementPolicy.Reason;
-import io.kintsugi.origin.placement.PlacementPolicy.Strategy;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -31,20 +35,20 @@ class PlacementPolicyTest {
       String id,
       String domain,
       int priority,
-      String health,
-      String marker,
+      HealthStatus health,
+      MarkerState marker,
       boolean writable,
       long free,
       double p50) {
     static TestOrigin of(int number) {
       var id = "disk-" + number;
-      return new TestOrigin(id, id, 100, "healthy", "ours", true, TOTAL, 10);
+      return new TestOrigin(id, id, 100, HealthStatus.HEALTHY, MarkerState.OURS, true, TOTAL, 10);
     }
 
     OriginState state() {
       return new OriginState(
           id,
-          "local",
+          OriginKind.LOCAL,
           "/" + id,
           domain,
           priority,
@@ -72,11 +76,11 @@ class PlacementPolicyTest {
       return new TestOrigin(id, domain, other, health, marker, writable, free, p50);
     }
 
-    TestOrigin health(String other) {
+    TestOrigin health(HealthStatus other) {
       return new TestOrigin(id, domain, priority, other, marker, writable, free, p50);
     }
 
-    TestOrigin marker(String other) {
+    TestOrigin marker(MarkerState other) {
       return new TestOrigin(id, domain, priority, health, other, writable, free, p50);
     }
 
@@ -94,14 +98,14 @@ class PlacementPolicyTest {
   }
 
   @ParameterizedTest
-  @EnumSource(Strategy.class)
-  void ineligibleOriginsAreSkippedWithReason(Strategy strategy) {
+  @EnumSource(PlacementStrategy.class)
+  void ineligibleOriginsAreSkippedWithReason(PlacementStrategy strategy) {
     var disks =
         List.of(
             TestOrigin.of(1),
-            TestOrigin.of(2).marker("blank"),
-            TestOrigin.of(3).health("unhealthy"),
-            TestOrigin.of(4).health("unknown"),
+            TestOrigin.of(2).marker(MarkerState.BLANK),
+            TestOrigin.of(3).health(HealthStatus.UNHEALTHY),
+            TestOrigin.of(4).health(HealthStatus.UNKNOWN),
             TestOrigin.of(5).readOnly(),
             TestOrigin.of(6).free(PlacementPolicy.RESERVE_BYTES + 999),
             TestOrigin.of(7),
@@ -128,7 +132,7 @@ class PlacementPolicyTest {
     var disks =
         List.of(
             TestOrigin.of(1).free(1999), TestOrigin.of(2).free(2000), TestOrigin.of(3).free(2000));
-    var request = new PlacementRequest(3, List.of(), "", 1000, 0);
+    var request = new PlacementRequest(3, List.of(), null, 1000, 0);
     var reserves =
         Map.of("disk-1", withSmallReserve("disk-1"), "disk-2", withSmallReserve("disk-2"));
     var decision =
@@ -137,7 +141,7 @@ class PlacementPolicyTest {
             reserves,
             PoolConfig.DEFAULT,
             request,
-            Strategy.ROUND_ROBIN);
+            PlacementStrategy.ROUND_ROBIN);
     assertThat(ids(decision.chosen())).containsExactly("disk-2");
     assertThat(decision.fullDomains()).isEqualTo(2);
   }
@@ -149,7 +153,7 @@ class PlacementPolicyTest {
             TestOrigin.of(1).free(0),
             TestOrigin.of(2).domain("disk-1"),
             TestOrigin.of(3).free(0).readOnly());
-    var decision = decide(disks, 3, List.of(), Strategy.ROUND_ROBIN, 0);
+    var decision = decide(disks, 3, List.of(), PlacementStrategy.ROUND_ROBIN, 0);
     assertThat(ids(decision.chosen())).containsExactly("disk-2");
     assertThat(decision.fullDomains()).isEqualTo(1);
   }
@@ -158,7 +162,7 @@ class PlacementPolicyTest {
   @ValueSource(longs = {1, 2, 3, 4, 5, 6, 7, 8})
   void chosenOriginsHaveDistinctDomainsAndRespectCount(long seed) {
     var random = new Random(seed);
-    var strategies = List.of(Strategy.values());
+    var strategies = List.of(PlacementStrategy.values());
     for (int round = 0; round < 200; round++) {
       var disks = new ArrayList<TestOrigin>();
       for (int i = 0; i < random.nextInt(12); i++) {
@@ -174,7 +178,7 @@ class PlacementPolicyTest {
             .forEach(disk -> assertThat(domains.add(disk.domain())).isTrue());
       }
       long all = disks.stream().map(TestOrigin::domain).distinct().count();
-      boolean replicated = strategy == Strategy.REPLICATED;
+      boolean replicated = strategy == PlacementStrategy.REPLICATED;
       assertThat(chosen).hasSize((int) (replicated ? all : Math.min(count, all)));
     }
   }
@@ -183,10 +187,10 @@ class PlacementPolicyTest {
   @EnumSource(
       mode = EnumSource.Mode.EXCLUDE,
       names = {"REPLICATED", "CONSISTENT_HASH"})
-  void healthRanksBeforePriority(Strategy strategy) {
+  void healthRanksBeforePriority(PlacementStrategy strategy) {
     var disks =
         List.of(
-            TestOrigin.of(1).health("degraded").priority(1),
+            TestOrigin.of(1).health(HealthStatus.DEGRADED).priority(1),
             TestOrigin.of(2).priority(200),
             TestOrigin.of(3).priority(50).free(TOTAL / 2).p50(99),
             TestOrigin.of(4).priority(100));
@@ -201,7 +205,7 @@ class PlacementPolicyTest {
     var disks = disks(8);
     var counts = new HashMap<String, Integer>();
     for (long seed = 0; seed < 80; seed++) {
-      var chosen = decide(disks, 8, List.of(), Strategy.ROUND_ROBIN, seed).chosen();
+      var chosen = decide(disks, 8, List.of(), PlacementStrategy.ROUND_ROBIN, seed).chosen();
       counts.merge(chosen.getLast().originId(), 1, Integer::sum);
     }
     assertThat(counts).hasSize(8);
@@ -215,7 +219,7 @@ class PlacementPolicyTest {
     disks.set(1, disks.get(1).free(TOTAL / 2));
     var counts = new HashMap<String, Integer>();
     for (long seed = 0; seed < 60; seed++) {
-      for (var ref : decide(disks, 3, List.of(), Strategy.LEAST_LOADED, seed).chosen()) {
+      for (var ref : decide(disks, 3, List.of(), PlacementStrategy.LEAST_LOADED, seed).chosen()) {
         counts.merge(ref.originId(), 1, Integer::sum);
       }
     }
@@ -227,7 +231,7 @@ class PlacementPolicyTest {
   void latencyAwarePrefersFastest() {
     var disks =
         List.of(TestOrigin.of(1).p50(30), TestOrigin.of(2).p50(5), TestOrigin.of(3).p50(12));
-    assertThat(ids(decide(disks, 2, List.of(), Strategy.LATENCY_AWARE, 7).chosen()))
+    assertThat(ids(decide(disks, 2, List.of(), PlacementStrategy.LATENCY_AWARE, 7).chosen()))
         .containsExactly("disk-2", "disk-3");
   }
 
@@ -236,8 +240,8 @@ class PlacementPolicyTest {
     int moved = 0;
     int keys = 2000;
     for (long key = 0; key < keys; key++) {
-      var before = decide(disks(4), 1, List.of(), Strategy.CONSISTENT_HASH, key).chosen();
-      var after = decide(disks(5), 1, List.of(), Strategy.CONSISTENT_HASH, key).chosen();
+      var before = decide(disks(4), 1, List.of(), PlacementStrategy.CONSISTENT_HASH, key).chosen();
+      var after = decide(disks(5), 1, List.of(), PlacementStrategy.CONSISTENT_HASH, key).chosen();
       if (!before.equals(after)) {
         moved++;
         assertThat(ids(after)).containsExactly("disk-5");
@@ -257,11 +261,11 @@ class PlacementPolicyTest {
             "LatencyAware",
             "Replicated",
             "ConsistentHash")) {
-      assertThat(Strategy.parse(name)).isPresent();
+      assertThat(LabeledEnum.find(PlacementStrategy.class, name)).isPresent();
     }
-    assertThat(Strategy.parse("")).contains(Strategy.LEAST_LOADED);
-    assertThat(Strategy.parse("roundrobin")).isEmpty();
-    assertThat(Strategy.parse("Best")).isEmpty();
+
+    assertThat(LabeledEnum.find(PlacementStrategy.class, "roundrobin")).isEmpty();
+    assertThat(LabeledEnum.find(PlacementStrategy.class, "Best")).isEmpty();
   }
 
   @Test
@@ -280,17 +284,23 @@ class PlacementPolicyTest {
   }
 
   private static PlacementPolicy.Decision decide(
-      List<TestOrigin> disks, int count, List<String> avoid, Strategy strategy, long seed) {
+      List<TestOrigin> disks,
+      int count,
+      List<String> avoid,
+      PlacementStrategy strategy,
+      long seed) {
     return PlacementPolicy.decide(
         disks.stream().map(TestOrigin::state).toList(),
         Map.of(),
         PoolConfig.DEFAULT,
-        new PlacementRequest(count, avoid, "", 1000, seed),
+        new PlacementRequest(count, avoid, null, 1000, seed),
         strategy);
   }
 
   private static OriginDefinition withSmallReserve(String id) {
-    return OriginDefinition.of(id, "local", Map.of()).toBuilder().reserveBytes(1000L).build();
+    return OriginDefinition.of(id, OriginKind.LOCAL, Map.of()).toBuilder()
+        .reserveBytes(1000L)
+        .build();
   }
 
   private static List<String> ids(List<OriginRef> refs) {

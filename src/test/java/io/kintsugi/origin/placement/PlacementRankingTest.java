@@ -3,14 +3,17 @@ package io.kintsugi.origin.placement;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.PlacementHash;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.origin.placement.PlacementPolicy.Candidate;
 import io.kintsugi.origin.placement.PlacementPolicy.Reason;
-import io.kintsugi.origin.placement.PlacementPolicy.Strategy;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -30,19 +33,19 @@ class PlacementRankingTest {
   private PoolConfig pool = PoolConfig.DEFAULT;
 
   private PlacementRankingTest add(
-      String id, OriginDefinition definition, String health, long free) {
+      String id, OriginDefinition definition, HealthStatus health, long free) {
     definitions.put(id, definition);
     origins.add(
         new OriginState(
             id,
-            "local",
+            OriginKind.LOCAL,
             "/" + id,
             id,
             definition.priority(),
             health,
-            "ours",
+            MarkerState.OURS,
             "1".repeat(16),
-            !health.equals("unhealthy"),
+            health != HealthStatus.UNHEALTHY,
             TOTAL,
             free,
             -1,
@@ -57,7 +60,7 @@ class PlacementRankingTest {
   }
 
   private PlacementRankingTest add(String id) {
-    return add(id, with(id, 0, null, 1), "healthy", TOTAL);
+    return add(id, with(id, 0, null, 1), HealthStatus.HEALTHY, TOTAL);
   }
 
   private static OriginDefinition with(
@@ -70,24 +73,25 @@ class PlacementRankingTest {
   }
 
   private static OriginDefinition plain(String id) {
-    return OriginDefinition.of(id, "local", Map.of()).toBuilder().reserveBytes(0L).build();
+    return OriginDefinition.of(id, OriginKind.LOCAL, Map.of()).toBuilder().reserveBytes(0L).build();
   }
 
-  private PlacementPolicy.Decision decide(Strategy strategy, int count, long size, long seed) {
+  private PlacementPolicy.Decision decide(
+      PlacementStrategy strategy, int count, long size, long seed) {
     return PlacementPolicy.decide(
         origins,
         definitions,
         pool,
-        new PlacementRequest(count, List.of(), "", size, seed),
+        new PlacementRequest(count, List.of(), null, size, seed),
         strategy);
   }
 
-  private List<String> chosen(Strategy strategy, int count, long size, long seed) {
+  private List<String> chosen(PlacementStrategy strategy, int count, long size, long seed) {
     return decide(strategy, count, size, seed).chosen().stream().map(OriginRef::originId).toList();
   }
 
   private void addWithThreshold(String id, @Nullable Long threshold) {
-    add(id, with(id, 0, threshold, 1), "healthy", TOTAL);
+    add(id, with(id, 0, threshold, 1), HealthStatus.HEALTHY, TOTAL);
   }
 
   @Test
@@ -97,38 +101,41 @@ class PlacementRankingTest {
     addWithThreshold("medium", 1_000L);
     addWithThreshold("large", 1_000_000L);
     for (long seed = 0; seed < 9; seed++) {
-      assertThat(chosen(Strategy.SIZE_BASED, 1, 999, seed)).containsExactly("small");
-      assertThat(chosen(Strategy.SIZE_BASED, 1, 1_000, seed)).containsExactly("medium");
-      assertThat(chosen(Strategy.SIZE_BASED, 1, 2_000_000, seed)).containsExactly("large");
-      assertThat(chosen(Strategy.SIZE_BASED, 3, 2_000_000, seed))
+      assertThat(chosen(PlacementStrategy.SIZE_BASED, 1, 999, seed)).containsExactly("small");
+      assertThat(chosen(PlacementStrategy.SIZE_BASED, 1, 1_000, seed)).containsExactly("medium");
+      assertThat(chosen(PlacementStrategy.SIZE_BASED, 1, 2_000_000, seed)).containsExactly("large");
+      assertThat(chosen(PlacementStrategy.SIZE_BASED, 3, 2_000_000, seed))
           .containsExactly("large", "medium", "small");
-      assertThat(chosen(Strategy.SIZE_BASED, 2, 5, seed)).containsExactly("small", "medium");
+      assertThat(chosen(PlacementStrategy.SIZE_BASED, 2, 5, seed))
+          .containsExactly("small", "medium");
     }
   }
 
   @Test
   @DisplayName("C1: CostAware takes the cheapest first")
   void costAwarePrefersCheapest() {
-    add("dear", with("dear", 0.2, null, 1), "healthy", TOTAL);
-    add("cheap", with("cheap", 0.01, null, 1), "healthy", TOTAL);
-    add("fair", with("fair", 0.05, null, 1), "healthy", TOTAL);
-    assertThat(chosen(Strategy.COST_AWARE, 3, 10, 4)).containsExactly("cheap", "fair", "dear");
+    add("dear", with("dear", 0.2, null, 1), HealthStatus.HEALTHY, TOTAL);
+    add("cheap", with("cheap", 0.01, null, 1), HealthStatus.HEALTHY, TOTAL);
+    add("fair", with("fair", 0.05, null, 1), HealthStatus.HEALTHY, TOTAL);
+    assertThat(chosen(PlacementStrategy.COST_AWARE, 3, 10, 4))
+        .containsExactly("cheap", "fair", "dear");
   }
 
   @Test
   @DisplayName("test_pool_replicated")
   void replicatedUsesAllWritableOrigins() {
     add("a").add("b").add("c");
-    add("ill", with("ill", 0, null, 1), "unhealthy", TOTAL);
-    assertThat(chosen(Strategy.REPLICATED, 1, 10, 0)).containsExactlyInAnyOrder("a", "b", "c");
+    add("ill", with("ill", 0, null, 1), HealthStatus.UNHEALTHY, TOTAL);
+    assertThat(chosen(PlacementStrategy.REPLICATED, 1, 10, 0))
+        .containsExactlyInAnyOrder("a", "b", "c");
   }
 
   @Test
   @DisplayName("C1: LeastLoaded counts reserved space as used")
   void leastLoadedPrefersEmptiest() {
-    add("full", with("full", 0, null, 1), "healthy", TOTAL / 10);
-    add("empty", with("empty", 0, null, 1), "healthy", TOTAL);
-    assertThat(chosen(Strategy.LEAST_LOADED, 1, 10, 3)).containsExactly("empty");
+    add("full", with("full", 0, null, 1), HealthStatus.HEALTHY, TOTAL / 10);
+    add("empty", with("empty", 0, null, 1), HealthStatus.HEALTHY, TOTAL);
+    assertThat(chosen(PlacementStrategy.LEAST_LOADED, 1, 10, 3)).containsExactly("empty");
   }
 
   @Test
@@ -140,12 +147,12 @@ class PlacementRankingTest {
       origins.add(
           new OriginState(
               id,
-              "local",
+              OriginKind.LOCAL,
               "/" + id,
               id,
               100,
-              "healthy",
-              "ours",
+              HealthStatus.HEALTHY,
+              MarkerState.OURS,
               "1".repeat(16),
               true,
               TOTAL,
@@ -161,7 +168,7 @@ class PlacementRankingTest {
     }
     int others = 0;
     for (long seed = 0; seed < 10_000; seed++) {
-      others += chosen(Strategy.LATENCY_AWARE, 1, 10, seed).contains("disk-0") ? 0 : 1;
+      others += chosen(PlacementStrategy.LATENCY_AWARE, 1, 10, seed).contains("disk-0") ? 0 : 1;
     }
     assertThat(others).isBetween(50, 200);
   }
@@ -178,7 +185,8 @@ class PlacementRankingTest {
     int moved = 0;
     for (long key = 0; key < KEYS; key++) {
       var ranking =
-          new PlacementRanking(five.definitions(), request(key), Strategy.CONSISTENT_HASH, true);
+          new PlacementRanking(
+              five.definitions(), request(key), PlacementStrategy.CONSISTENT_HASH, true);
       var before = ranking.order(all).getFirst().id();
       var after = ranking.order(four).getFirst().id();
       if (!before.equals(after)) {
@@ -190,30 +198,30 @@ class PlacementRankingTest {
   }
 
   private PlacementRanking ranking(long key) {
-    return new PlacementRanking(definitions, request(key), Strategy.CONSISTENT_HASH, true);
+    return new PlacementRanking(definitions, request(key), PlacementStrategy.CONSISTENT_HASH, true);
   }
 
   private static PlacementRequest request(long key) {
     return new PlacementRequest(
-        1, List.of(), "", 10, PlacementHash.of("photos", "2026/" + key + ".jpg", 0));
+        1, List.of(), null, 10, PlacementHash.of("photos", "2026/" + key + ".jpg", 0));
   }
 
   @Test
   @DisplayName("C1: ConsistentHash respects weights and skips unhealthy origins")
   void consistentHashRespectsWeightsAndHealth() {
-    add("light", with("light", 0, null, 1), "healthy", TOTAL);
-    add("heavy", with("heavy", 0, null, 3), "healthy", TOTAL);
+    add("light", with("light", 0, null, 1), HealthStatus.HEALTHY, TOTAL);
+    add("heavy", with("heavy", 0, null, 3), HealthStatus.HEALTHY, TOTAL);
     int heavy = 0;
     int keys = 20_000;
     for (long key = 0; key < keys; key++) {
       heavy += ranking(key).order(origins).getFirst().id().equals("heavy") ? 1 : 0;
     }
     assertThat(heavy / (double) keys).isBetween(0.73, 0.77);
-    add("ill", with("ill", 0, null, 1), "unhealthy", TOTAL);
+    add("ill", with("ill", 0, null, 1), HealthStatus.UNHEALTHY, TOTAL);
     for (long key = 0; key < 50; key++) {
       var order = ranking(key).order(origins).stream().map(OriginState::id).toList();
       var first = order.stream().filter(id -> !id.equals("ill")).findFirst().orElseThrow();
-      assertThat(chosen(Strategy.CONSISTENT_HASH, 1, 10, request(key).seed()))
+      assertThat(chosen(PlacementStrategy.CONSISTENT_HASH, 1, 10, request(key).seed()))
           .containsExactly(first);
     }
   }
@@ -222,12 +230,12 @@ class PlacementRankingTest {
   @DisplayName("C3: without failover, the slot of an unhealthy origin stays empty")
   void slotStaysEmptyWithoutFailover() {
     add("a").add("b");
-    add("ill", with("ill", 0, null, 1), "unhealthy", TOTAL);
-    assertThat(chosen(Strategy.ROUND_ROBIN, 2, 10, 0)).containsExactlyInAnyOrder("a", "b");
-    pool = new PoolConfig("RoundRobin", 1, 30_000, false, 1);
+    add("ill", with("ill", 0, null, 1), HealthStatus.UNHEALTHY, TOTAL);
+    assertThat(chosen(PlacementStrategy.ROUND_ROBIN, 2, 10, 0)).containsExactlyInAnyOrder("a", "b");
+    pool = new PoolConfig(PlacementStrategy.ROUND_ROBIN, 1, 30_000, false, 1);
     int emptySlots = 0;
     for (long seed = 0; seed < 3; seed++) {
-      var decision = decide(Strategy.ROUND_ROBIN, 2, 10, seed);
+      var decision = decide(PlacementStrategy.ROUND_ROBIN, 2, 10, seed);
       if (decision.candidates().contains(new Candidate("ill", Reason.PLACE_KEPT))) {
         emptySlots++;
         assertThat(decision.chosen()).hasSize(1);
@@ -241,14 +249,14 @@ class PlacementRankingTest {
   @Test
   @DisplayName("test_select_by_priority")
   void priorityRanksBeforeStrategy() {
-    add("second", definition("second", 2), "healthy", TOTAL);
-    add("first", definition("first", 1), "healthy", TOTAL);
+    add("second", definition("second", 2), HealthStatus.HEALTHY, TOTAL);
+    add("first", definition("first", 1), HealthStatus.HEALTHY, TOTAL);
     for (var strategy :
         List.of(
-            Strategy.ROUND_ROBIN,
-            Strategy.LEAST_LOADED,
-            Strategy.COST_AWARE,
-            Strategy.LATENCY_AWARE)) {
+            PlacementStrategy.ROUND_ROBIN,
+            PlacementStrategy.LEAST_LOADED,
+            PlacementStrategy.COST_AWARE,
+            PlacementStrategy.LATENCY_AWARE)) {
       assertThat(chosen(strategy, 1, 10, 1)).containsExactly("first");
     }
   }

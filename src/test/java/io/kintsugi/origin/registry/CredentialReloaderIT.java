@@ -3,6 +3,7 @@ package io.kintsugi.origin.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.driver.SambaServer;
 import io.kintsugi.driver.SshServer;
@@ -46,7 +47,9 @@ class CredentialReloaderIT {
       Files.writeString(old, SambaServer.PASSWORD);
       Files.writeString(none, SambaServer.PASSWORD);
       for (var id : new String[] {"old", "none"}) {
-        await().untilAsserted(() -> assertThat(fixture.state(id).marker()).isEqualTo("ours"));
+        await()
+            .untilAsserted(
+                () -> assertThat(fixture.state(id).marker()).isEqualTo(MarkerState.OURS));
         assertThat(fixture.state(id).writable()).isTrue();
       }
     }

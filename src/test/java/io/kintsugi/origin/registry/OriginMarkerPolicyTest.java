@@ -3,9 +3,11 @@ package io.kintsugi.origin.registry;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.CatalogFacts;
-import io.kintsugi.origin.registry.OriginMarkerPolicy.MarkerState;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.RootContent;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Step;
@@ -28,35 +30,37 @@ class OriginMarkerPolicyTest {
   @Test
   void rootIsCreatedOnlyWithoutRow() {
     assertThat(next(null, new Observation.RootMissing())).isInstanceOf(Step.CreateRoot.class);
-    assertThat(markerState(next("new", new Observation.RootMissing())))
+    assertThat(markerState(next(OriginLifecycle.NEW, new Observation.RootMissing())))
         .isEqualTo(MarkerState.UNREADABLE);
-    assertThat(markerState(next("ready", new Observation.RootMissing())))
+    assertThat(markerState(next(OriginLifecycle.READY, new Observation.RootMissing())))
         .isEqualTo(MarkerState.UNREADABLE);
   }
 
   @Test
   void stepsAreRowThenMarkerThenReady() {
     assertThat(next(null, EMPTY)).isEqualTo(new Step.SaveNew(null));
-    assertThat(next("new", EMPTY)).isInstanceOf(Step.WriteMarker.class);
-    assertThat(next("new", OURS)).isInstanceOf(Step.SaveReady.class);
-    assertThat(markerState(next("ready", OURS))).isEqualTo(MarkerState.OURS);
+    assertThat(next(OriginLifecycle.NEW, EMPTY)).isInstanceOf(Step.WriteMarker.class);
+    assertThat(next(OriginLifecycle.NEW, OURS)).isInstanceOf(Step.SaveReady.class);
+    assertThat(markerState(next(OriginLifecycle.READY, OURS))).isEqualTo(MarkerState.OURS);
   }
 
   @Test
   void tornMarkerIsRewritten() {
-    assertThat(next("new", new Observation.MarkerTorn())).isInstanceOf(Step.RewriteMarker.class);
+    assertThat(next(OriginLifecycle.NEW, new Observation.MarkerTorn()))
+        .isInstanceOf(Step.RewriteMarker.class);
   }
 
   @Test
   void readyOriginWithoutMarkerIsBlank() {
-    assertThat(markerState(next("ready", EMPTY))).isEqualTo(MarkerState.BLANK);
-    assertThat(markerState(next("ready", DATA_DIRECTORIES))).isEqualTo(MarkerState.BLANK);
-    assertThat(markerState(next("ready", UNRECOGNIZED))).isEqualTo(MarkerState.BLANK);
+    assertThat(markerState(next(OriginLifecycle.READY, EMPTY))).isEqualTo(MarkerState.BLANK);
+    assertThat(markerState(next(OriginLifecycle.READY, DATA_DIRECTORIES)))
+        .isEqualTo(MarkerState.BLANK);
+    assertThat(markerState(next(OriginLifecycle.READY, UNRECOGNIZED))).isEqualTo(MarkerState.BLANK);
   }
 
   @Test
   void unmarkedDataIsForeign() {
-    for (var row : new @Nullable String[] {null, "new"}) {
+    for (var row : new @Nullable OriginLifecycle[] {null, OriginLifecycle.NEW}) {
       assertThat(markerState(next(row, DATA_DIRECTORIES))).isEqualTo(MarkerState.FOREIGN);
       assertThat(markerState(next(row, UNRECOGNIZED))).isEqualTo(MarkerState.FOREIGN);
     }
@@ -76,24 +80,26 @@ class OriginMarkerPolicyTest {
   void mismatchingMarkersAreForeign() {
     assertThat(
             markerState(
-                next("ready", marked(new OriginMarker.Decoded.Foreign(marker("d1", INCARNATION))))))
+                next(
+                    OriginLifecycle.READY,
+                    marked(new OriginMarker.Decoded.Foreign(marker("d1", INCARNATION))))))
         .isEqualTo(MarkerState.FOREIGN);
     assertThat(
             markerState(
                 next(
-                    "ready",
+                    OriginLifecycle.READY,
                     marked(new OriginMarker.Decoded.Authentic(marker("d2", INCARNATION))))))
         .isEqualTo(MarkerState.FOREIGN);
     assertThat(
             markerState(
                 next(
-                    "ready",
+                    OriginLifecycle.READY,
                     marked(new OriginMarker.Decoded.Authentic(marker("d1", OTHER_INCARNATION))))))
         .isEqualTo(MarkerState.FOREIGN);
     assertThat(
             markerState(
                 next(
-                    "new",
+                    OriginLifecycle.NEW,
                     marked(new OriginMarker.Decoded.Authentic(marker("d1", OTHER_INCARNATION))))))
         .isEqualTo(MarkerState.FOREIGN);
     assertThat(markerState(next(null, OURS))).isEqualTo(MarkerState.FOREIGN);
@@ -104,11 +110,14 @@ class OriginMarkerPolicyTest {
     assertThat(
             markerState(
                 next(
-                    "ready", marked(new OriginMarker.Decoded.WrongKey(marker("d1", INCARNATION))))))
+                    OriginLifecycle.READY,
+                    marked(new OriginMarker.Decoded.WrongKey(marker("d1", INCARNATION))))))
         .isEqualTo(MarkerState.KEY_MISMATCH);
-    assertThat(markerState(next("ready", marked(new OriginMarker.Decoded.Unreadable("torn")))))
+    assertThat(
+            markerState(
+                next(OriginLifecycle.READY, marked(new OriginMarker.Decoded.Unreadable("torn")))))
         .isEqualTo(MarkerState.UNREADABLE);
-    assertThat(next("ready", new Observation.Failed("I/O error", false)))
+    assertThat(next(OriginLifecycle.READY, new Observation.Failed("I/O error", false)))
         .isEqualTo(new Step.Finish(MarkerState.UNREADABLE, "I/O error"));
     assertThat(MarkerState.KEY_MISMATCH.label()).isEqualTo("key-mismatch");
   }
@@ -116,39 +125,45 @@ class OriginMarkerPolicyTest {
   @Test
   void removedIdIsNeverReused() {
     for (var observation : new Observation[] {EMPTY, OURS, new Observation.RootMissing()}) {
-      assertThat(markerState(next("removed", observation))).isEqualTo(MarkerState.FOREIGN);
-      assertThat(replace("removed", observation)).isNotInstanceOf(Step.SaveNew.class);
+      assertThat(markerState(next(OriginLifecycle.REMOVED, observation)))
+          .isEqualTo(MarkerState.FOREIGN);
+      assertThat(replace(OriginLifecycle.REMOVED, observation)).isNotInstanceOf(Step.SaveNew.class);
     }
   }
 
   @Test
   void blankOriginIsReplacedWithNewIncarnation() {
-    assertThat(replace("ready", EMPTY)).isEqualTo(new Step.SaveNew(INCARNATION));
-    assertThat(replace("ready", DATA_DIRECTORIES)).isEqualTo(new Step.SaveNew(INCARNATION));
+    assertThat(replace(OriginLifecycle.READY, EMPTY)).isEqualTo(new Step.SaveNew(INCARNATION));
+    assertThat(replace(OriginLifecycle.READY, DATA_DIRECTORIES))
+        .isEqualTo(new Step.SaveNew(INCARNATION));
   }
 
   @Test
   void interruptedReplacementResumes() {
-    assertThat(replace("new", EMPTY)).isInstanceOf(Step.WriteMarker.class);
-    assertThat(replace("new", DATA_DIRECTORIES)).isInstanceOf(Step.WriteMarker.class);
-    assertThat(replace("new", new Observation.MarkerTorn())).isInstanceOf(Step.RewriteMarker.class);
-    assertThat(replace("new", OURS)).isInstanceOf(Step.SaveReady.class);
+    assertThat(replace(OriginLifecycle.NEW, EMPTY)).isInstanceOf(Step.WriteMarker.class);
+    assertThat(replace(OriginLifecycle.NEW, DATA_DIRECTORIES)).isInstanceOf(Step.WriteMarker.class);
+    assertThat(replace(OriginLifecycle.NEW, new Observation.MarkerTorn()))
+        .isInstanceOf(Step.RewriteMarker.class);
+    assertThat(replace(OriginLifecycle.NEW, OURS)).isInstanceOf(Step.SaveReady.class);
   }
 
   @Test
   void ownedOriginIsNotReplaced() {
-    assertThat(markerState(replace("ready", OURS))).isEqualTo(MarkerState.OURS);
+    assertThat(markerState(replace(OriginLifecycle.READY, OURS))).isEqualTo(MarkerState.OURS);
   }
 
   @Test
   void nonBlankOriginIsNotReplaced() {
-    assertThat(replace("ready", UNRECOGNIZED)).isInstanceOf(Step.Reject.class);
+    assertThat(replace(OriginLifecycle.READY, UNRECOGNIZED)).isInstanceOf(Step.Reject.class);
     assertThat(replace(null, DATA_DIRECTORIES)).isInstanceOf(Step.Reject.class);
-    assertThat(replace("ready", new Observation.RootMissing())).isInstanceOf(Step.Reject.class);
-    assertThat(replace("ready", new Observation.Failed("x", false)))
+    assertThat(replace(OriginLifecycle.READY, new Observation.RootMissing()))
+        .isInstanceOf(Step.Reject.class);
+    assertThat(replace(OriginLifecycle.READY, new Observation.Failed("x", false)))
         .isInstanceOf(Step.Reject.class);
     assertThat(
-            replace("ready", marked(new OriginMarker.Decoded.Foreign(marker("d1", INCARNATION)))))
+            replace(
+                OriginLifecycle.READY,
+                marked(new OriginMarker.Decoded.Foreign(marker("d1", INCARNATION)))))
         .isInstanceOf(Step.Reject.class);
   }
 
@@ -164,19 +179,19 @@ class OriginMarkerPolicyTest {
     assertThat(OriginInitializer.isTorn(new byte[0], new byte[0])).isFalse();
   }
 
-  private static Step next(@Nullable String state, Observation observation) {
+  private static Step next(@Nullable OriginLifecycle state, Observation observation) {
     return OriginMarkerPolicy.nextStep(facts(state), observation);
   }
 
-  private static Step replace(@Nullable String state, Observation observation) {
+  private static Step replace(@Nullable OriginLifecycle state, Observation observation) {
     return OriginMarkerPolicy.firstReplacementStep(facts(state), observation);
   }
 
-  private static CatalogFacts facts(@Nullable String state) {
+  private static CatalogFacts facts(@Nullable OriginLifecycle state) {
     var row =
         state == null
             ? null
-            : new OriginRow("d1", "local", "/d1", state, INCARNATION, Instant.EPOCH);
+            : new OriginRow("d1", OriginKind.LOCAL, "/d1", state, INCARNATION, Instant.EPOCH);
     return new CatalogFacts("d1", row, false);
   }
 

@@ -2,6 +2,7 @@ package io.kintsugi.rest.resource;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginHealthContract;
 import io.kintsugi.contract.origin.OriginHealthContract.ForceHealth;
 import io.kintsugi.rest.RestFixture;
@@ -32,7 +33,9 @@ class OriginHealthResourceTest extends RestFixture {
   void setsAndClearsOverride() {
     force("{\"state\": \"unhealthy\", \"until\": \"2034-01-15T10:30:00Z\"}");
     assertThat(stubs.lastRequest(OriginHealthContract.FORCE_HEALTH))
-        .isEqualTo(new ForceHealth("disk-1", "unhealthy", Instant.parse("2034-01-15T10:30:00Z")));
+        .isEqualTo(
+            new ForceHealth(
+                "disk-1", HealthStatus.UNHEALTHY, Instant.parse("2034-01-15T10:30:00Z")));
     var before = Instant.now();
     force("{\"state\": \"healthy\", \"for\": \"10m\"}");
     assertThat(stubs.lastRequest(OriginHealthContract.FORCE_HEALTH).until())

@@ -15,6 +15,8 @@ import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -103,7 +105,9 @@ class SystemResourceTest extends RestFixture {
     stubs.respondWith(
         OriginContract.LIST_ORIGINS,
         new OriginContract.Origins(
-            List.of(RestBusStubs.DISK, RestBusStubs.origin("disk-2", "unhealthy", "blank"))));
+            List.of(
+                RestBusStubs.DISK,
+                RestBusStubs.origin("disk-2", HealthStatus.UNHEALTHY, MarkerState.BLANK))));
     var data = client.get("/status/health").data();
     assertThat(data.getString("status")).isEqualTo("Degraded");
     assertThat(data.getJsonObject("subsystems").getJsonObject("origins").getString("error_message"))

@@ -2,6 +2,8 @@ package io.kintsugi.rest.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.rest.RestBusStubs;
@@ -14,11 +16,11 @@ import org.junit.jupiter.api.Test;
 class ComponentHealthTest {
   private static final Instant NOW = Instant.EPOCH;
 
-  private static OriginState origin(String id, String health) {
-    return RestBusStubs.origin(id, health, "ours");
+  private static OriginState origin(String id, HealthStatus health) {
+    return RestBusStubs.origin(id, health, MarkerState.OURS);
   }
 
-  private static ComponentHealth shards(String... health) {
+  private static ComponentHealth shards(HealthStatus... health) {
     return ComponentHealth.origins(
         List.of(health).stream().map(status -> origin("disk-" + status, status)).toList(), NOW);
   }
@@ -26,14 +28,16 @@ class ComponentHealthTest {
   @Test
   @DisplayName("B4: an unhealthy file origin degrades the component")
   void unhealthyFileOriginDegradesHealth() {
-    var healthy = shards("healthy");
+    var healthy = shards(HealthStatus.HEALTHY);
     assertThat(healthy.withFileOrigins(null)).isEqualTo(healthy);
     assertThat(healthy.withFileOrigins(new Origins(List.of()))).isEqualTo(healthy);
-    assertThat(healthy.withFileOrigins(new Origins(List.of(origin("nas", "healthy")))))
+    assertThat(healthy.withFileOrigins(new Origins(List.of(origin("nas", HealthStatus.HEALTHY)))))
         .isEqualTo(healthy);
     var degraded =
         healthy.withFileOrigins(
-            new Origins(List.of(origin("nas", "unhealthy"), origin("box", "healthy"))));
+            new Origins(
+                List.of(
+                    origin("nas", HealthStatus.UNHEALTHY), origin("box", HealthStatus.HEALTHY))));
     assertThat(degraded.condition()).isEqualTo(ComponentHealth.Condition.DEGRADED);
     assertThat(degraded.status()).isEqualTo("Degraded");
     assertThat(degraded.errorMessage()).contains("1 of 2 file origins", "nas is unhealthy");
@@ -41,7 +45,9 @@ class ComponentHealthTest {
 
   @Test
   void shardOriginProblemsAreListedFirst() {
-    var both = shards("unhealthy").withFileOrigins(new Origins(List.of(origin("nas", "degraded"))));
+    var both =
+        shards(HealthStatus.UNHEALTHY)
+            .withFileOrigins(new Origins(List.of(origin("nas", HealthStatus.DEGRADED))));
     assertThat(both.condition()).isEqualTo(ComponentHealth.Condition.UNHEALTHY);
     assertThat(both.status()).isEqualTo("Failed");
     assertThat(both.errorMessage())

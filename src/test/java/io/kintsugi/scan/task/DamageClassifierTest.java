@@ -9,9 +9,12 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.Severity;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
+import io.kintsugi.contract.origin.HealthStatus;
+import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
+import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.scan.ScanFixture;
 import io.kintsugi.scan.task.DamageClassifier.OriginFindings;
 import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
@@ -32,14 +35,14 @@ class DamageClassifierTest {
   private static final Segment SEGMENT = STORED.segment();
   private static final String INCARNATION = SEGMENT.locations().getFirst().incarnation();
 
-  private static OriginState origin(String marker, String incarnation) {
+  private static OriginState origin(MarkerState marker, String incarnation) {
     return new OriginState(
         "disk-a",
-        "local",
+        OriginKind.LOCAL,
         "/a",
         "a",
         1,
-        "healthy",
+        HealthStatus.HEALTHY,
         marker,
         incarnation,
         true,
@@ -70,26 +73,26 @@ class DamageClassifierTest {
 
   @ParameterizedTest
   @CsvSource({
-    "ours,    true,  none,        MISSING",
-    "ours,    false, none,        UNREACHABLE",
-    "ours,    true,  HEALTHY,     HEALTHY",
-    "ours,    false, HEALTHY,     HEALTHY",
-    "ours,    true,  CORRUPT,     CORRUPT",
-    "ours,    false, CORRUPT,     UNREACHABLE",
-    "ours,    true,  STALE,       STALE",
-    "ours,    false, STALE,       UNREACHABLE",
-    "ours,    true,  MISSING,     MISSING",
-    "ours,    false, MISSING,     UNREACHABLE",
-    "ours,    true,  UNREACHABLE, UNREACHABLE",
-    "ours,    true,  UNKNOWN,     UNKNOWN",
-    "blank,   true,  none,        UNREACHABLE",
-    "foreign, true,  CORRUPT,     UNREACHABLE",
-    "foreign, true,  HEALTHY,     UNREACHABLE",
-    "unreadable, true, none,      UNREACHABLE",
-    "key-mismatch, true, none,    UNREACHABLE"
+    "OURS,    true,  none,        MISSING",
+    "OURS,    false, none,        UNREACHABLE",
+    "OURS,    true,  HEALTHY,     HEALTHY",
+    "OURS,    false, HEALTHY,     HEALTHY",
+    "OURS,    true,  CORRUPT,     CORRUPT",
+    "OURS,    false, CORRUPT,     UNREACHABLE",
+    "OURS,    true,  STALE,       STALE",
+    "OURS,    false, STALE,       UNREACHABLE",
+    "OURS,    true,  MISSING,     MISSING",
+    "OURS,    false, MISSING,     UNREACHABLE",
+    "OURS,    true,  UNREACHABLE, UNREACHABLE",
+    "OURS,    true,  UNKNOWN,     UNKNOWN",
+    "BLANK,   true,  none,        UNREACHABLE",
+    "FOREIGN, true,  CORRUPT,     UNREACHABLE",
+    "FOREIGN, true,  HEALTHY,     UNREACHABLE",
+    "UNREADABLE, true, none,      UNREACHABLE",
+    "KEY_MISMATCH, true, none,    UNREACHABLE"
   })
   void classifiesByMarkerTrustAndFinding(
-      String marker, boolean trusted, String reported, ShardStatus expected) {
+      MarkerState marker, boolean trusted, String reported, ShardStatus expected) {
     var findings =
         reported.equals("none")
             ? new OriginFindings(trusted, Map.of())
@@ -119,7 +122,7 @@ class DamageClassifierTest {
   void shardOfOldIncarnationIsMissing() {
     var findings =
         findings(true, ShardStatus.HEALTHY, SEGMENT.shardBytes(), SEGMENT.footerSha256());
-    assertThat(classify(origin("ours", "2".repeat(16)), findings, VerifyDepth.DEEP))
+    assertThat(classify(origin(MarkerState.OURS, "2".repeat(16)), findings, VerifyDepth.DEEP))
         .isEqualTo(ShardStatus.MISSING);
   }
 
@@ -136,7 +139,7 @@ class DamageClassifierTest {
     var findings =
         findings(true, ShardStatus.HEALTHY, SEGMENT.shardBytes() - 1, SEGMENT.footerSha256());
     for (var depth : List.of(VerifyDepth.QUICK, VerifyDepth.NORMAL, VerifyDepth.DEEP)) {
-      assertThat(classify(origin("ours", INCARNATION), findings, depth))
+      assertThat(classify(origin(MarkerState.OURS, INCARNATION), findings, depth))
           .isEqualTo(ShardStatus.CORRUPT);
     }
   }
@@ -144,7 +147,7 @@ class DamageClassifierTest {
   @Test
   void uncommittedFooterIsCorruptExceptInQuickScan() {
     var findings = findings(true, ShardStatus.HEALTHY, SEGMENT.shardBytes(), "0".repeat(64));
-    var origin = origin("ours", INCARNATION);
+    var origin = origin(MarkerState.OURS, INCARNATION);
     assertThat(classify(origin, findings, VerifyDepth.QUICK)).isEqualTo(ShardStatus.HEALTHY);
     assertThat(classify(origin, findings, VerifyDepth.NORMAL)).isEqualTo(ShardStatus.CORRUPT);
     assertThat(classify(origin, findings, VerifyDepth.DEEP)).isEqualTo(ShardStatus.CORRUPT);
@@ -156,7 +159,7 @@ class DamageClassifierTest {
         new ShardFinding(
             STORED.name(0), SEGMENT.shardBytes(), ShardStatus.HEALTHY, null, false, false, null, 0);
     var findings = new OriginFindings(true, Map.of(finding.name(), finding));
-    assertThat(classify(origin("ours", INCARNATION), findings, VerifyDepth.NORMAL))
+    assertThat(classify(origin(MarkerState.OURS, INCARNATION), findings, VerifyDepth.NORMAL))
         .isEqualTo(ShardStatus.UNKNOWN);
   }
 

@@ -1,0 +1,21 @@
+package io.kintsugi.contract.origin;
+
+import io.kintsugi.contract.model.LabeledEnum;
+
+/// The state of a drain or rebalance.
+
+public enum DrainState implements LabeledEnum {
+  /// There is no drain or rebalance. Never stored.
+  NONE,
+  RUNNING,
+  PAUSED,
+  /// The draining origin has no live shards left. Derived, never stored.
+  DRAINED,
+  /// The rebalance has finished.
+  DONE;
+
+  @Override
+  public String toString() {
+    return label();
+  }
+}
