@@ -31,7 +31,14 @@ public final class MetricsContract {
     }
   }
 
-  public record Scrape() {}
+  /// Requests all metrics for Prometheus.
+  ///
+  /// @param componentHealth the caller's health check results, exported as `kintsugi_part_healthy`
+  public record Scrape(Map<String, Boolean> componentHealth) {
+    public Scrape {
+      componentHealth = Map.copyOf(componentHealth);
+    }
+  }
 
   /// All metrics in Prometheus text format 0.0.4.
   public record ScrapeResult(String text) {}

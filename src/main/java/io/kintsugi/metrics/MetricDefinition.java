@@ -103,18 +103,8 @@ enum MetricDefinition {
       "Free space on the embedded database's file system");
 
   enum Kind {
-    GAUGE("gauge"),
-    COUNTER("counter");
-
-    private final String label;
-
-    Kind(String label) {
-      this.label = label;
-    }
-
-    String label() {
-      return label;
-    }
+    GAUGE,
+    COUNTER
   }
 
   static final String PREFIX = "kintsugi_";

@@ -7,8 +7,6 @@ import io.kintsugi.contract.GcContract.OriginGcReport;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.GetHealStats;
 import io.kintsugi.contract.HealContract.HealStats;
-import io.kintsugi.contract.MetricsContract;
-import io.kintsugi.contract.MetricsContract.Usage;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.IssueFound;
 import io.kintsugi.contract.ScanContract.ListScans;
@@ -62,10 +60,17 @@ final class MetricsCollector {
 
   private static final Duration MIN_QUEUE_REFRESH_DELAY = Duration.ofMillis(200);
 
+  private static final Map<Severity, MetricDefinition> BY_SEVERITY =
+      new EnumMap<>(
+          Map.of(
+              Severity.CRITICAL, MetricDefinition.ISSUES_CRITICAL,
+              Severity.HIGH, MetricDefinition.ISSUES_HIGH,
+              Severity.MEDIUM, MetricDefinition.ISSUES_MEDIUM,
+              Severity.LOW, MetricDefinition.ISSUES_LOW));
+
   private final RuntimeEnvironment env;
   private final Duration pollInterval;
   private final double[] values = new double[MetricDefinition.values().length];
-  private final UsageCounters usage = new UsageCounters();
   private final Map<String, OriginState> origins = new TreeMap<>();
   private final TreeMap<String, Integer> consecutiveFailures = new TreeMap<>();
 
@@ -93,7 +98,6 @@ final class MetricsCollector {
 
   void start() {
     var bus = env.bus();
-    bus.subscribe(MetricsContract.USAGE_COUNTED, this::onUsage);
     bus.subscribe(ScanContract.ISSUE_FOUND, this::onIssueFound);
     bus.subscribe(ScanContract.SCAN_ENDED, this::onScanEnded);
     bus.subscribe(HealContract.HEAL_ENDED, _ -> scheduleQueueRefresh());
@@ -102,7 +106,7 @@ final class MetricsCollector {
     poll("queue", CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue(), this::recordHealQueue);
     poll("healing", HealContract.GET_HEAL_STATS, new GetHealStats(), this::recordHealStats);
     poll("origins", OriginContract.LIST_ORIGINS, new ListOrigins(), this::recordOrigins);
-    poll("collection", GcContract.GET_GC_REPORT, new GetGcReport(), this::recordGcStats);
+    poll("gc", GcContract.GET_GC_REPORT, new GetGcReport(), this::recordGcStats);
     poll(
         "scans",
         ScanContract.LIST_SCANS,
@@ -173,16 +177,13 @@ final class MetricsCollector {
           env.bus()
               .request(CatalogHealContract.GET_HEAL_QUEUE, new GetHealQueue(), TIMEOUT_MILLIS)
               .onSuccess(this::recordHealQueue)
-              .onFailure(cause -> LOG.debug("queue={}", cause.getMessage()))
+              .onFailure(cause ->
+                  LOG.debug("Failed to refresh heal queue metrics error={}", cause.getMessage()))
               .onComplete(_ -> {
                 queueRefreshPending = false;
                 queueRefreshDelay = nextDelay(MIN_QUEUE_REFRESH_DELAY, env.nanos() - startNanos);
               });
         });
-  }
-
-  private void onUsage(Usage event) {
-    usage.add(event);
   }
 
   private void onIssueFound(IssueFound event) {
@@ -191,14 +192,6 @@ final class MetricsCollector {
       set(metric, get(metric) + 1);
     }
   }
-
-  private static final Map<Severity, MetricDefinition> BY_SEVERITY =
-      new EnumMap<>(
-          Map.of(
-              Severity.CRITICAL, MetricDefinition.ISSUES_CRITICAL,
-              Severity.HIGH, MetricDefinition.ISSUES_HIGH,
-              Severity.MEDIUM, MetricDefinition.ISSUES_MEDIUM,
-              Severity.LOW, MetricDefinition.ISSUES_LOW));
 
   private void onScanEnded(ScanEnded event) {
     if (event.status() == ScanState.COMPLETED) {
@@ -224,7 +217,7 @@ final class MetricsCollector {
     var all = origins.values();
     set(MetricDefinition.ORIGINS, all.size());
     set(MetricDefinition.ORIGINS_HEALTHY, all.stream().filter(MetricsCollector::isHealthy).count());
-    var withCapacity = all.stream().filter(OriginMetricsWriter::reportsCapacity).toList();
+    var withCapacity = all.stream().filter(MetricsCollector::reportsCapacity).toList();
     set(
         MetricDefinition.ORIGIN_BYTES,
         withCapacity.stream().mapToLong(OriginState::totalBytes).sum());
@@ -233,7 +226,12 @@ final class MetricsCollector {
         withCapacity.stream().mapToLong(OriginState::freeBytes).sum());
   }
 
-  private static boolean isHealthy(OriginState origin) {
+  /// Capacity is unknown before the first probe, and some servers never report it.
+  static boolean reportsCapacity(OriginState origin) {
+    return origin.totalBytes() > 0 && origin.totalBytes() < Long.MAX_VALUE;
+  }
+
+  static boolean isHealthy(OriginState origin) {
     return origin.health() == HealthStatus.HEALTHY && origin.owned();
   }
 
@@ -314,7 +312,7 @@ final class MetricsCollector {
     return values[metric.slot()];
   }
 
-  private boolean isKnown(MetricDefinition metric) {
+  boolean isKnown(MetricDefinition metric) {
     return !Double.isNaN(get(metric));
   }
 
@@ -329,19 +327,8 @@ final class MetricsCollector {
         .toList();
   }
 
-  PrometheusTextWriter write() {
-    var text = new PrometheusTextWriter();
-    for (var metric : MetricDefinition.values()) {
-      if (isKnown(metric)) {
-        text.family(
-                MetricDefinition.PREFIX + metric.metricName(), metric.kind().label(), metric.help())
-            .sample(metric.labels(), get(metric));
-      }
-    }
-    if (isKnown(MetricDefinition.ORIGINS)) {
-      OriginMetricsWriter.write(text, origins.values());
-    }
-    usage.write(text);
-    return text;
+  /// Returns the origins' last known states, or none while that source is unavailable.
+  List<OriginState> origins() {
+    return isKnown(MetricDefinition.ORIGINS) ? List.copyOf(origins.values()) : List.of();
   }
 }

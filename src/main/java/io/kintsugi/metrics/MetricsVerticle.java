@@ -19,23 +19,25 @@ public final class MetricsVerticle extends VerticleBase {
   private static final long POLL_MILLIS = 5_000;
   private static final long SAMPLE_MILLIS = 10_000;
 
-  private @Nullable JvmMetrics jvmMetrics;
+  private @Nullable PrometheusExporter exporter;
 
   @Override
   public Future<?> start() {
     var env = VertxEnvironment.of(vertx, config());
     var pollInterval = Duration.ofMillis(config().getLong("pollMillis", POLL_MILLIS));
     var sampleInterval = Duration.ofMillis(config().getLong("sampleMillis", SAMPLE_MILLIS));
-    var jvm = new JvmMetrics();
-    jvmMetrics = jvm;
     var history =
         new MetricsHistory(
             Math.toIntExact(MetricsHistory.RETENTION.dividedBy(Duration.ofMillis(SAMPLE_MILLIS))));
     var collector = new MetricsCollector(env, pollInterval);
+    var prometheus = new PrometheusExporter(collector);
+    exporter = prometheus;
     var bus = env.bus();
+    bus.subscribe(MetricsContract.USAGE_COUNTED, new UsageCounters(prometheus.registry())::add);
     bus.handle(
         MetricsContract.SCRAPE,
-        _ -> Future.succeededFuture(new ScrapeResult(collector.write().with(jvm.scrape()))));
+        request ->
+            Future.succeededFuture(new ScrapeResult(prometheus.scrape(request.componentHealth()))));
     bus.handle(MetricsContract.QUERY_METRICS, query -> query(env, collector, history, query));
     bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
@@ -71,8 +73,8 @@ public final class MetricsVerticle extends VerticleBase {
 
   @Override
   public Future<?> stop() {
-    if (jvmMetrics != null) {
-      jvmMetrics.close();
+    if (exporter != null) {
+      exporter.close();
     }
     return Future.succeededFuture();
   }

@@ -176,7 +176,8 @@ class TomlConfigTest {
     for (var testCase :
         Map.of(
                 "id = \"a\"\norigin_type = \"tape\"", "unknown kind 'tape'",
-                "id = \"a\"\npath = \"/x\"\nbucket = \"b\"", "no setting of kind local",
+                "id = \"a\"\npath = \"/x\"\nbucket = \"b\"",
+                    "unknown setting 'bucket' for kind local",
                 "id = \"a\"\nkind = \"s3\"\nbucket = \"b\"\nsecret_key = \"s\"",
                     "secret_key is a credential",
                 "id = \"a\"\nkind = \"sftp\"\nuser = \"u\"\npath = \"/\"", "host is missing",

@@ -48,11 +48,15 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.DisplayName;
@@ -157,7 +161,8 @@ class MetricsVerticleTest {
   }
 
   private String scrape() {
-    return bus.request(MetricsContract.SCRAPE, new Scrape()).await().text();
+    var request = new Scrape(Map.of("catalog", true, "journal", false));
+    return bus.request(MetricsContract.SCRAPE, request).await().text();
   }
 
   /// Scrapes until all expected strings appear or the attempts run out, and returns the last text.
@@ -208,32 +213,54 @@ class MetricsVerticleTest {
             "kintsugi_origins_healthy 1",
             "kintsugi_shards_repaired_total 60");
     assertThat(text)
-        .startsWith(
+        .contains(
             """
             # HELP kintsugi_objects_total Total number of objects in the system
             # TYPE kintsugi_objects_total gauge
-            kintsugi_objects_total 2500000
-
+            kintsugi_objects_total 2500000.0
+            """,
+            """
             # HELP kintsugi_scan_rate_objects_per_second Object scanning rate
             # TYPE kintsugi_scan_rate_objects_per_second gauge
             kintsugi_scan_rate_objects_per_second 117.5
-
+            """,
+            """
             # HELP kintsugi_heal_success_rate Healing operation success rate
             # TYPE kintsugi_heal_success_rate gauge
             kintsugi_heal_success_rate 0.98
-
+            """,
+            """
             # HELP kintsugi_health_issues_total Total health issues detected
             # TYPE kintsugi_health_issues_total counter
-            kintsugi_health_issues_total{severity="critical"} 0
-            kintsugi_health_issues_total{severity="high"} 0
-            kintsugi_health_issues_total{severity="medium"} 0
-            kintsugi_health_issues_total{severity="low"} 0
+            kintsugi_health_issues_total{severity="critical"} 0.0
+            kintsugi_health_issues_total{severity="high"} 0.0
+            kintsugi_health_issues_total{severity="low"} 0.0
+            kintsugi_health_issues_total{severity="medium"} 0.0
             """);
     assertThat(text)
         .contains("kintsugi_objects_unreadable 2", "kintsugi_objects_without_spare 5")
         .contains("kintsugi_origin_healthy{kind=\"local\",origin=\"disk-2\"} 0")
         .contains("kintsugi_origins_healthy 1", "kintsugi_shards_repaired_total 60")
+        .contains(
+            "kintsugi_part_healthy{part=\"journal\"} 0",
+            "kintsugi_part_healthy{part=\"catalog\"} 1")
         .contains("# TYPE jvm_memory_used_bytes gauge");
+  }
+
+  @Test
+  void exportedNamesAreDefinedAndDocumented() throws IOException {
+    registerFakeSources();
+    var config = new JsonObject().put("catalogFolder", System.getProperty("java.io.tmpdir"));
+    vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
+    var types =
+        MetricDefinition.names().stream()
+            .map(name -> "# TYPE kintsugi_" + name + " ")
+            .toArray(String[]::new);
+    var text = scrapeUntil(types);
+    assertThat(text).contains(types);
+    var exported = Pattern.compile("# TYPE kintsugi_(\\w+)").matcher(text).results();
+    assertThat(Files.readString(Path.of("docs/reference/metrics.md")))
+        .contains(exported.map(match -> "`" + match.group(1) + "`").toList());
   }
 
   @Test

@@ -128,26 +128,17 @@ public final class MetricsResource {
 
   private Future<RestResponse> prometheus(RestRequest httpRequest) {
     httpRequest.requireNoInput();
-    var components = health.checkComponents();
-    return env.bus()
-        .request(MetricsContract.SCRAPE, new Scrape())
-        .compose(scraped ->
-            components.map(found ->
-                RestResponse.text(PROMETHEUS, scraped.text() + "\n" + healthGauges(found))));
+    return health
+        .checkComponents()
+        .compose(components -> env.bus().request(MetricsContract.SCRAPE, scrapeRequest(components)))
+        .map(result -> RestResponse.text(PROMETHEUS, result.text()));
   }
 
-  /// Exports component health, which covers problems that have no dedicated metric.
-  private static String healthGauges(List<ComponentHealth> components) {
-    var text =
-        new StringBuilder(
-            """
-            # HELP kintsugi_part_healthy 1 if this part of the node is healthy, see /status/health
-            # TYPE kintsugi_part_healthy gauge
-            """);
+  private static Scrape scrapeRequest(List<ComponentHealth> components) {
+    var healthy = new TreeMap<String, Boolean>();
     for (var component : components) {
-      int healthy = component.condition() == ComponentHealth.Condition.HEALTHY ? 1 : 0;
-      text.append("kintsugi_part_healthy{part=\"%s\"} %d\n".formatted(component.name(), healthy));
+      healthy.put(component.name(), component.condition() == ComponentHealth.Condition.HEALTHY);
     }
-    return text.toString();
+    return new Scrape(healthy);
   }
 }

@@ -54,8 +54,9 @@ class MetricsResourceTest extends RestFixture {
     stubs.respondWith(
         JournalContract.STATUS,
         new SubsystemStatus("journal", "Running", Instant.EPOCH, "no origin takes the journal"));
-    assertThat(client.get("/metrics").response().body())
-        .contains("kintsugi_part_healthy{part=\"journal\"} 0")
-        .contains("kintsugi_part_healthy{part=\"catalog\"} 1");
+    client.get("/metrics");
+    assertThat(stubs.lastRequest(MetricsContract.SCRAPE).componentHealth())
+        .containsEntry("journal", false)
+        .containsEntry("catalog", true);
   }
 }

@@ -1,0 +1,124 @@
+package io.kintsugi.metrics;
+
+import static io.kintsugi.metrics.MetricDefinition.PREFIX;
+
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.micrometer.core.instrument.FunctionCounter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.Meter;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tag;
+import io.micrometer.core.instrument.Tags;
+import io.micrometer.core.instrument.binder.jvm.ClassLoaderMetrics;
+import io.micrometer.core.instrument.binder.jvm.JvmGcMetrics;
+import io.micrometer.core.instrument.binder.jvm.JvmMemoryMetrics;
+import io.micrometer.core.instrument.binder.jvm.JvmThreadMetrics;
+import io.micrometer.core.instrument.binder.system.FileDescriptorMetrics;
+import io.micrometer.core.instrument.binder.system.ProcessorMetrics;
+import io.micrometer.core.instrument.binder.system.UptimeMetrics;
+import io.micrometer.prometheusmetrics.PrometheusConfig;
+import io.micrometer.prometheusmetrics.PrometheusMeterRegistry;
+import io.micrometer.prometheusmetrics.PrometheusNamingConvention;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Owns the node's Micrometer registry and renders it for Prometheus.
+///
+/// JVM meters and [UsageCounters] stay registered. Meters for polled values are replaced on every
+/// scrape, so a series disappears when its value becomes unknown or its origin is removed.
+final class PrometheusExporter implements AutoCloseable {
+  private static final String TEXT_FORMAT = "text/plain; version=0.0.4";
+
+  private final PrometheusMeterRegistry registry =
+      new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
+  private final JvmGcMetrics gcMetrics = new JvmGcMetrics();
+  private final List<Meter> polledMeters = new ArrayList<>();
+  private final MetricsCollector collector;
+
+  PrometheusExporter(MetricsCollector collector) {
+    this.collector = collector;
+    registry.config().namingConvention(new VerbatimGaugeNames());
+    gcMetrics.bindTo(registry);
+    new JvmMemoryMetrics().bindTo(registry);
+    new JvmThreadMetrics().bindTo(registry);
+    new ClassLoaderMetrics().bindTo(registry);
+    new ProcessorMetrics().bindTo(registry);
+    new FileDescriptorMetrics().bindTo(registry);
+    new UptimeMetrics().bindTo(registry);
+  }
+
+  MeterRegistry registry() {
+    return registry;
+  }
+
+  String scrape(Map<String, Boolean> componentHealth) {
+    polledMeters.forEach(registry::remove);
+    polledMeters.clear();
+    for (var metric : MetricDefinition.values()) {
+      if (collector.isKnown(metric)) {
+        register(metric);
+      }
+    }
+    collector.origins().forEach(this::register);
+    componentHealth.forEach((name, healthy) ->
+        gauge(
+            "part_healthy",
+            "1 if the component is healthy",
+            Tags.of("part", name),
+            healthy ? 1 : 0));
+    return registry.scrape(TEXT_FORMAT);
+  }
+
+  private void register(MetricDefinition metric) {
+    var tags =
+        metric.labels().entrySet().stream().map(e -> Tag.of(e.getKey(), e.getValue())).toList();
+    switch (metric.kind()) {
+      case GAUGE -> gauge(metric.metricName(), metric.help(), tags, collector.get(metric));
+      case COUNTER ->
+          polledMeters.add(
+              FunctionCounter.builder(PREFIX + metric.metricName(), metric, collector::get)
+                  .description(metric.help())
+                  .tags(tags)
+                  .register(registry));
+    }
+  }
+
+  private void register(OriginState origin) {
+    var tags = Tags.of("origin", origin.id(), "kind", origin.kind().toString());
+    int healthy = MetricsCollector.isHealthy(origin) ? 1 : 0;
+    double p50 = origin.latencyP50Millis() / 1000.0;
+    double p99 = origin.latencyP99Millis() / 1000.0;
+    int failures = origin.consecutiveFailures();
+    gauge("origin_healthy", "1 if the origin is healthy and its marker is valid", tags, healthy);
+    gauge("origin_writable", "1 if the origin is writable", tags, origin.writable() ? 1 : 0);
+    gauge("origin_latency_p50_seconds", "Median latency of recent operations", tags, p50);
+    gauge("origin_latency_p99_seconds", "99th percentile latency of recent operations", tags, p99);
+    gauge("origin_consecutive_failures", "Failures since the last success", tags, failures);
+    if (MetricsCollector.reportsCapacity(origin)) {
+      gauge("origin_capacity_bytes", "Capacity of the origin", tags, origin.totalBytes());
+      gauge("origin_free_bytes", "Free space of the origin", tags, origin.freeBytes());
+    }
+  }
+
+  private void gauge(String name, String help, Iterable<Tag> tags, Number value) {
+    polledMeters.add(
+        Gauge.builder(PREFIX + name, () -> value).description(help).tags(tags).register(registry));
+  }
+
+  @Override
+  public void close() {
+    gcMetrics.close();
+    registry.close();
+  }
+
+  /// Keeps gauge names such as `kintsugi_objects_total`, whose suffix Micrometer would strip.
+  private static final class VerbatimGaugeNames extends PrometheusNamingConvention {
+    @Override
+    public String name(String name, Meter.Type type, @Nullable String baseUnit) {
+      boolean verbatim = type == Meter.Type.GAUGE && name.startsWith(PREFIX);
+      return verbatim ? name : super.name(name, type, baseUnit);
+    }
+  }
+}
