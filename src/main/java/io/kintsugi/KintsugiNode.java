@@ -259,7 +259,7 @@ final class KintsugiNode {
       case "federation" -> json.put("metadataBytes", config.metadataCacheBytes());
       case "metrics" -> {
         if (postgres != null) {
-          json.put("catalogFolder", config.dataDir().resolve("postgres").toString());
+          json.put("catalogDirectory", config.dataDir().resolve("postgres").toString());
         }
       }
       case "origin" -> addOriginConfig(json);

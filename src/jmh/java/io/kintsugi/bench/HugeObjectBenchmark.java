@@ -35,7 +35,7 @@ public final class HugeObjectBenchmark {
     long size = (long) gib << 30;
     System.out.printf(
         "java %s, an object of %d GiB in parts of 1 GiB as 6+2 on %s, the node with -Xmx512m; each"
-            + " part flushed and committed before it is answered%n",
+            + " part flushed and committed before it is acknowledged%n",
         Runtime.version(), gib, Files.getFileStore(data).type());
     try (var node = BenchNode.startWithHeap("512m", data)) {
       run(node, size);

@@ -43,14 +43,14 @@ public final class IngestBenchmark {
             ? Files.createDirectories(Path.of(arguments[0]))
             : Files.createTempDirectory("kintsugi-bench");
     System.out.printf(
-        "java %s, %d processors, %s, 8 local origins in one folder, 6+2%n",
+        "java %s, %d processors, %s, 8 local origins in one directory, 6+2%n",
         Runtime.version(),
         Runtime.getRuntime().availableProcessors(),
         Files.getFileStore(root).type());
     System.out.println(
-        "durability: a PUT is answered after at least k+1 shards and their folders are flushed and"
-            + " PostgreSQL has committed (fsync, synchronous_commit, full_page_writes on); cp is"
-            + " followed by sync of its files");
+        "durability: a PUT is acknowledged after at least k+1 shards and their directories are"
+            + " flushed and PostgreSQL has committed (fsync, synchronous_commit, full_page_writes"
+            + " on); cp is followed by sync of its files");
     try (var node = BenchNode.start(Files.createDirectories(root.resolve("node")))) {
       var baselineDir = Files.createDirectories(root.resolve("floor"));
       new IngestBenchmark(node, baselineDir).run();

@@ -221,7 +221,7 @@ public final class ObjectLayerBenchmark {
         .await(20, TimeUnit.SECONDS);
     var counts = new IoCounters(generator, postgres.address());
     System.out.printf(
-        "java %s, %d processors, %s, %d local origins in one folder, 4 KiB as 3 copies, embedded"
+        "java %s, %d processors, %s, %d local origins in one directory, 4 KiB as 3 copies, embedded"
             + " PostgreSQL%n",
         Runtime.version(),
         Runtime.getRuntime().availableProcessors(),

@@ -64,15 +64,16 @@ public final class S3Benchmark {
 
   private void run() throws Exception {
     System.out.printf(
-        "java %s, %d processors, %s, 8 local origins in one folder, %d+%d%n",
+        "java %s, %d processors, %s, 8 local origins in one directory, %d+%d%n",
         Runtime.version(),
         Runtime.getRuntime().availableProcessors(),
         Files.getFileStore(data).type(),
         K,
         M);
     System.out.println(
-        "durability: a PUT is answered after at least k+1 shards and their folders are flushed and"
-            + " PostgreSQL has committed (fsync, synchronous_commit, full_page_writes on)");
+        "durability: a PUT is acknowledged after at least k+1 shards and their directories are"
+            + " flushed and PostgreSQL has committed (fsync, synchronous_commit, full_page_writes"
+            + " on)");
     s3.put("/bench", new byte[0]);
     var large = random(LARGE_BYTES);
     s3.put("/bench/warm", large);
@@ -142,7 +143,7 @@ public final class S3Benchmark {
       String label, int clients, String unit, double put, double get, double baseline) {
     System.out.printf(
         Locale.ROOT,
-        "%-6s %2d clients  PUT %8.1f %s  GET %8.1f %s  disk floor %8.1f %s  PUT to floor %.2f%n",
+        "%-6s %2d clients  PUT %8.1f %s  GET %8.1f %s  raw disk %8.1f %s  PUT to raw %.2f%n",
         label,
         clients,
         put,

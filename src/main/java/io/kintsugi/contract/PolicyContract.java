@@ -1,6 +1,7 @@
 package io.kintsugi.contract;
 
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -112,11 +113,12 @@ public final class PolicyContract {
 
   /// Run state of scanning and healing. Reads and writes are served in either state.
   ///
+  /// @param status `RUNNING` or `STOPPED`
   /// @param startedAt time of the most recent start
   public record SystemState(
       long version,
       String systemId,
-      String status,
+      RunState status,
       Instant startedAt,
       int eventBufferSize,
       int maxConcurrentOperations) {}

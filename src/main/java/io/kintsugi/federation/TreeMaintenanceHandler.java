@@ -4,6 +4,7 @@ import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenanceStatus;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.federation.maintenance.CorruptReplicaRegistry;
 import io.kintsugi.federation.maintenance.ReplicaHealer;
@@ -79,8 +80,8 @@ final class TreeMaintenanceHandler {
   private SubsystemStatus status() {
     var activity =
         healer.isBusy() || synchronizer.isBusy()
-            ? "Healing"
-            : verifier.isBusy() ? "Scanning" : "Idle";
+            ? RunState.HEALING
+            : verifier.isBusy() ? RunState.SCANNING : RunState.IDLE;
     return new SubsystemStatus(
         "federation", activity, context.env().clock().instant(), corruptionSummary());
   }

@@ -7,6 +7,7 @@ import static io.kintsugi.contract.GcContract.STATUS;
 
 import io.kintsugi.contract.GcContract.GcReport;
 import io.kintsugi.contract.GcContract.RunGc;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -64,7 +65,7 @@ final class GcRequestHandler {
     var problems = collector.problems();
     return new SubsystemStatus(
         "gc",
-        collector.isRunning() ? "Running" : "Idle",
+        collector.isRunning() ? RunState.RUNNING : RunState.IDLE,
         env.clock().instant(),
         problems.isEmpty() ? null : String.join("; ", problems));
   }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
@@ -60,7 +61,6 @@ import org.slf4j.LoggerFactory;
 final class HealScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(HealScheduler.class);
   private static final String NAME = "healer";
-  private static final String STOPPED = "Stopped";
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
@@ -187,12 +187,12 @@ final class HealScheduler {
   }
 
   SubsystemStatus subsystemStatus() {
-    String status = running.isEmpty() ? "Idle" : "Healing";
+    RunState status = running.isEmpty() ? RunState.IDLE : RunState.HEALING;
     var lastError = this.lastError == null ? session.lastError() : this.lastError;
     if (isStopped()) {
-      status = STOPPED;
+      status = RunState.STOPPED;
     } else if (lastError != null && running.isEmpty()) {
-      status = "Failed";
+      status = RunState.FAILED;
     }
     var problem = lastError == null ? rebalancer.problem(outages.problem()) : lastError;
     return new SubsystemStatus(NAME, status, lastCheck, problem);
@@ -203,7 +203,7 @@ final class HealScheduler {
   }
 
   private boolean isStopped() {
-    return policies == null || policies.system().status().equals(STOPPED);
+    return policies == null || policies.system().status() == RunState.STOPPED;
   }
 
   private void loadPolicies() {

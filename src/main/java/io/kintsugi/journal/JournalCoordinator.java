@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
@@ -410,7 +411,7 @@ final class JournalCoordinator {
     return Future.succeededFuture(
         new SubsystemStatus(
             "journal",
-            consistency.isConsistent() ? "Running" : "Failed",
+            consistency.isConsistent() ? RunState.RUNNING : RunState.FAILED,
             env.clock().instant(),
             problem));
   }

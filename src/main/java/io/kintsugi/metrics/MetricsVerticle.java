@@ -4,6 +4,7 @@ import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.MetricValues;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
 import io.kintsugi.contract.MetricsContract.ScrapeResult;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
@@ -41,7 +42,7 @@ public final class MetricsVerticle extends VerticleBase {
     bus.handle(MetricsContract.QUERY_METRICS, query -> query(env, collector, history, query));
     bus.handle(MetricsContract.STATUS, _ -> Future.succeededFuture(status(env, collector)));
     collector.start();
-    var directory = config().getString("catalogFolder");
+    var directory = config().getString("catalogDirectory");
     if (directory != null) {
       var path = Path.of(directory);
       collector.pollCatalogFreeSpace(
@@ -64,7 +65,7 @@ public final class MetricsVerticle extends VerticleBase {
     var unavailable = collector.unavailableSources();
     return new SubsystemStatus(
         "metrics",
-        "Running",
+        RunState.RUNNING,
         env.clock().instant(),
         unavailable.isEmpty()
             ? null

@@ -8,6 +8,7 @@ import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.PolicyContract.SystemState;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
@@ -52,7 +53,7 @@ final class PolicyValidator {
                 "standard_buckets", Priority.NORMAL),
             16,
             50_000),
-        new SystemState(1, systemId, "Running", now, 10_000, 1_000));
+        new SystemState(1, systemId, RunState.RUNNING, now, 10_000, 1_000));
   }
 
   static ScanPolicy applyChange(ScanPolicy old, ChangeScanPolicy change) {
@@ -120,11 +121,11 @@ final class PolicyValidator {
   }
 
   static SystemState applyStart(SystemState old, StartSystem start, Instant now) {
-    boolean running = old.status().equals("Running");
+    boolean running = old.status() == RunState.RUNNING;
     return new SystemState(
         old.version() + 1,
         old.systemId(),
-        "Running",
+        RunState.RUNNING,
         running ? old.startedAt() : now,
         orElse(start.eventBufferSize(), old.eventBufferSize()),
         orElse(start.maxConcurrentOperations(), old.maxConcurrentOperations()));
@@ -134,7 +135,7 @@ final class PolicyValidator {
     return new SystemState(
         old.version() + 1,
         old.systemId(),
-        "Stopped",
+        RunState.STOPPED,
         old.startedAt(),
         old.eventBufferSize(),
         old.maxConcurrentOperations());

@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -44,7 +45,6 @@ import org.slf4j.LoggerFactory;
 final class ScanCoordinator {
   private static final Logger LOG = LoggerFactory.getLogger(ScanCoordinator.class);
   private static final String NAME = "scanner";
-  private static final String STOPPED = "Stopped";
   private static final Duration TICK = Duration.ofSeconds(1);
   private static final Duration FIRST_BACKOFF = Duration.ofMillis(500);
   private static final int MAX_BACKOFF_DOUBLINGS = 6;
@@ -101,14 +101,14 @@ final class ScanCoordinator {
   }
 
   SubsystemStatus subsystemStatus() {
-    String status = "Idle";
+    RunState status = RunState.IDLE;
     if (isStopped()) {
-      status = STOPPED;
+      status = RunState.STOPPED;
     } else if (runs.values().stream()
         .anyMatch(run -> !(run.state() instanceof ScanStateMachine.Paused))) {
-      status = lastError == null ? "Scanning" : "Failed";
+      status = lastError == null ? RunState.SCANNING : RunState.FAILED;
     } else if (!runs.isEmpty()) {
-      status = "Paused";
+      status = RunState.PAUSED;
     }
     var problem =
         lastError == null ? autoScheduler.blockedReason(policies, runs.values()) : lastError;
@@ -215,7 +215,7 @@ final class ScanCoordinator {
   }
 
   private boolean isStopped() {
-    return policies != null && policies.system().status().equals(STOPPED);
+    return policies != null && policies.system().status() == RunState.STOPPED;
   }
 
   private void onOriginChanged(OriginState origin) {

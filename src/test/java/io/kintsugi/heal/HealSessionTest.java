@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -176,7 +177,7 @@ class HealSessionTest {
     var status =
         await(services.env().bus().request(HealContract.STATUS, new SubsystemStatus.GetStatus()));
     assertThat(status.errorMessage()).endsWith("the disk of the database is full");
-    assertThat(status.status()).isEqualTo("Failed");
+    assertThat(status.status()).isEqualTo(RunState.FAILED);
     services.catalog.diskFull = false;
     assertThat(services.catalog.claims.poll(10, SECONDS)).isNotNull();
     status =
@@ -230,7 +231,7 @@ class HealSessionTest {
     services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
     deploy("life-1");
     Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
-    services.policy.status = "Stopped";
+    services.policy.status = RunState.STOPPED;
     services.policy.publish(services.env());
     var result = awaitResult();
     assertThat(result.outcome()).isEqualTo(HealOutcome.INTERRUPTED);

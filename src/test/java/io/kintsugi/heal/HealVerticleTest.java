@@ -18,6 +18,7 @@ import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
@@ -494,7 +495,7 @@ class HealVerticleTest {
 
   @Test
   void stoppedSystemHealsOnlyAfterStart() throws Exception {
-    services.policy.status = "Stopped";
+    services.policy.status = RunState.STOPPED;
     var stored = store(new ErasureLayout(4, 2), SIZE, 1);
     deleteShards(stored, 0);
     services.catalog.queueHeal(
@@ -511,9 +512,9 @@ class HealVerticleTest {
                         .bus()
                         .request(HealContract.STATUS, new SubsystemStatus.GetStatus()))
                 .status())
-        .isEqualTo("Stopped");
+        .isEqualTo(RunState.STOPPED);
     assertThat(services.catalog.claims.poll(300, MILLISECONDS)).isNull();
-    services.policy.status = "Running";
+    services.policy.status = RunState.RUNNING;
     services.policy.publish(services.env());
     assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
   }

@@ -28,6 +28,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
@@ -250,7 +251,7 @@ class MetricsVerticleTest {
   @Test
   void exportedNamesAreDefinedAndDocumented() throws IOException {
     registerFakeSources();
-    var config = new JsonObject().put("catalogFolder", System.getProperty("java.io.tmpdir"));
+    var config = new JsonObject().put("catalogDirectory", System.getProperty("java.io.tmpdir"));
     vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
     var types =
         MetricDefinition.names().stream()
@@ -380,7 +381,7 @@ class MetricsVerticleTest {
     registerFakeSources();
     deploy();
     var status = pollUntil(this::status, s -> s.errorMessage() == null);
-    assertThat(status.status()).isEqualTo("Running");
+    assertThat(status.status()).isEqualTo(RunState.RUNNING);
     assertThat(status.errorMessage()).isNull();
   }
 
@@ -436,7 +437,7 @@ class MetricsVerticleTest {
   @Test
   @DisplayName("D3: free space on the catalog's disk is exported")
   void exportsCatalogFreeSpace() {
-    var config = new JsonObject().put("catalogFolder", System.getProperty("java.io.tmpdir"));
+    var config = new JsonObject().put("catalogDirectory", System.getProperty("java.io.tmpdir"));
     vertx.deployVerticle(new MetricsVerticle(), new DeploymentOptions().setConfig(config)).await();
     assertThat(pollUntil(() -> value("catalog_free_bytes"), free -> free > 0)).isPositive();
   }

@@ -64,7 +64,7 @@ class CatalogRecoveryIT {
 
       var result = rebuild(node);
       assertThat(result.exitCode()).as(result.output()).isZero();
-      assertThat(result.output()).contains("The catalog is back", "catalog: free");
+      assertThat(result.output()).contains("Catalog restored", "catalog: free");
       long lastSeq = node.rest().get("/admin/catalog").at("/rebuild/to_seq").asLong();
       originalRows.assertSame(CatalogDump.capture(data), lastSeq);
       load.assertRecovered(node);
@@ -239,7 +239,7 @@ class CatalogRecoveryIT {
               S3Exception.class,
               error -> {
                 assertThat(error.statusCode()).isEqualTo(503);
-                assertThat(error.getMessage()).contains("catalog is not in use");
+                assertThat(error.getMessage()).contains("catalog is fenced");
               });
       assertThatThrownBy(() -> store.put("photos", "x", new byte[10]))
           .isInstanceOfSatisfying(

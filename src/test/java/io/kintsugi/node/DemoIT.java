@@ -43,9 +43,9 @@ class DemoIT {
     var result = demo("--seed", "7", "--data", workDir.resolve("data").toString());
     assertThat(result.exitCode()).as(result.output()).isZero();
     assertThat(result.output())
-        .contains("marker blank", "refused for writing", "marker ours")
+        .contains("marker blank", "not writable", "marker ours")
         .contains("bits flipped in data", "shards swapped", "no issues")
-        .contains("All objects are back, byte for byte.");
+        .contains("All objects were restored byte for byte.");
     assertThat(workDir.resolve("data/postgres/data/postmaster.pid")).doesNotExist();
   }
 
@@ -54,7 +54,7 @@ class DemoIT {
     var result = demo(createSourceTree().toString(), "--beyond", "--seed", "8");
     assertThat(result.exitCode()).as(result.output()).isEqualTo(3);
     assertThat(result.output())
-        .contains("Exactly the " + LOST + " objects broken beyond parity are lost");
+        .contains("Only the " + LOST + " objects damaged beyond parity are lost");
   }
 
   @Test

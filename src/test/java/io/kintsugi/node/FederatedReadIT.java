@@ -156,18 +156,18 @@ class FederatedReadIT {
                 "{\"id\":\"x\",\"origin_type\":\"local\",\"role\":\"files\",\"path\":\"%s\"}"
                     .formatted(data.resolve("no-such-folder")),
                 409))
-        .contains("not there");
+        .contains("root directory does not exist");
     assertThat(
             rest.expectError(
                 "PUT",
                 TREE,
                 "{\"sources\":[{\"origin\":\"tape\"},{\"origin\":\"disk\",\"path\":\"a/../b\"}]}",
                 400))
-        .contains("no origin tape", "a/../b");
+        .contains("role files, not tape", "a/../b");
     assertThat(
             rest.expectError(
                 "PUT", TREE, "{\"sources\":[{\"origin\":\"old\",\"path\":\"pictuers\"}]}", 400))
-        .contains("no folder pictuers");
+        .contains("no directory pictuers");
     rest.put("/api/v1/buckets/shards", "{}");
     rest.expectError("PUT", "/api/v1/trees/shards", "{\"sources\":[{\"origin\":\"disk\"}]}", 409);
     var tree =
@@ -333,7 +333,7 @@ class FederatedReadIT {
     var listing = node.rest().get(TREE + "/files");
     assertThat(listing.path("complete").asBoolean()).isFalse();
     assertThat(listing.path("unreachable_origins").toString())
-        .contains("old", "no folder pictures");
+        .contains("old", "no directory pictures");
     assertThat(header(list(store, null), "x-kintsugi-unreachable-origins")).isEqualTo("old");
     Files.move(offlineDir, archive.resolve("pictures"));
     awaitComplete(node);

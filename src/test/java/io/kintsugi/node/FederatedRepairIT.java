@@ -133,7 +133,7 @@ class FederatedRepairIT {
         awaitMaintenance(
             node, "corruption reported", maintenance -> maintenance.path("corrupt").size() == 1);
     assertThat(status.path("corrupt").get(0).path("origin").asText()).isEqualTo("one");
-    assertThat(healthError(node)).contains("1 rotten", "one:films/a.mkv");
+    assertThat(healthError(node)).contains("1 corrupt", "one:films/a.mkv");
     assertThat(store.get(BUCKET, "films/a.mkv")).isEqualTo(film);
   }
 

@@ -147,8 +147,7 @@ class MountIT {
       assertThat(Files.readAllBytes(read)).isEqualTo(film);
       await("failover logged")
           .atMost(TIMEOUT)
-          .until(() ->
-              node.logTail().contains("read goes on elsewhere from=box to=far path=film.mkv"));
+          .until(() -> node.logTail().contains("Read failed over: from=box to=far path=film.mkv"));
 
       // Listings must not block on the unreachable origin.
       await("SFTP-only file is no longer listed")
@@ -242,16 +241,18 @@ class MountIT {
     var unknown =
         command().run(MountedBucket.command("mount", "nothing", empty, "--url", node.httpUrl()));
     assertThat(unknown.exitCode()).isEqualTo(1);
-    assertThat(unknown.output()).contains("there is no bucket nothing", "kintsugi trees");
+    assertThat(unknown.output()).contains("bucket nothing not found", "kintsugi trees");
     var wrongSecret =
         command()
             .withEnv("KINTSUGI_S3_SECRET_KEY", "another")
             .run(MountedBucket.command("mount", TREE, empty, "--url", node.httpUrl()));
     assertThat(wrongSecret.exitCode()).isEqualTo(1);
-    assertThat(wrongSecret.output()).contains("refuses these keys").doesNotContain("another");
+    assertThat(wrongSecret.output())
+        .contains("rejected the S3 credentials")
+        .doesNotContain("another");
     var writer =
         command()
             .run(MountedBucket.command("mount", TREE, empty, "--writes", "--url", node.httpUrl()));
-    assertThat(writer.output()).contains("takes no writes");
+    assertThat(writer.output()).contains("is read-only");
   }
 }

@@ -125,7 +125,7 @@ class OriginDrainUnderLoadIT {
                 () -> node.rest().get("/api/v1/origins/disk-9/stats").path("writes").asLong() > 0);
 
         var rejection = node.rest().expectError("DELETE", "/api/v1/origins/disk-3", 409);
-        assertThat(rejection).contains("segments", "drain it first");
+        assertThat(rejection).contains("segments", "Drain it first");
         node.rest().post("/api/v1/origins/disk-3/drain", "{\"action\":\"start\"}");
         var movedCounts = new ArrayList<Long>();
         await("disk-3 is empty")

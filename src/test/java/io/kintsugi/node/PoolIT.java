@@ -164,7 +164,7 @@ class PoolIT {
     rest.patch("/api/v1/pool", "{\"replication_factor\":3}");
     outages.bringOnline("disk-2");
     for (int size : new int[] {SMALL, LARGE}) {
-      assertThat(expectPutRejected("everywhere", size)).contains("3 copies must be flushed");
+      assertThat(expectPutRejected("everywhere", size)).contains("3 durable replicas are required");
     }
     outages.bringOnline("disk-3");
     store.put("everywhere", "three", NodeS3Client.randomBytes(3, LARGE));

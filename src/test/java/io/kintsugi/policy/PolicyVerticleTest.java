@@ -20,6 +20,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -123,7 +124,7 @@ class PolicyVerticleTest {
     assertThat(policies.scan().defaultScanMode()).isEqualTo(ScanMode.NORMAL);
     assertThat(policies.heal().priorityMapping())
         .containsEntry("critical_buckets", Priority.EMERGENCY);
-    assertThat(policies.system().status()).isEqualTo("Running");
+    assertThat(policies.system().status()).isEqualTo(RunState.RUNNING);
     assertThat(policies.system().systemId()).isEqualTo("ahm-01234567");
     assertThat(rows).containsOnlyKeys("scan", "heal", "system");
     assertThat(published.poll(30, TimeUnit.SECONDS)).isEqualTo(policies);
@@ -217,11 +218,11 @@ class PolicyVerticleTest {
     deploy();
     var first = currentPolicies().system();
     assertThat(request(PolicyContract.STOP_SYSTEM, new StopSystem()).system().status())
-        .isEqualTo("Stopped");
+        .isEqualTo(RunState.STOPPED);
     var restarted =
         request(PolicyContract.START_SYSTEM, new StartSystem(null, null, null, null, null, null))
             .system();
-    assertThat(restarted.status()).isEqualTo("Running");
+    assertThat(restarted.status()).isEqualTo(RunState.RUNNING);
     assertThat(restarted.startedAt()).isAfterOrEqualTo(first.startedAt());
   }
 

@@ -66,6 +66,7 @@ import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
@@ -200,19 +201,21 @@ public final class RestBusStubs {
   }
 
   private void stubSystem() {
-    stub(PolicyContract.GET_POLICIES, _ -> policies("Running"));
-    stub(PolicyContract.CHANGE_SCAN_POLICY, _ -> policies("Running"));
-    stub(PolicyContract.CHANGE_HEAL_POLICY, _ -> policies("Running"));
-    stub(PolicyContract.START_SYSTEM, _ -> policies("Running"));
-    stub(PolicyContract.STOP_SYSTEM, _ -> policies("Stopped"));
-    stub(ScanContract.STATUS, _ -> new SubsystemStatus("scanner", "Scanning", AT, null));
-    stub(HealContract.STATUS, _ -> new SubsystemStatus("heal", "Idle", AT, null));
-    stub(TreeMaintenanceContract.STATUS, _ -> new SubsystemStatus("federation", "Idle", AT, null));
+    stub(PolicyContract.GET_POLICIES, _ -> policies(RunState.RUNNING));
+    stub(PolicyContract.CHANGE_SCAN_POLICY, _ -> policies(RunState.RUNNING));
+    stub(PolicyContract.CHANGE_HEAL_POLICY, _ -> policies(RunState.RUNNING));
+    stub(PolicyContract.START_SYSTEM, _ -> policies(RunState.RUNNING));
+    stub(PolicyContract.STOP_SYSTEM, _ -> policies(RunState.STOPPED));
+    stub(ScanContract.STATUS, _ -> new SubsystemStatus("scanner", RunState.SCANNING, AT, null));
+    stub(HealContract.STATUS, _ -> new SubsystemStatus("heal", RunState.IDLE, AT, null));
+    stub(
+        TreeMaintenanceContract.STATUS,
+        _ -> new SubsystemStatus("federation", RunState.IDLE, AT, null));
     stub(TreeMaintenanceContract.GET_MAINTENANCE_STATUS, _ -> TreeMaintenanceSamples.ALL);
     stub(TreeMaintenanceContract.VERIFY_TREE, _ -> TreeMaintenanceSamples.ALL);
-    stub(GcContract.STATUS, _ -> new SubsystemStatus("gc", "Idle", AT, null));
-    stub(MetricsContract.STATUS, _ -> new SubsystemStatus("metrics", "Running", AT, null));
-    stub(JournalContract.STATUS, _ -> new SubsystemStatus("journal", "Running", AT, null));
+    stub(GcContract.STATUS, _ -> new SubsystemStatus("gc", RunState.IDLE, AT, null));
+    stub(MetricsContract.STATUS, _ -> new SubsystemStatus("metrics", RunState.RUNNING, AT, null));
+    stub(JournalContract.STATUS, _ -> new SubsystemStatus("journal", RunState.RUNNING, AT, null));
     stub(JournalContract.GET_JOURNAL, _ -> journal());
     stub(JournalContract.START_REBUILD, _ -> journal());
     stub(CatalogOriginContract.GET_CLUSTER, _ -> new Cluster("ab".repeat(16), AT, false));
@@ -259,7 +262,7 @@ public final class RestBusStubs {
           "NO_SPARE_DOMAIN: 12 segments wait",
           LATER);
 
-  public static Policies policies(String status) {
+  public static Policies policies(RunState status) {
     return new Policies(
         new ScanPolicy(3, ScanMode.NORMAL, 43_200_000, 0.1, 100, 4, true, List.of("critical-data")),
         new HealPolicy(

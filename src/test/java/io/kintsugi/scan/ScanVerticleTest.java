@@ -18,6 +18,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.IssueType;
 import io.kintsugi.contract.model.Priority;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
@@ -382,17 +383,17 @@ class ScanVerticleTest {
     next(checks);
     assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo(ScanState.SCANNING);
     assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
-        .isEqualTo("Scanning");
+        .isEqualTo(RunState.SCANNING);
     assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo(ScanState.PAUSED);
     assertThat(call(ScanContract.PAUSE_SCAN, id).status()).isEqualTo(ScanState.PAUSED);
     assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
-        .isEqualTo("Paused");
+        .isEqualTo(RunState.PAUSED);
     assertThat(call(ScanContract.RESUME_SCAN, id).status()).isEqualTo(ScanState.SCANNING);
     assertThat(call(ScanContract.CANCEL_SCAN, id).status()).isEqualTo(ScanState.CANCELLED);
     assertThat(next(ended).status()).isEqualTo(ScanState.CANCELLED);
     assertThat(call(ScanContract.CANCEL_SCAN, id).status()).isEqualTo(ScanState.CANCELLED);
     assertThat(call(ScanContract.STATUS, new SubsystemStatus.GetStatus()).status())
-        .isEqualTo("Idle");
+        .isEqualTo(RunState.IDLE);
     assertThatThrownBy(() -> call(ScanContract.RESUME_SCAN, id))
         .isInstanceOfSatisfying(
             KintsugiException.class, f -> assertThat(f.code()).isEqualTo(FailureCode.CONFLICT));
@@ -424,13 +425,13 @@ class ScanVerticleTest {
 
   @Test
   void stoppedSystemScansOnlyAfterStart() throws Exception {
-    services.policy.status = "Stopped";
+    services.policy.status = RunState.STOPPED;
     store("photos", 1);
     deploy();
     var id = new ScanId(start(ScanMode.QUICK, Priority.NORMAL));
     assertThat(checks.poll(300, MILLISECONDS)).isNull();
     assertThat(call(ScanContract.GET_SCAN, id).status()).isEqualTo(ScanState.STARTED);
-    services.policy.status = "Running";
+    services.policy.status = RunState.RUNNING;
     services.policy.publish(services.env());
     assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);
   }
@@ -515,12 +516,12 @@ class ScanVerticleTest {
   @Test
   void higherPriorityScanRunsFirst() throws Exception {
     store("photos", 1);
-    services.policy.status = "Stopped";
+    services.policy.status = RunState.STOPPED;
     deploy();
     start(ScanMode.QUICK, Priority.LOW);
     var urgent = start(ScanMode.QUICK, Priority.CRITICAL);
     services.policy.scan = sequentialPolicy(List.of(), 0);
-    services.policy.status = "Running";
+    services.policy.status = RunState.RUNNING;
     services.policy.publish(services.env());
     assertThat(next(ended).scanId()).isEqualTo(urgent);
     assertThat(next(ended).status()).isEqualTo(ScanState.COMPLETED);

@@ -5,6 +5,7 @@ import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.PolicyContract.Policies;
 import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.PolicyContract.SystemState;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -19,7 +20,7 @@ public final class FakePolicyService {
       new ScanPolicy(
           1, ScanMode.NORMAL, Duration.ofDays(100_000).toMillis(), 0, 0, 4, true, List.of());
   public volatile HealPolicy heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100);
-  public volatile String status = "Running";
+  public volatile RunState status = RunState.RUNNING;
 
   public Policies policies() {
     return new Policies(

@@ -3,9 +3,8 @@ package io.kintsugi.contract.model;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
-/// The status of one subsystem of a node: Idle, Scanning, Healing, Running, Paused, Stopped or
-/// Failed.
+/// The status of one subsystem of a node.
 public record SubsystemStatus(
-    String name, String status, Instant lastCheck, @Nullable String errorMessage) {
+    String name, RunState status, Instant lastCheck, @Nullable String errorMessage) {
   public record GetStatus() {}
 }

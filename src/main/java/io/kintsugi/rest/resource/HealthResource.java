@@ -16,6 +16,7 @@ import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
@@ -86,7 +87,7 @@ public final class HealthResource {
       subsystems.put(
           component.name(),
           new JsonObject()
-              .put("status", component.status())
+              .put("status", component.status().toString())
               .put("last_check", ResponseEnvelope.time(component.lastCheck()))
               .put("error_message", component.errorMessage()));
     }
@@ -96,7 +97,7 @@ public final class HealthResource {
             ? null
             : (Long) Duration.between(node.startedAt(), env.clock().instant()).toSeconds();
     return new JsonObject()
-        .put("status", overallStatus(snapshot))
+        .put("status", overallStatus(snapshot).toString())
         .put("version", node == null ? version : node.version())
         .put("uptime_seconds", uptime)
         .put("subsystems", subsystems);
@@ -104,7 +105,7 @@ public final class HealthResource {
 
   /// Degradation takes precedence over the configured run state. Stopped components do not count as
   /// degraded.
-  private static String overallStatus(HealthSnapshot snapshot) {
+  private static RunState overallStatus(HealthSnapshot snapshot) {
     var policies = snapshot.policies();
     boolean degraded =
         snapshot.components().stream()
@@ -112,7 +113,7 @@ public final class HealthResource {
                 component.condition() != ComponentHealth.Condition.HEALTHY
                     && !component.isStopped());
     if (policies == null || degraded) {
-      return "Degraded";
+      return RunState.DEGRADED;
     }
     return policies.system().status();
   }

@@ -93,7 +93,7 @@ public final class SystemResource {
     return RestResponse.data(
         new JsonObject()
             .put("system_id", system.systemId())
-            .put("status", system.status())
+            .put("status", system.status().toString())
             .put("started_at", ResponseEnvelope.time(system.startedAt())));
   }
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.rest.support;
 
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -18,11 +19,10 @@ import org.jspecify.annotations.Nullable;
 @Pure
 public record ComponentHealth(
     String name,
-    String status,
+    RunState status,
     Condition condition,
     Instant lastCheck,
     @Nullable String errorMessage) {
-  private static final String STOPPED = "Stopped";
 
   /// Ordered from best to worst.
   public enum Condition {
@@ -45,9 +45,9 @@ public record ComponentHealth(
   /// Converts the status of a background subsystem. Its failure only degrades the node, because
   /// data can still be served.
   public static ComponentHealth of(String name, SubsystemStatus subsystem) {
-    boolean failed = subsystem.status().equals("Failed");
+    boolean failed = subsystem.status() == RunState.FAILED;
     boolean degraded =
-        failed || subsystem.errorMessage() != null || subsystem.status().equals(STOPPED);
+        failed || subsystem.errorMessage() != null || subsystem.status() == RunState.STOPPED;
     return new ComponentHealth(
         name,
         subsystem.status(),
@@ -58,7 +58,7 @@ public record ComponentHealth(
 
   /// Returns whether the component was stopped by an operator and reports no error.
   public boolean isStopped() {
-    return status.equals(STOPPED) && errorMessage == null;
+    return status == RunState.STOPPED && errorMessage == null;
   }
 
   /// Appends a warning, if not null, and marks a healthy component as degraded.
@@ -76,7 +76,7 @@ public record ComponentHealth(
 
   /// Escalates a failure to unhealthy, for components that reads and writes depend on.
   public ComponentHealth asCritical() {
-    return condition == Condition.DEGRADED && status.equals("Failed")
+    return condition == Condition.DEGRADED && status == RunState.FAILED
         ? new ComponentHealth(name, status, Condition.UNHEALTHY, lastCheck, errorMessage)
         : this;
   }
@@ -89,11 +89,11 @@ public record ComponentHealth(
             ? "not responding"
             : "status request failed (" + failure.code() + ")";
     return new ComponentHealth(
-        name, "Failed", critical ? Condition.UNHEALTHY : Condition.UNKNOWN, now, message);
+        name, RunState.FAILED, critical ? Condition.UNHEALTHY : Condition.UNKNOWN, now, message);
   }
 
   public static ComponentHealth catalog(Instant now) {
-    return new ComponentHealth("catalog", "Running", Condition.HEALTHY, now, null);
+    return new ComponentHealth("catalog", RunState.RUNNING, Condition.HEALTHY, now, null);
   }
 
   /// Summarizes the shard origins as one component, which is unhealthy if none is usable.
@@ -105,16 +105,16 @@ public record ComponentHealth(
             .sorted()
             .toList();
     if (problems.isEmpty() && !origins.isEmpty()) {
-      return new ComponentHealth("origins", "Running", Condition.HEALTHY, now, null);
+      return new ComponentHealth("origins", RunState.RUNNING, Condition.HEALTHY, now, null);
     }
     if (origins.isEmpty()) {
       return new ComponentHealth(
-          "origins", "Failed", Condition.UNHEALTHY, now, "no origins are registered");
+          "origins", RunState.FAILED, Condition.UNHEALTHY, now, "no origins are registered");
     }
     boolean noneUsable = origins.stream().noneMatch(ComponentHealth::isUsable);
     return new ComponentHealth(
         "origins",
-        noneUsable ? "Failed" : "Degraded",
+        noneUsable ? RunState.FAILED : RunState.DEGRADED,
         noneUsable ? Condition.UNHEALTHY : Condition.DEGRADED,
         now,
         problems.size() + " of " + origins.size() + ": " + String.join("; ", problems));
@@ -141,7 +141,7 @@ public record ComponentHealth(
     boolean healthy = condition == Condition.HEALTHY;
     return new ComponentHealth(
         name,
-        healthy ? "Degraded" : status,
+        healthy ? RunState.DEGRADED : status,
         healthy ? Condition.DEGRADED : condition,
         lastCheck,
         prefix + summary + String.join("; ", problems));

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.MetricsContract;
 import io.kintsugi.contract.MetricsContract.QueryMetrics;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.rest.RestFixture;
 import io.vertx.core.json.JsonObject;
@@ -53,7 +54,8 @@ class MetricsResourceTest extends RestFixture {
   void exportsComponentHealthGauge() {
     stubs.respondWith(
         JournalContract.STATUS,
-        new SubsystemStatus("journal", "Running", Instant.EPOCH, "no origin takes the journal"));
+        new SubsystemStatus(
+            "journal", RunState.RUNNING, Instant.EPOCH, "no origin takes the journal"));
     client.get("/metrics");
     assertThat(stubs.lastRequest(MetricsContract.SCRAPE).componentHealth())
         .containsEntry("journal", false)

@@ -13,6 +13,7 @@ import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.StartSystem;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -160,7 +161,7 @@ class SystemResourceTest extends RestFixture {
     stubs.respondWith(
         JournalContract.STATUS,
         new SubsystemStatus(
-            "journal", "Failed", Instant.EPOCH, "the catalog is not in use (lost)"));
+            "journal", RunState.FAILED, Instant.EPOCH, "the catalog is not in use (lost)"));
     var health = client.get("/api/v1/health");
     assertThat(health.status()).isEqualTo(503);
     assertThat(health.json().getString("status")).isEqualTo("unhealthy");
@@ -192,8 +193,8 @@ class SystemResourceTest extends RestFixture {
   @DisplayName("D5: a stopped system is reported as stopped and degraded")
   void reportsStoppedSystem() {
     stubs.respondWith(
-        HealContract.STATUS, new SubsystemStatus("heal", "Stopped", Instant.EPOCH, null));
-    stubs.respondWith(PolicyContract.GET_POLICIES, RestBusStubs.policies("Stopped"));
+        HealContract.STATUS, new SubsystemStatus("heal", RunState.STOPPED, Instant.EPOCH, null));
+    stubs.respondWith(PolicyContract.GET_POLICIES, RestBusStubs.policies(RunState.STOPPED));
     assertThat(client.get("/status/health").data().getString("status")).isEqualTo("Stopped");
     var health = client.get("/api/v1/health").json();
     assertThat(health.getString("status")).isEqualTo("degraded");

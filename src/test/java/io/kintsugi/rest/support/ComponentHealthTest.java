@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.rest.RestBusStubs;
@@ -39,7 +40,7 @@ class ComponentHealthTest {
                 List.of(
                     origin("nas", HealthStatus.UNHEALTHY), origin("box", HealthStatus.HEALTHY))));
     assertThat(degraded.condition()).isEqualTo(ComponentHealth.Condition.DEGRADED);
-    assertThat(degraded.status()).isEqualTo("Degraded");
+    assertThat(degraded.status()).isEqualTo(RunState.DEGRADED);
     assertThat(degraded.errorMessage()).contains("1 of 2 file origins", "nas is unhealthy");
   }
 
@@ -49,7 +50,7 @@ class ComponentHealthTest {
         shards(HealthStatus.UNHEALTHY)
             .withFileOrigins(new Origins(List.of(origin("nas", HealthStatus.DEGRADED))));
     assertThat(both.condition()).isEqualTo(ComponentHealth.Condition.UNHEALTHY);
-    assertThat(both.status()).isEqualTo("Failed");
+    assertThat(both.status()).isEqualTo(RunState.FAILED);
     assertThat(both.errorMessage())
         .startsWith("1 of 1: disk-unhealthy is unhealthy")
         .contains("nas is degraded");
