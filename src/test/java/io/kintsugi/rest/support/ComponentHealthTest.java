@@ -2,9 +2,9 @@ package io.kintsugi.rest.support;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
-import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.rest.RestBusStubs;
