@@ -35,23 +35,23 @@ public final class PackScanBenchmark {
 
   private static final String SEED_SQL =
       """
-      CREATE TEMP TABLE made AS
+      CREATE TEMP TABLE seeded AS
         SELECT n, ('00000000000000ff' || lpad(to_hex(n * 4), 16, '0'))::uuid AS id
           FROM generate_series(0, %1$d - 1) n;
       INSERT INTO version (version_id, bucket_id, key, seq, size_bytes, etag, headers, metadata,
                            created, segments, part_sizes)
         SELECT id, bucket_id, 'object-' || n, n, 4096, md5(n::text), '{}', '{}', now(), 1, '{}'
-          FROM made, bucket WHERE name = 'bench';
+          FROM seeded, bucket WHERE name = 'bench';
       INSERT INTO object (bucket_id, key, version_id, size_bytes, etag, created)
         SELECT bucket_id, key, version_id, size_bytes, etag, created FROM version;
-      INSERT INTO segment (write_id, owner_id, leaf, ordinal, at_offset, size_bytes, k, m,
+      INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
                            footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed)
         SELECT id, id, (n >> 6) & 4095, 0, 0, 4096, 1, 2, 896, decode(repeat('ab', 32), 'hex'),
-               decode(repeat('cd', 96), 'hex'), 9152, true FROM made;
+               decode(repeat('cd', 96), 'hex'), 9152, true FROM seeded;
       CREATE TEMP TABLE place AS
         SELECT id, copy, origin, row_number() OVER (PARTITION BY origin ORDER BY n) - 1 AS at
           FROM (SELECT n, id, copy, (n / %2$d + copy) %% %3$d AS origin
-                  FROM made, generate_series(0, 2) copy) x;
+                  FROM seeded, generate_series(0, 2) copy) x;
       INSERT INTO location (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
                             container, at_offset, length, state)
         SELECT p.id, copy, gen_random_uuid(), o.origin_id, o.incarnation,

@@ -26,24 +26,24 @@ public final class QuickScanBenchmark {
 
   private static final String SEED_SQL =
       """
-      CREATE TEMP TABLE made AS
+      CREATE TEMP TABLE seeded AS
         SELECT n, ('00000000000000ff' || lpad(to_hex(n * 4), 16, '0'))::uuid AS id
           FROM generate_series(0, %1$d - 1) n;
       INSERT INTO version (version_id, bucket_id, key, seq, size_bytes, etag, headers, metadata,
                            created, segments, part_sizes)
         SELECT id, bucket_id, 'object-' || n, n, 300000, md5(n::text), '{}', '{}', now(), 1, '{}'
-          FROM made, bucket WHERE name = 'bench';
+          FROM seeded, bucket WHERE name = 'bench';
       INSERT INTO object (bucket_id, key, version_id, size_bytes, etag, created)
         SELECT bucket_id, key, version_id, size_bytes, etag, created FROM version;
-      INSERT INTO segment (write_id, owner_id, leaf, ordinal, at_offset, size_bytes, k, m,
+      INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
                            footer_bytes, footer_sha256, shard_sha256, shard_bytes)
         SELECT id, id, (255 + (n >> 6)) & 4095, 0, 0, 300000, 6, 2, 896,
-               decode(repeat('ab', 32), 'hex'), decode(repeat('cd', 256), 'hex'), %2$d FROM made;
+               decode(repeat('ab', 32), 'hex'), decode(repeat('cd', 256), 'hex'), %2$d FROM seeded;
       INSERT INTO location (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
                             length, state)
         SELECT id, i, ('00000000000000fe' || lpad(to_hex(n * 8 + i), 16, '0'))::uuid,
                o.origin_id, o.incarnation, %2$d, 'landed'
-          FROM made CROSS JOIN generate_series(0, 7) i
+          FROM seeded CROSS JOIN generate_series(0, 7) i
           JOIN (SELECT *, row_number() OVER (ORDER BY origin_id) - 1 AS number FROM origin) o
             ON o.number = (n + i) %% 8;
       ANALYZE;

@@ -175,7 +175,7 @@ public final class CatalogVerticle extends VerticleBase {
   private void checkNewConnection(SqlConnection connection) {
     var watermark = rollbackDetector.watermark();
     connection
-        .query("SELECT seq, pg_is_in_recovery() FROM clock")
+        .query("SELECT seq, pg_is_in_recovery() FROM change_sequence")
         .execute()
         .compose(rows -> {
           var row = rows.iterator().next();

@@ -7,6 +7,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -42,7 +43,7 @@ final class PolicyRepository {
               }
               var saved = toPolicy(rows.iterator().next());
               var sequencer = new ChangeSequencer();
-              sequencer.addChange("policy-saved", saved);
+              sequencer.addChange(ChangeKind.POLICY_SAVED, saved);
               return sequencer.append(tx).map(_ -> saved);
             }));
   }

@@ -116,25 +116,26 @@ class CatalogClaimsIT {
   @Test
   void restartReleasesClaimsImmediately() {
     putDamaged("k");
-    var oldSession = openSession(HOLDER, "life-1");
+    var oldSession = openSession(HOLDER, "process-1");
     var first = claim(oldSession, 1).getFirst();
-    var newSession = openSession(HOLDER, "life-2");
+    var newSession = openSession(HOLDER, "process-2");
     var second = claim(newSession, 1).getFirst();
     assertThat(second.taskId()).isEqualTo(first.taskId());
     assertThat(second.attempt()).as("attempts include the abandoned claim").isEqualTo(2);
     assertThat(second.failures()).as("failures exclude the abandoned claim").isZero();
     assertThat(
             catalog.sql(
-                "SELECT count(*) FROM write_session WHERE closed IS NULL AND life = 'life-1'"))
+                "SELECT count(*) FROM write_session WHERE closed IS NULL AND process_instance_id ="
+                    + " 'process-1'"))
         .isZero();
   }
 
   @Test
   void previousProcessIsFenced() {
     putDamaged("k");
-    var oldSession = openSession(HOLDER, "life-1");
+    var oldSession = openSession(HOLDER, "process-1");
     var task = claim(oldSession, 1).getFirst();
-    openSession(HOLDER, "life-2");
+    openSession(HOLDER, "process-2");
     for (int round = 0; round < 2; round++) {
       var renewal = new RenewHeal(task.taskId(), task.attempt(), oldSession, LEASE_MILLIS);
       assertThat(catalog.expectFailure(RENEW_HEAL, renewal).detail("what")).isEqualTo("claim");
@@ -156,13 +157,13 @@ class CatalogClaimsIT {
     putDamaged("a");
     putDamaged("b");
     putDamaged("c");
-    var otherNode = openSession("node-2/heal", "life-9");
-    var otherFeature = openSession("node-1/object", "life-1");
-    var sibling = openSession(HOLDER, "life-2");
+    var otherNode = openSession("node-2/heal", "process-9");
+    var otherFeature = openSession("node-1/object", "process-1");
+    var sibling = openSession(HOLDER, "process-2");
     assertThat(claim(otherNode, 1)).hasSize(1);
     assertThat(claim(otherFeature, 1)).hasSize(1);
     assertThat(claim(sibling, 1)).hasSize(1);
-    var newSession = openSession(HOLDER, "life-2");
+    var newSession = openSession(HOLDER, "process-2");
     assertThat(claim(newSession, 9)).isEmpty();
     assertThat(catalog.call(GET_HEAL_QUEUE, new GetHealQueue()).running()).isEqualTo(3);
   }
@@ -171,12 +172,12 @@ class CatalogClaimsIT {
   @Test
   void olderProcessDoesNotCloseNewerSession() {
     putDamaged("k");
-    openSession(HOLDER, "life-1");
-    var later = openSession(HOLDER, "life-2");
+    openSession(HOLDER, "process-1");
+    var later = openSession(HOLDER, "process-2");
     assertThat(claim(later, 1)).hasSize(1);
-    var earlierAgain = openSession(HOLDER, "life-1");
+    var earlierAgain = openSession(HOLDER, "process-1");
     assertThat(claim(earlierAgain, 1)).isEmpty();
-    openSession(HOLDER, "life-2");
+    openSession(HOLDER, "process-2");
     assertThat(claim(later, 1)).as("the later session is still open").isEmpty();
     assertThat(claim(earlierAgain, 1))
         .as("the earlier process's new session is still open")
@@ -197,14 +198,14 @@ class CatalogClaimsIT {
   @Test
   void openingSessionReleasesClaimsOfExpiredSessions() {
     putDamaged("k");
-    var session = openSession("node-2/heal", "life-9");
+    var session = openSession("node-2/heal", "process-9");
     claim(session, 1);
     catalog.sql(
         "UPDATE write_session SET lease_until = now() - interval '1 s' WHERE session_id = '"
             + session
             + "'");
     assertThat(claim("other", 1)).isEmpty();
-    openSession(HOLDER, "life-1");
+    openSession(HOLDER, "process-1");
     assertThat(claim("other", 1)).hasSize(1);
   }
 
@@ -212,23 +213,23 @@ class CatalogClaimsIT {
   void repeatedlyAbandonedTaskBacksOffExponentially() {
     putDamaged("k");
     for (int instance = 1; instance <= 3; instance++) {
-      assertThat(claim(openSession(HOLDER, "life-" + instance), 1))
+      assertThat(claim(openSession(HOLDER, "process-" + instance), 1))
           .as("process %s", instance)
           .hasSize(1);
     }
-    assertThat(claim(openSession(HOLDER, "life-4"), 1)).hasSize(1);
-    assertThat(claim(openSession(HOLDER, "life-5"), 1)).as("the task backs off").isEmpty();
+    assertThat(claim(openSession(HOLDER, "process-4"), 1)).hasSize(1);
+    assertThat(claim(openSession(HOLDER, "process-5"), 1)).as("the task backs off").isEmpty();
     assertThat(backoffSeconds()).isEqualTo(5);
     catalog.sql("UPDATE heal_task SET due = now()");
-    var task = claim(openSession(HOLDER, "life-6"), 1).getFirst();
-    var newSession = openSession(HOLDER, "life-7");
+    var task = claim(openSession(HOLDER, "process-6"), 1).getFirst();
+    var newSession = openSession(HOLDER, "process-7");
     assertThat(backoffSeconds()).isEqualTo(10);
     catalog.sql("UPDATE heal_task SET due = now()");
     var next = claim(newSession, 1).getFirst();
     assertThat(next.attempt()).isEqualTo(task.attempt() + 1);
     catalog.call(COMPLETE_HEAL, completion(next, newSession, HealOutcome.RETRY, 0));
     claim(newSession, 1);
-    openSession(HOLDER, "life-8");
+    openSession(HOLDER, "process-8");
     assertThat(backoffSeconds()).as("a completed claim resets the backoff").isZero();
   }
 
@@ -236,9 +237,9 @@ class CatalogClaimsIT {
   void abandonedClaimsAreNotFailures() {
     putDamaged("k");
     for (int instance = 1; instance <= 3; instance++) {
-      claim(openSession(HOLDER, "life-" + instance), 1);
+      claim(openSession(HOLDER, "process-" + instance), 1);
     }
-    var owner = openSession(HOLDER, "life-4");
+    var owner = openSession(HOLDER, "process-4");
     var task = claim(owner, 1).getFirst();
     assertThat(task.attempt()).isEqualTo(4);
     assertThat(task.failures()).isZero();

@@ -83,7 +83,7 @@ class CatalogCompactionIT {
 
   @BeforeEach
   void reset() {
-    for (var table : List.of("remnant", "unreferenced", "origin", "heal_task")) {
+    for (var table : List.of("garbage_shard", "orphan_candidate", "origin", "heal_task")) {
       catalog.sql("DELETE FROM " + table);
     }
     catalog.sql("UPDATE segment SET retired = true WHERE NOT live");
@@ -152,8 +152,8 @@ class CatalogCompactionIT {
   }
 
   private static void advancePastGrace() {
-    catalog.sql("UPDATE segment SET died = died - interval '2 hours' WHERE NOT live");
-    catalog.sql("UPDATE remnant SET since = since - interval '2 hours'");
+    catalog.sql("UPDATE segment SET deleted_at = deleted_at - interval '2 hours' WHERE NOT live");
+    catalog.sql("UPDATE garbage_shard SET since = since - interval '2 hours'");
   }
 
   private static List<GarbageShard> garbageShards(String origin) {
@@ -206,7 +206,7 @@ class CatalogCompactionIT {
                 true,
                 new PackLocation(newPack, 1024, RECORD_BYTES)));
     assertThat(countRows("location", oldPack)).isZero();
-    assertThat(countRows("remnant", oldPack)).isEqualTo(2);
+    assertThat(countRows("garbage_shard", oldPack)).isEqualTo(2);
     var changes =
         catalog.call(READ_CHANGES, new ReadChanges(0, 10_000, 1 << 28)).changes().stream()
             .filter(change -> change.kind().equals("shards-moved"))
@@ -256,8 +256,8 @@ class CatalogCompactionIT {
     catalog.call(CLOSE_SESSION, new CloseSession(session));
     advancePastGrace();
     catalog.call(RETIRE_SEGMENTS, new RetireSegments(acquireLease(), 100));
-    assertThat(countRows("remnant", oldPack)).isEqualTo(1);
-    assertThat(countRows("remnant", newPack)).isEqualTo(moved.result().moved());
+    assertThat(countRows("garbage_shard", oldPack)).isEqualTo(1);
+    assertThat(countRows("garbage_shard", newPack)).isEqualTo(moved.result().moved());
     for (var origin : List.of("o0", "o1", "o2")) {
       catalog.call(
           CONFIRM_DELETED, new ConfirmDeleted(origin, INCARNATION, garbageShards(origin), 1));
@@ -289,14 +289,14 @@ class CatalogCompactionIT {
     var packSession = newPack.substring("packs/".length(), newPack.indexOf('-'));
     catalog.call(CLOSE_SESSION, new CloseSession(packSession));
     catalog.call(RECORD_PACKS, new RecordPacks("o0", List.of(new SealedPack(newPack, 4096))));
-    catalog.sql("UPDATE unreferenced SET first_seen = first_seen - interval '2 hours'");
+    catalog.sql("UPDATE orphan_candidate SET first_seen = first_seen - interval '2 hours'");
     assertThat(
             catalog
                 .call(CLASSIFY_ORPHANS, new ClassifyOrphans(acquireLease(), "o0", null, 10))
                 .quarantine())
         .containsExactly(newPack);
     assertThat(catalog.expectFailure(MOVE_RECORDS, request).detail("what")).isEqualTo("session");
-    catalog.sql("DELETE FROM unreferenced");
+    catalog.sql("DELETE FROM orphan_candidate");
     catalog.call(CLOSE_SESSION, new CloseSession(compactionSession));
     assertThat(catalog.expectFailure(MOVE_RECORDS, request).detail("what")).isEqualTo("session");
     assertThat(location("k").packed()).extracting(PackLocation::pack).isEqualTo(oldPack);
@@ -311,7 +311,7 @@ class CatalogCompactionIT {
     var recordPacks = new RecordPacks("o0", List.of(new SealedPack(oldPack, 1024)));
     catalog.call(RECORD_PACKS, recordPacks);
     assertThat(garbageShards("o0")).as("readers may still use the old pack").isEmpty();
-    assertThat(catalog.sql("SELECT count(*) FROM unreferenced")).isZero();
+    assertThat(catalog.sql("SELECT count(*) FROM orphan_candidate")).isZero();
     advancePastGrace();
     catalog.call(CONFIRM_DELETED, new ConfirmDeleted("o0", INCARNATION, garbageShards("o0"), 0));
     catalog.call(RECORD_PACKS, recordPacks);

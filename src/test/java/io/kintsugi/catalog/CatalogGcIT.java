@@ -116,12 +116,12 @@ class CatalogGcIT {
   void reset() {
     for (var table :
         List.of(
-            "remnant",
-            "unreferenced",
-            "origin_verdict",
-            "origin_brake",
+            "garbage_shard",
+            "orphan_candidate",
+            "origin_verify_stats",
+            "origin_safe_mode",
             "origin",
-            "collected",
+            "gc_stats",
             "heal_task")) {
       catalog.sql("DELETE FROM " + table);
     }
@@ -157,11 +157,11 @@ class CatalogGcIT {
   }
 
   private static void advancePastGrace() {
-    catalog.sql("UPDATE segment SET died = died - interval '2 hours' WHERE NOT live");
-    catalog.sql("UPDATE remnant SET since = since - interval '2 hours'");
+    catalog.sql("UPDATE segment SET deleted_at = deleted_at - interval '2 hours' WHERE NOT live");
+    catalog.sql("UPDATE garbage_shard SET since = since - interval '2 hours'");
     catalog.sql(
-        "UPDATE unreferenced SET first_seen = first_seen - interval '2 hours',"
-            + " condemned = condemned - interval '2 hours'");
+        "UPDATE orphan_candidate SET first_seen = first_seen - interval '2 hours',"
+            + " marked_at = marked_at - interval '2 hours'");
   }
 
   private static long count(String table, String id) {
@@ -384,7 +384,7 @@ class CatalogGcIT {
     assertThat(classify("o0").remove()).containsExactly(name);
     catalog.call(
         RECORD_ORPHAN_RESULTS, new RecordOrphanResults("o0", List.of(), List.of(name), 1, 77));
-    assertThat(catalog.sql("SELECT count(*) FROM unreferenced")).isZero();
+    assertThat(catalog.sql("SELECT count(*) FROM orphan_candidate")).isZero();
   }
 
   @Test
@@ -413,7 +413,7 @@ class CatalogGcIT {
     var unknown =
         shardPath(catalog.segment("00000000000000ff", 0, 0, 10, new ErasureLayout(2, 1)), 0);
     catalog.sql(
-        "INSERT INTO unreferenced (origin_id, name) VALUES ('o0', 'objects/000/notes.txt'),"
+        "INSERT INTO orphan_candidate (origin_id, name) VALUES ('o0', 'objects/000/notes.txt'),"
             + " ('o0', '"
             + unknown
             + "')");
@@ -451,18 +451,18 @@ class CatalogGcIT {
     var recordPacks = new RecordPacks("o0", List.of(new SealedPack(pack, 4096)));
     catalog.call(CLOSE_SESSION, new CloseSession(packSession));
     catalog.call(RECORD_PACKS, recordPacks);
-    assertThat(catalog.sql("SELECT count(*) FROM unreferenced")).as("alive").isZero();
+    assertThat(catalog.sql("SELECT count(*) FROM orphan_candidate")).as("alive").isZero();
     put("k");
     endSession();
     catalog.call(RECORD_PACKS, recordPacks);
-    assertThat(catalog.sql("SELECT count(*) FROM unreferenced"))
+    assertThat(catalog.sql("SELECT count(*) FROM orphan_candidate"))
         .as("deleted, within the grace period")
         .isZero();
     advancePastGrace();
     retire();
     assertThat(garbageShards("o0")).extracting(GarbageShard::packed).containsExactly(true);
     catalog.call(RECORD_PACKS, recordPacks);
-    assertThat(catalog.sql("SELECT count(*) FROM unreferenced"))
+    assertThat(catalog.sql("SELECT count(*) FROM orphan_candidate"))
         .as("a garbage shard still refers to the pack")
         .isZero();
     confirm("o0");
@@ -519,7 +519,7 @@ class CatalogGcIT {
         catalog.call(CREATE_UPLOAD, new CreateUpload(bucket, "u", CatalogFixture.info(0, "")));
     var pack = "packs/" + session + "-7";
     catalog.sql(
-        "INSERT INTO unreferenced (origin_id, name, state) VALUES ('o1', '%s', 'condemned')"
+        "INSERT INTO orphan_candidate (origin_id, name, state) VALUES ('o1', '%s', 'condemned')"
             .formatted(pack));
     var part =
         new CommitPart(
@@ -685,7 +685,7 @@ class CatalogGcIT {
       CatalogFixture.await(connection.query("SELECT pg_current_xact_id()").execute());
       var moved = List.of(new QuarantinedFile(name, 77));
       catalog.call(RECORD_ORPHAN_RESULTS, new RecordOrphanResults("o0", moved, List.of(), 0, 0));
-      catalog.sql("UPDATE unreferenced SET condemned = condemned - interval '2 hours'");
+      catalog.sql("UPDATE orphan_candidate SET marked_at = marked_at - interval '2 hours'");
       assertThat(classify("o0").remove()).isEmpty();
       CatalogFixture.await(connection.query("ROLLBACK").execute());
       assertThat(classify("o0").remove()).containsExactly(name);
@@ -770,7 +770,7 @@ class CatalogGcIT {
       confirm(origin);
     }
     assertThat(countVersions()).isZero();
-    for (var table : List.of("segment", "location", "remnant")) {
+    for (var table : List.of("segment", "location", "garbage_shard")) {
       assertThat(writeIds).as(table).allSatisfy(id -> assertThat(count(table, id)).isZero());
     }
     assertThat(catalog.sql("SELECT count(*) FROM upload WHERE state = 'aborted'")).isZero();

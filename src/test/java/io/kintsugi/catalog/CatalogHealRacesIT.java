@@ -132,7 +132,7 @@ class CatalogHealRacesIT {
     var first = catalog.call(CREATE_HEAL_REQUEST, request).requestId();
     var cancelled = new ArrayList<Future<?>>();
     runWhileBlocked(
-        "UPDATE heal_task SET asked = true; WITH r AS (INSERT INTO heal_request (bucket, key,"
+        "UPDATE heal_task SET requested = true; WITH r AS (INSERT INTO heal_request (bucket, key,"
             + " version_id, priority, mode, max_retries) SELECT bucket, key, version_id, priority,"
             + " mode, max_retries FROM heal_request RETURNING request_id) INSERT INTO"
             + " heal_request_task (request_id, task_id) SELECT request_id, task_id FROM r,"
@@ -151,7 +151,7 @@ class CatalogHealRacesIT {
     var horizons = new ArrayList<Instant>();
     var commits = new ArrayList<Future<?>>();
     runWhileBlocked(
-        "SELECT FROM clock FOR UPDATE",
+        "SELECT FROM change_sequence FOR UPDATE",
         () -> {
           var put = catalog.commitRequest(session, "b-1", "k", WritePrecondition.NONE);
           commits.add(catalog.bus.request(COMMIT_OBJECT, put));

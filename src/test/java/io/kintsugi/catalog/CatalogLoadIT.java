@@ -127,7 +127,7 @@ class CatalogLoadIT {
     }
     CatalogFixture.await(writers);
     CatalogFixture.await(deleters);
-    assertThat(catalog.sql("SELECT seq FROM clock")).isEqualTo(last);
+    assertThat(catalog.sql("SELECT seq FROM change_sequence")).isEqualTo(last);
     other.close();
   }
 

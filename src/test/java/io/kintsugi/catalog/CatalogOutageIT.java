@@ -105,7 +105,7 @@ class CatalogOutageIT {
   void reset() {
     catalog.sql("DELETE FROM heal_damage");
     catalog.sql("DELETE FROM heal_task");
-    catalog.sql("DELETE FROM origin_absence");
+    catalog.sql("DELETE FROM origin_outage");
     catalog.sql("UPDATE segment SET live = false");
     bucket = "absence-" + ++bucketCounter;
     catalog.createBucket(bucket);
@@ -426,7 +426,7 @@ class CatalogOutageIT {
     var task = claim();
     var pack = "packs/" + session + "-7";
     catalog.sql(
-        "INSERT INTO unreferenced (origin_id, name, state) VALUES ('o0', '%s', 'condemned')"
+        "INSERT INTO orphan_candidate (origin_id, name, state) VALUES ('o0', '%s', 'condemned')"
             .formatted(pack));
     var wide = catalog.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var locations = new ArrayList<>(wide.locations());
@@ -480,7 +480,7 @@ class CatalogOutageIT {
     assertThat(
             catalog.sql(
                 "SELECT count(*) FROM segment s JOIN version v ON v.version_id = s.owner_id"
-                    + " WHERE s.live AND v.died_at IS NOT NULL"))
+                    + " WHERE s.live AND v.deleted_seq IS NOT NULL"))
         .isZero();
     assertThat(catalog.sql("SELECT count(*) FROM heal_task WHERE state = 'open'")).isZero();
   }
@@ -574,9 +574,9 @@ class CatalogOutageIT {
   @DisplayName("T15: 200,000 damaged segments are claimed lowest redundancy first, across restarts")
   void largeQueueIsClaimedByRedundancyWithoutLoss() {
     catalog.sql(
-        "INSERT INTO segment (write_id, owner_id, leaf, ordinal, at_offset, size_bytes, k, m,"
-            + " footer_bytes, footer_sha256, shard_sha256, shard_bytes, created) SELECT i, v, 0, 0,"
-            + " 0, 100, 1, 2, 1, '', '', 1, now() FROM (SELECT ('00000000-0000-00ff-0000-' ||"
+        "INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k,"
+            + " m, footer_bytes, footer_sha256, shard_sha256, shard_bytes, created) SELECT i, v, 0,"
+            + " 0, 0, 100, 1, 2, 1, '', '', 1, now() FROM (SELECT ('00000000-0000-00ff-0000-' ||"
             + " lpad(to_hex(n), 12, '0'))::uuid AS i, version_id AS v FROM generate_series(1,"
             + " 200000) n, (SELECT version_id FROM version LIMIT 1) x) y");
     catalog.sql(
@@ -591,12 +591,12 @@ class CatalogOutageIT {
     for (int restart = 0; restart < 5; restart++) {
       var claimed =
           catalog
-              .call(CLAIM_HEALS, new ClaimHeals("life-" + restart, 100, 60_000, false, null))
+              .call(CLAIM_HEALS, new ClaimHeals("process-" + restart, 100, 60_000, false, null))
               .tasks();
       assertThat(claimed).hasSize(100);
       assertThat(
               catalog.sql(
-                  "SELECT count(*) FROM heal_task WHERE owner = 'life-%d' AND redundancy = 0"
+                  "SELECT count(*) FROM heal_task WHERE owner = 'process-%d' AND redundancy = 0"
                       .formatted(restart)))
           .isEqualTo(100);
       catalog.sql("UPDATE heal_task SET owner = NULL, lease_until = NULL WHERE owner IS NOT NULL");

@@ -104,8 +104,8 @@ class CatalogRebuildAfterGcIT {
   }
 
   private static void advancePastGrace(CatalogFixture catalog) {
-    catalog.sql("UPDATE segment SET died = died - interval '2 hours' WHERE NOT live");
-    catalog.sql("UPDATE remnant SET since = since - interval '2 hours'");
+    catalog.sql("UPDATE segment SET deleted_at = deleted_at - interval '2 hours' WHERE NOT live");
+    catalog.sql("UPDATE garbage_shard SET since = since - interval '2 hours'");
     catalog.sql("UPDATE version SET created = created - interval '2 hours' WHERE marker");
   }
 
@@ -219,7 +219,7 @@ class CatalogRebuildAfterGcIT {
       compact(original, segments.get(11), compactionSession, 1);
       collect(original, ORIGINS);
       assertThat(original.sql("SELECT count(*) FROM segment")).isEqualTo(12);
-      assertThat(original.sql("SELECT count(*) FROM remnant")).isZero();
+      assertThat(original.sql("SELECT count(*) FROM garbage_shard")).isZero();
 
       var changes = original.call(READ_CHANGES, new ReadChanges(0, 10_000, 1 << 28)).changes();
       fromChanges.call(BEGIN_REBUILD, new BeginRebuild(true));
@@ -240,7 +240,7 @@ class CatalogRebuildAfterGcIT {
         unfence(rebuilt);
         // Origins also confirm the deletion of files that no longer exist.
         collect(rebuilt, ORIGINS);
-        for (var table : List.of("segment", "version", "location", "remnant")) {
+        for (var table : List.of("segment", "version", "location", "garbage_shard")) {
           assertThat(rebuilt.sql("SELECT count(*) FROM " + table))
               .as(table)
               .isEqualTo(original.sql("SELECT count(*) FROM " + table));
@@ -324,7 +324,7 @@ class CatalogRebuildAfterGcIT {
           snapshot.rows().stream()
               .map(row -> {
                 var json = new JsonObject(row.rowJson());
-                List.of("retired", "relaid", "packed").forEach(json::remove);
+                List.of("retired", "restriped", "packed").forEach(json::remove);
                 return new SnapshotRow(row.table(), json.encode());
               })
               .toList();
@@ -346,7 +346,7 @@ class CatalogRebuildAfterGcIT {
           .contains("policy", "added_later");
       assertThat(house.expectFailure(LOAD_SNAPSHOT, table).text()).contains("future_table");
       assertThat(house.sql("SELECT count(*) FROM policy")).isZero();
-      assertThat(house.sql("SELECT seq FROM clock")).isZero();
+      assertThat(house.sql("SELECT seq FROM change_sequence")).isZero();
     }
   }
 

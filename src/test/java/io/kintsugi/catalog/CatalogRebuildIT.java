@@ -126,7 +126,8 @@ class CatalogRebuildIT {
               Map.entry("segment", "SELECT (to_jsonb(r) - 'verified')::text FROM segment r"),
               Map.entry("location", "SELECT to_jsonb(r)::text FROM location r"),
               Map.entry(
-                  "absence", "SELECT origin_id || ' ' || since FROM origin_absence WHERE declared"),
+                  "absence",
+                  "SELECT origin_id || ' ' || since FROM origin_outage WHERE marked_lost"),
               Map.entry("refused_write", "SELECT to_jsonb(r)::text FROM refused_write r")));
 
   private static String selectWithBucketName(String table) {
@@ -292,7 +293,7 @@ class CatalogRebuildIT {
             statement.executeQuery(
                 "SELECT key, replace(version_id::text, '-', '') FROM version v"
                     + " JOIN bucket b USING (bucket_id)"
-                    + " WHERE b.name = 'photos' AND died_at IS NULL AND NOT null_version"
+                    + " WHERE b.name = 'photos' AND deleted_seq IS NULL AND NOT null_version"
                     + " ORDER BY v.seq");
         while (rows.next()) {
           versions.add(new String[] {rows.getString(1), rows.getString(2)});
@@ -610,7 +611,8 @@ class CatalogRebuildIT {
       assertThat(rebuilt.call(IMPORT_VERSION, after).reason()).isNull();
       assertThat(rebuilt.call(IMPORT_VERSION, after).reason()).isNull();
       rebuilt.call(FINISH_REBUILD, new FinishRebuild());
-      assertThat(rebuilt.sql("SELECT count(*) FROM version WHERE died_at IS NULL")).isEqualTo(1);
+      assertThat(rebuilt.sql("SELECT count(*) FROM version WHERE deleted_seq IS NULL"))
+          .isEqualTo(1);
     }
   }
 
@@ -649,7 +651,8 @@ class CatalogRebuildIT {
                       + "'"))
           .isEqualTo(1);
       assertThat(rebuilt.sql("SELECT count(*) FROM object")).isEqualTo(1);
-      assertThat(rebuilt.sql("SELECT count(*) FROM version WHERE died_at IS NULL")).isEqualTo(1);
+      assertThat(rebuilt.sql("SELECT count(*) FROM version WHERE deleted_seq IS NULL"))
+          .isEqualTo(1);
     }
   }
 
@@ -668,7 +671,7 @@ class CatalogRebuildIT {
       var second =
           original.call(FIND_OBJECT, new FindObject("photos", "k", null)).segments().getFirst();
       workload.restripe(second, new ErasureLayout(4, 1));
-      assertThat(original.sql("SELECT count(*) FROM segment WHERE relaid")).isEqualTo(2);
+      assertThat(original.sql("SELECT count(*) FROM segment WHERE restriped")).isEqualTo(2);
       var unjournaled =
           original.commitRequest(workload.session(), "photos", "k", WritePrecondition.NONE);
 

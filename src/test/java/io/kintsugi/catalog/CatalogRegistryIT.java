@@ -259,9 +259,9 @@ class CatalogRegistryIT {
             + " FROM location WHERE shard_index = 0");
     catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
     assertThat(segmentsLeft()).as("another copy exists").containsExactly(0L);
-    catalog.sql("INSERT INTO origin_absence (origin_id, since) VALUES ('o3', now())");
+    catalog.sql("INSERT INTO origin_outage (origin_id, since) VALUES ('o3', now())");
     assertThat(segmentsLeft()).as("the other copy's origin is down").containsExactly(1L);
-    catalog.sql("DELETE FROM origin_absence");
+    catalog.sql("DELETE FROM origin_outage");
     catalog.call(SAVE_DRAIN, new SaveDrain("o3", DrainState.RUNNING, null));
     assertThat(segmentsLeft()).containsExactly(1L, 1L);
     catalog.call(SAVE_DRAIN, new SaveDrain("o3", null, null));
@@ -320,11 +320,11 @@ class CatalogRegistryIT {
     assertThat(trimReplica(task, replicas.get(0), replicas.get(1), 3))
         .as("too few replicas would remain")
         .isEmpty();
-    catalog.sql("INSERT INTO origin_absence (origin_id, since) VALUES ('o2', now())");
+    catalog.sql("INSERT INTO origin_outage (origin_id, since) VALUES ('o2', now())");
     assertThat(trimReplica(task, replicas.get(0), replicas.get(1), 2))
         .as("one remaining replica is down")
         .isEmpty();
-    catalog.sql("DELETE FROM origin_absence");
+    catalog.sql("DELETE FROM origin_outage");
     assertThat(trimReplica(task, replicas.get(0), replicas.get(1), 2))
         .containsExactly(replicas.get(0).attemptId());
     assertThat(trimReplica(task, replicas.get(1), replicas.get(2), 2))
@@ -412,7 +412,7 @@ class CatalogRegistryIT {
   void replacementIsRejectedIfDataWouldBeLost() {
     put("k");
     catalog.sql(
-        "INSERT INTO origin_absence (origin_id, since) VALUES ('o1', now()), ('o2', now())");
+        "INSERT INTO origin_outage (origin_id, since) VALUES ('o1', now()), ('o2', now())");
     assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state())
         .isEqualTo(OriginLifecycle.NEW);
     var failure = catalog.expectFailure(SAVE_ORIGIN_ROW, replaceRequest("o2"));
@@ -442,7 +442,7 @@ class CatalogRegistryIT {
   void replacementDoesNotRelyOnLostOrigin() {
     put("k");
     catalog.sql(
-        "INSERT INTO origin_absence (origin_id, since, declared) VALUES ('o1', now(), true)");
+        "INSERT INTO origin_outage (origin_id, since, marked_lost) VALUES ('o1', now(), true)");
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, replaceRequest("o2")).detail("segments"))
         .isEqualTo("1");
     assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state())
@@ -455,7 +455,7 @@ class CatalogRegistryIT {
     put("k");
     catalog.sql("UPDATE location SET state = 'missed' WHERE origin_id = 'o0'");
     catalog.sql(
-        "INSERT INTO origin_absence (origin_id, since, declared) VALUES ('o1', now(), true)");
+        "INSERT INTO origin_outage (origin_id, since, marked_lost) VALUES ('o1', now(), true)");
     assertThat(catalog.expectFailure(SAVE_ORIGIN_ROW, replaceRequest("o2")).detail("segments"))
         .isEqualTo("1");
   }

@@ -214,7 +214,7 @@ class CatalogScanIT {
         new RecordOrphanCandidates(
             "o0", partition, List.of(referenced, orphan, unknown, "lost+found"));
     assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, request).names()).isEmpty();
-    catalog.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
+    catalog.sql("UPDATE orphan_candidate SET first_seen = now() - interval '2 hours'");
     assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, request).names())
         .as("session open")
         .isEmpty();
@@ -228,7 +228,7 @@ class CatalogScanIT {
     assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, second).names()).as("young").isEmpty();
     var elsewhere = new RecordOrphanCandidates("o1", partition, List.of(referenced));
     catalog.call(RECORD_ORPHAN_CANDIDATES, elsewhere);
-    catalog.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
+    catalog.sql("UPDATE orphan_candidate SET first_seen = now() - interval '2 hours'");
     assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, second).names()).containsExactly(young);
     assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, elsewhere).names())
         .as("referenced only on another origin")
@@ -253,7 +253,7 @@ class CatalogScanIT {
     var partition = StoragePaths.partition(WriteId.parse(segment.writeId()));
     var request = new RecordOrphanCandidates("o0", partition, List.of(orphan));
     catalog.call(RECORD_ORPHAN_CANDIDATES, request);
-    catalog.sql("UPDATE unreferenced SET first_seen = now() - interval '2 hours'");
+    catalog.sql("UPDATE orphan_candidate SET first_seen = now() - interval '2 hours'");
     assertThat(catalog.call(RECORD_ORPHAN_CANDIDATES, request).names()).containsExactly(orphan);
   }
 

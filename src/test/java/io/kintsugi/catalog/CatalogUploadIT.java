@@ -281,10 +281,10 @@ class CatalogUploadIT {
   @DisplayName("F6: the cost of completing an upload is independent of other uploads")
   void completionDoesNotScanOtherUploads() throws SQLException {
     catalog.sql(
-        "INSERT INTO segment (write_id, owner_id, leaf, ordinal, at_offset, size_bytes, k, m,"
-            + " footer_bytes, footer_sha256, shard_sha256, shard_bytes, live)"
-            + " SELECT gen_random_uuid(), gen_random_uuid(), 1, 1, 0, 10, 1, 1, 9, 'a', 'a', 9,"
-            + " false FROM generate_series(1, 20000)");
+        "INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k,"
+            + " m, footer_bytes, footer_sha256, shard_sha256, shard_bytes, live) SELECT"
+            + " gen_random_uuid(), gen_random_uuid(), 1, 1, 0, 10, 1, 1, 9, 'a', 'a', 9, false FROM"
+            + " generate_series(1, 20000)");
     var plans = new QueryPlanProbe(catalog);
     var parts = "array_fill(gen_random_uuid(), ARRAY[100])";
     var reassignRows =
@@ -296,7 +296,7 @@ class CatalogUploadIT {
                 + ", array_fill(0, ARRAY[100]), array_fill(0::bigint, ARRAY[100])");
     var markDeadRows =
         plans.rowsTouched(
-            "WITH died AS (SELECT unnest($1) AS id, now() AS at)"
+            "WITH deleted AS (SELECT unnest($1) AS id, now() AS at)"
                 + ChangeReplayer.MARK_SEGMENTS_DEAD,
             "uuid[]",
             parts);
@@ -361,7 +361,8 @@ class CatalogUploadIT {
     // The part's segments await garbage collection.
     assertThat(
             catalog.sql(
-                "SELECT count(*) FROM segment WHERE NOT live AND died IS NOT NULL AND owner_id = '"
+                "SELECT count(*) FROM segment WHERE NOT live AND deleted_at IS NOT NULL AND"
+                    + " owner_id = '"
                     + part.segments().getFirst().writeId()
                     + "'::uuid"))
         .isEqualTo(2);

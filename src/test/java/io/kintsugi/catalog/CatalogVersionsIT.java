@@ -302,26 +302,26 @@ class CatalogVersionsIT {
 
   @Test
   void changeLogRecordsVersioningEffects() {
-    createBucket("told", "Enabled");
-    catalog.put(session, "told", "k");
-    setVersioning("told", "Suspended");
-    var suspended = catalog.put(session, "told", "k");
-    delete("told", "k", null);
+    createBucket("logged", "Enabled");
+    catalog.put(session, "logged", "k");
+    setVersioning("logged", "Suspended");
+    var suspended = catalog.put(session, "logged", "k");
+    delete("logged", "k", null);
     assertThat(
             catalog.sql(
                 "SELECT count(*) FROM change WHERE kind = 'bucket-changed'"
-                    + " AND body->>'name' = 'told' AND body->>'versioning' = 'Suspended'"))
+                    + " AND body->>'name' = 'logged' AND body->>'versioning' = 'Suspended'"))
         .isEqualTo(1);
     assertThat(
             catalog.sql(
                 "SELECT count(*) FROM change WHERE kind = 'object-committed'"
-                    + " AND body->>'bucket' = 'told' AND body->>'nullVersion' = 'false'"
+                    + " AND body->>'bucket' = 'logged' AND body->>'nullVersion' = 'false'"
                     + " AND body->>'died' = '[]'"))
         .isEqualTo(1);
     assertThat(
             catalog.sql(
                 "SELECT count(*) FROM change c JOIN version v ON v.seq = c.seq"
-                    + " WHERE kind = 'marker-set' AND body->>'bucket' = 'told'"
+                    + " WHERE kind = 'marker-set' AND body->>'bucket' = 'logged'"
                     + " AND replace(v.version_id::text, '-', '') = body->>'versionId' AND v.marker"
                     + " AND body->>'nullVersion' = 'true' AND body->'died'->>0 = '"
                     + suspended.versionId()

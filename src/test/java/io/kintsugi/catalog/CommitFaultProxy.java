@@ -19,11 +19,11 @@ final class CommitFaultProxy implements AutoCloseable {
     /// The server never receives the COMMIT.
     BEFORE_COMMIT,
     /// The server commits, and the connection closes before the response arrives.
-    BEFORE_ANSWER,
+    BEFORE_RESPONSE,
     /// The server commits, and the connection is reset.
     RESET,
     /// The server commits, and the connection hangs, as after a power failure.
-    SILENT
+    HANG
   }
 
   private record ScheduledFault(Fault fault, Runnable beforeDisconnect) {}
@@ -92,7 +92,7 @@ final class CommitFaultProxy implements AutoCloseable {
       var current = active.get();
       if (current == null) {
         clientSocket.write(bytes);
-      } else if (text(bytes).contains(COMMITTED) && current.fault() != Fault.SILENT) {
+      } else if (text(bytes).contains(COMMITTED) && current.fault() != Fault.HANG) {
         disconnect(current, clientSocket);
       }
     });

@@ -65,7 +65,7 @@ class CommitInDoubtIT {
   }
 
   @ParameterizedTest
-  @EnumSource(names = {"BEFORE_ANSWER", "RESET"})
+  @EnumSource(names = {"BEFORE_RESPONSE", "RESET"})
   void inDoubtDeleteIsNotRetried(Fault fault) {
     catalog.put(session, BUCKET, "deleted");
     long before = countChanges("object-deleted", "deleted");
@@ -96,7 +96,7 @@ class CommitInDoubtIT {
   }
 
   @ParameterizedTest
-  @EnumSource(names = {"BEFORE_ANSWER", "RESET"})
+  @EnumSource(names = {"BEFORE_RESPONSE", "RESET"})
   void inDoubtPutIsRetriedAndStoredOnce(Fault fault) {
     var key = "put-" + fault;
     var request = catalog.commitRequest(session, BUCKET, key, WritePrecondition.NONE);
@@ -115,7 +115,7 @@ class CommitInDoubtIT {
   void commitRecoversFromUnresponsiveConnection() {
     var request = catalog.commitRequest(session, BUCKET, "silent", WritePrecondition.NONE);
     try (var shortTimeout = CatalogFixture.viaProxy(catalog, proxy.port(), 2_000)) {
-      proxy.failNextCommit(Fault.SILENT, () -> {});
+      proxy.failNextCommit(Fault.HANG, () -> {});
 
       var committed = shortTimeout.call(COMMIT_OBJECT, request);
 
@@ -130,7 +130,7 @@ class CommitInDoubtIT {
     var request = catalog.commitRequest(session, BUCKET, "covered", WritePrecondition.NONE);
     var laterPut = new AtomicReference<CommitResult>();
     proxy.failNextCommit(
-        Fault.BEFORE_ANSWER, () -> laterPut.set(catalog.put(session, BUCKET, "covered")));
+        Fault.BEFORE_RESPONSE, () -> laterPut.set(catalog.put(session, BUCKET, "covered")));
 
     var committed = proxied.call(COMMIT_OBJECT, request);
 

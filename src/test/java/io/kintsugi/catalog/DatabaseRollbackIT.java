@@ -47,7 +47,7 @@ class DatabaseRollbackIT {
     restoredSeq = seq();
     catalog.put(session, BUCKET, "late");
     committedSeq = seq();
-    catalog.sql("UPDATE clock SET seq = " + restoredSeq);
+    catalog.sql("UPDATE change_sequence SET seq = " + restoredSeq);
     catalog.sql("DELETE FROM change WHERE seq > " + restoredSeq);
   }
 
@@ -57,7 +57,7 @@ class DatabaseRollbackIT {
   }
 
   private long seq() {
-    return catalog.sql("SELECT seq FROM clock");
+    return catalog.sql("SELECT seq FROM change_sequence");
   }
 
   private void assertFenced() {

@@ -30,15 +30,15 @@ public final class VersionModel {
   private static final String COUNT_INCONSISTENT =
       """
       SELECT (SELECT count(*) FROM version v LEFT JOIN object o USING (version_id)
-               WHERE (v.died_at IS NULL) <> (v.past OR o.version_id IS NOT NULL)
-                  OR (v.past AND o.version_id IS NOT NULL)
+               WHERE (v.deleted_seq IS NULL) <> (v.noncurrent OR o.version_id IS NOT NULL)
+                  OR (v.noncurrent AND o.version_id IS NOT NULL)
                   OR (o.version_id IS NOT NULL
                       AND (o.marker, o.null_version) <> (v.marker, v.null_version)))
            + (SELECT count(*) FROM object o JOIN version v USING (version_id)
                WHERE EXISTS (SELECT FROM version p WHERE p.bucket_id = o.bucket_id
-                              AND p.key = o.key AND p.past AND p.seq > v.seq))
+                              AND p.key = o.key AND p.noncurrent AND p.seq > v.seq))
            + (SELECT count(*) FROM version v JOIN segment s ON s.owner_id = v.version_id
-               WHERE s.live <> (v.died_at IS NULL))
+               WHERE s.live <> (v.deleted_seq IS NULL))
       """;
 
   public record ModelVersion(String id, boolean marker, boolean isNull) {

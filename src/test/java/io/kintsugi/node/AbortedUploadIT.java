@@ -35,7 +35,7 @@ class AbortedUploadIT {
           + " || (SELECT count(*) FROM part) || ' ' || (SELECT count(*) FROM heal_task)";
 
   private static final String SESSIONS =
-      "SELECT concat_ws(' ', session_id, holder, low_water, lease_until, closed) FROM"
+      "SELECT concat_ws(' ', session_id, holder, low_watermark, lease_until, closed) FROM"
           + " write_session";
 
   @TempDir private static Path data;

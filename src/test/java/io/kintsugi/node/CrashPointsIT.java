@@ -207,8 +207,9 @@ class CrashPointsIT {
           node.rest().post("/api/v1/gc/run", "{}");
           var rows = new NodeDatabase(data);
           assertThat(rows.query("SELECT count(*) FROM segment WHERE NOT live")).containsOnly("0");
-          assertThat(rows.query("SELECT origin_id FROM remnant")).isEmpty();
-          assertThat(rows.query("SELECT name FROM unreferenced WHERE state <> 'seen'")).isEmpty();
+          assertThat(rows.query("SELECT origin_id FROM garbage_shard")).isEmpty();
+          assertThat(rows.query("SELECT name FROM orphan_candidate WHERE state <> 'seen'"))
+              .isEmpty();
           assertThat(quarantined()).isEmpty();
         });
   }

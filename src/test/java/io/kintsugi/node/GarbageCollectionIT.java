@@ -138,9 +138,9 @@ class GarbageCollectionIT {
         .atMost(TIMEOUT)
         .pollInterval(Duration.ofMillis(200))
         .untilAsserted(() ->
-            assertThat(rows.query("SELECT DISTINCT origin_id FROM remnant"))
+            assertThat(rows.query("SELECT DISTINCT origin_id FROM garbage_shard"))
                 .containsExactly("disk-3"));
-    assertThat(rows.query("SELECT key FROM version WHERE died_at IS NOT NULL"))
+    assertThat(rows.query("SELECT key FROM version WHERE deleted_seq IS NOT NULL"))
         .contains("deleted", "overwritten");
     try (var remaining = Files.walk(originDir())) {
       assertThat(remaining.filter(Files::isRegularFile))
@@ -189,9 +189,9 @@ class GarbageCollectionIT {
     assertThat(rows.query("SELECT sum(length) FROM location WHERE container IS NULL"))
         .containsExactly(Long.toString(bytes));
     assertThat(rows.query("SELECT count(*) FROM segment WHERE NOT live")).containsExactly("0");
-    assertThat(rows.query("SELECT count(*) FROM version WHERE died_at IS NOT NULL"))
+    assertThat(rows.query("SELECT count(*) FROM version WHERE deleted_seq IS NOT NULL"))
         .containsExactly("0");
-    assertThat(rows.query("SELECT name FROM unreferenced")).isEmpty();
+    assertThat(rows.query("SELECT name FROM orphan_candidate")).isEmpty();
   }
 
   private static void assertGcStatsReported(RunningNode node) throws Exception {

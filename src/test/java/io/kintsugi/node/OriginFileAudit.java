@@ -32,15 +32,15 @@ final class OriginFileAudit {
           + " FROM location WHERE container IS NULL"
           + " UNION ALL SELECT origin_id || ' ' || replace(write_id::text, '-', '') || '.'"
           + " || lpad(shard_index::text, 2, '0') || '.' || replace(attempt_id::text, '-', '')"
-          + " FROM remnant WHERE container IS NULL";
+          + " FROM garbage_shard WHERE container IS NULL";
 
   private static final String PACKS =
       "SELECT origin_id || ' ' || container FROM location WHERE container IS NOT NULL"
-          + " UNION SELECT origin_id || ' ' || container FROM remnant"
+          + " UNION SELECT origin_id || ' ' || container FROM garbage_shard"
           + " WHERE container IS NOT NULL";
 
   private static final String MARKED_FOR_DELETION =
-      "SELECT origin_id || ' ' || name FROM unreferenced WHERE state <> 'seen'";
+      "SELECT origin_id || ' ' || name FROM orphan_candidate WHERE state <> 'seen'";
 
   private static final String QUARANTINE = "quarantine";
 
@@ -68,7 +68,7 @@ final class OriginFileAudit {
                     + " OR lease_until < now() OR opened < '"
                     + crashedAt
                     + "'"));
-    for (var session : rows.query("SELECT session_id || ' ' || low_water FROM write_session")) {
+    for (var session : rows.query("SELECT session_id || ' ' || low_watermark FROM write_session")) {
       var fields = session.split(" ", 2);
       lowWaters.put(fields[0], Long.parseLong(fields[1]));
     }

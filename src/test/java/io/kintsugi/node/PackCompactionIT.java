@@ -158,9 +158,9 @@ class PackCompactionIT {
 
   private void assertOnlyLiveDataRemains() throws Exception {
     var rows = new NodeDatabase(data);
-    assertThat(rows.query("SELECT count(*) FROM remnant")).containsExactly("0");
+    assertThat(rows.query("SELECT count(*) FROM garbage_shard")).containsExactly("0");
     assertThat(rows.query("SELECT count(*) FROM segment WHERE NOT live")).containsExactly("0");
-    assertThat(rows.query("SELECT count(*) FROM version WHERE died_at IS NOT NULL"))
+    assertThat(rows.query("SELECT count(*) FROM version WHERE deleted_seq IS NOT NULL"))
         .containsExactly("0");
     var referenced =
         new TreeSet<>(

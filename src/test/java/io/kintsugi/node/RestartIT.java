@@ -186,10 +186,10 @@ class RestartIT {
   private static List<String> verifiedUpTo(String partition) throws Exception {
     return new NodeDatabase(data)
         .query(
-            "SELECT leaf || ' ' || origin_id || ' ' || at FROM coverage WHERE depth = 'deep'"
-                + " AND leaf <= "
+            "SELECT partition_id || ' ' || origin_id || ' ' || at FROM coverage WHERE depth ="
+                + " 'deep' AND partition_id <= "
                 + Integer.parseInt(partition, 16)
-                + " ORDER BY leaf, origin_id");
+                + " ORDER BY partition_id, origin_id");
   }
 
   /// Deletes one shard of an object and counts it in `broken`.
@@ -239,7 +239,7 @@ class RestartIT {
     assertThat(
             new NodeDatabase(data)
                 .query(
-                    "SELECT count(DISTINCT life) FROM write_session"
+                    "SELECT count(DISTINCT process_instance_id) FROM write_session"
                         + " WHERE closed IS NULL AND holder LIKE '%/object'"))
         .containsExactly("1");
   }

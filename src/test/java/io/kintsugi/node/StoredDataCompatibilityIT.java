@@ -50,10 +50,10 @@ class StoredDataCompatibilityIT {
           "origin_definition",
           "origin_drain",
           "tree",
-          "tree_deed");
+          "tree_write_intent");
 
   /// Columns that the journal does not reproduce exactly: surrogate keys and background progress.
-  private static final String UNJOURNALED_COLUMNS = "{bucket_id,verified,rest_until,since}";
+  private static final String UNJOURNALED_COLUMNS = "{bucket_id,verified,due,since}";
 
   /// Forgets the inode numbers of tree roots and renews records that would have expired by now.
   private static final String RELOCATE =
@@ -112,7 +112,8 @@ class StoredDataCompatibilityIT {
       }
       softly.assertAll();
       // Deleting garbage is not journaled, so replay also lists shards that are already gone.
-      assertThat(selectAll(rebuilt, "remnant")).containsAll(selectAll(original, "remnant"));
+      assertThat(selectAll(rebuilt, "garbage_shard"))
+          .containsAll(selectAll(original, "garbage_shard"));
       assertReadableAndWritable(node);
     }
   }

@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteBucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.LabeledEnum;
@@ -67,7 +68,8 @@ public final class BucketRepository {
     return db.inTransaction(tx ->
         TreeRepository.requireNameUnused(tx, request.name())
             .compose(_ -> insert(tx, request, layout, bucketClass))
-            .compose(rows -> logChange(tx, requireInserted(rows, request.name()), "bucket-created"))
+            .compose(rows ->
+                logChange(tx, requireInserted(rows, request.name()), ChangeKind.BUCKET_CREATED))
             .map(BucketRepository::toBucket));
   }
 
@@ -131,7 +133,8 @@ public final class BucketRepository {
                 request.onShortage(),
                 request.versioning());
           })
-          .compose(rows -> logChange(tx, requireRow(rows, request.name()), "bucket-changed"))
+          .compose(
+              rows -> logChange(tx, requireRow(rows, request.name()), ChangeKind.BUCKET_UPDATED))
           .map(BucketRepository::toBucket);
     });
   }
@@ -169,7 +172,7 @@ public final class BucketRepository {
           var sequencer = new ChangeSequencer();
           return MultipartUploadRepository.abortAll(tx, sequencer, bucketId, request.name())
               .compose(_ -> {
-                sequencer.addChange("bucket-deleted", request);
+                sequencer.addChange(ChangeKind.BUCKET_DELETED, request);
                 return sequencer.append(tx);
               })
               .map(_ -> new EmptyResponse());
@@ -190,7 +193,7 @@ public final class BucketRepository {
         row.getString("versioning"));
   }
 
-  private static Future<Row> logChange(SqlConnection tx, Row row, String kind) {
+  private static Future<Row> logChange(SqlConnection tx, Row row, ChangeKind kind) {
     var bucket = toBucket(row);
     var sequencer = new ChangeSequencer();
     sequencer.addChange(

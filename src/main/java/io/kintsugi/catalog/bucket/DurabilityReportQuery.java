@@ -41,47 +41,47 @@ public final class DurabilityReportQuery {
                  WHERE l.state = 'landed' AND o.state = 'ready'
                    AND o.incarnation = l.origin_incarnation AND d.write_id IS NULL
                    AND l.origin_id = ANY ($1)), 0)::bit(32))
-                 AS sound,
+                 AS intact,
                CASE WHEN bool_and(coalesce(c.at, p.at) IS NOT NULL)
                     THEN min(coalesce(c.at, p.at)) END AS covered
           FROM segment s JOIN location l USING (write_id)
           LEFT JOIN origin o USING (origin_id)
           LEFT JOIN damaged d USING (write_id, shard_index, attempt_id)
           -- a look at a leaf sees files, and nothing of what lies in packs
-          LEFT JOIN coverage c ON c.leaf = s.leaf AND c.origin_id = l.origin_id
+          LEFT JOIN coverage c ON c.partition_id = s.partition_id AND c.origin_id = l.origin_id
                               AND l.container IS NULL
                               AND c.depth = 'deep' AND c.at >= s.created
           LEFT JOIN pack_coverage p ON p.origin_id = l.origin_id AND p.pack = l.container
                               AND p.depth = 'deep' AND p.at >= s.created
          WHERE s.live
          GROUP BY s.write_id, s.owner_id, s.k, s.verified
-      ), object_spare AS (
-        SELECT owner_id, min(sound - k)::int AS spare,
+      ), object_redundancy AS (
+        SELECT owner_id, min(intact - k)::int AS redundancy,
                CASE WHEN bool_and(greatest(verified, covered) IS NOT NULL)
                     THEN min(greatest(verified, covered)) END AS verified
           FROM shard GROUP BY owner_id
       )
-      SELECT b.name, b.k, b.m, x.spare, count(o.key) AS objects,
+      SELECT b.name, b.k, b.m, x.redundancy, count(o.key) AS objects,
              coalesce(sum(o.size_bytes), 0)::bigint AS bytes,
              count(o.key) FILTER (WHERE x.verified IS NULL) AS unverified,
              min(x.verified) AS verified
         FROM bucket b LEFT JOIN (
           SELECT bucket_id, key, version_id, size_bytes FROM object WHERE NOT marker
           UNION ALL
-          SELECT bucket_id, key, version_id, size_bytes FROM version WHERE past AND NOT marker
+          SELECT bucket_id, key, version_id, size_bytes FROM version WHERE noncurrent AND NOT marker
         ) o USING (bucket_id)
-        LEFT JOIN object_spare x ON x.owner_id = o.version_id
-       GROUP BY b.bucket_id, b.name, b.k, b.m, x.spare
-       ORDER BY b.name, x.spare
+        LEFT JOIN object_redundancy x ON x.owner_id = o.version_id
+       GROUP BY b.bucket_id, b.name, b.k, b.m, x.redundancy
+       ORDER BY b.name, x.redundancy
       """;
 
   /// The variant for origins that share failure domains (`$2`), where one loss can take several
   /// shards.
   private static final String SQL_BY_DOMAIN =
       SQL.replace(
-              "), object_spare AS (",
+              "), object_redundancy AS (",
               """
-              ), together AS (
+              ), per_domain AS (
                 SELECT l.write_id, u.domain,
                        bit_count(bit_or(1 << l.shard_index)::bit(32)) AS shards
                   FROM segment s JOIN location l USING (write_id) JOIN origin o USING (origin_id)
@@ -91,16 +91,16 @@ public final class DurabilityReportQuery {
                    AND o.incarnation = l.origin_incarnation AND d.write_id IS NULL
                  GROUP BY l.write_id, u.domain
               ), loss AS (
-                SELECT t.write_id, s.k, s.sound - sum(t.shards) OVER (
-                         PARTITION BY t.write_id ORDER BY t.shards DESC, t.domain) AS left_over
-                  FROM together t JOIN shard s USING (write_id)
-              ), borne AS (
-                SELECT write_id, count(*) FILTER (WHERE left_over >= k) AS losses
+                SELECT t.write_id, s.k, s.intact - sum(t.shards) OVER (
+                         PARTITION BY t.write_id ORDER BY t.shards DESC, t.domain) AS remaining
+                  FROM per_domain t JOIN shard s USING (write_id)
+              ), tolerated AS (
+                SELECT write_id, count(*) FILTER (WHERE remaining >= k) AS losses
                   FROM loss GROUP BY write_id
-              ), object_spare AS (\
+              ), object_redundancy AS (\
               """)
-          .replace("min(sound - k)", "min(least(sound - k, losses))")
-          .replace("FROM shard GROUP", "FROM shard LEFT JOIN borne USING (write_id) GROUP");
+          .replace("min(intact - k)", "min(least(intact - k, losses))")
+          .replace("FROM shard GROUP", "FROM shard LEFT JOIN tolerated USING (write_id) GROUP");
 
   /// Finds, per bucket, the unreachable origins with shards that are not already known to be
   /// damaged.
@@ -254,7 +254,8 @@ public final class DurabilityReportQuery {
         return;
       }
       // An object without segments is unreadable.
-      int redundancy = row.getInteger("spare") == null ? -1 : Math.max(-1, row.getInteger("spare"));
+      int redundancy =
+          row.getInteger("redundancy") == null ? -1 : Math.max(-1, row.getInteger("redundancy"));
       objects += count;
       bytes += row.getLong("bytes");
       unverified += row.getLong("unverified");

@@ -111,7 +111,7 @@ public final class CatalogFence {
   private Future<?> adoptClusterId(String clusterId) {
     return db.query(
             "UPDATE cluster SET cluster_id = $1"
-                + " WHERE cluster_id = $1 OR (SELECT seq FROM clock) = 0",
+                + " WHERE cluster_id = $1 OR (SELECT seq FROM change_sequence) = 0",
             clusterId)
         .map(rows -> {
           if (rows.rowCount() == 0) {

@@ -38,7 +38,7 @@ public final class ChangeLogRepository {
   private static final String STATE =
       "SELECT c.cluster_id, k.seq, (SELECT coalesce(min(h.seq), k.seq + 1) FROM change h),"
           + " (SELECT coalesce(max(b.m), 0)::int FROM bucket b), EXISTS (SELECT FROM rebuild)"
-          + " FROM cluster c, clock k";
+          + " FROM cluster c, change_sequence k";
 
   private static final String READ =
       "SELECT seq, kind, at, body::text FROM change WHERE seq > $1 ORDER BY seq LIMIT $2";
@@ -91,7 +91,7 @@ public final class ChangeLogRepository {
   /// Returns an empty page after checking that a rollback is not the reason it is empty.
   private Future<CatalogJournalContract.ChangePage> verifyEndOfLog() {
     var watermark = rollbackDetector.watermark();
-    return db.query("SELECT seq FROM clock")
+    return db.query("SELECT seq FROM change_sequence")
         .map(rows -> {
           rollbackDetector.checkDatabaseSeq(rows.iterator().next().getLong(0), watermark);
           rollbackDetector.requireNoRollback();

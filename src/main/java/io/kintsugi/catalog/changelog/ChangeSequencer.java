@@ -2,6 +2,7 @@ package io.kintsugi.catalog.changelog;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.UnnestParameters;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
@@ -21,34 +22,34 @@ import java.util.stream.Collectors;
 public final class ChangeSequencer {
   private static final String SQL =
       """
-      WITH tick AS (
-        UPDATE clock SET seq = seq + $1, written = written OR $2 RETURNING seq - $1 AS base
-      ), noted AS (
+      WITH allocated AS (
+        UPDATE change_sequence SET seq = seq + $1, written = written OR $2 RETURNING seq - $1 AS base
+      ), logged AS (
         INSERT INTO change (seq, kind, body)
         SELECT base + i, kind, body::json
-          FROM tick, unnest($3::text[], $4::text[]) WITH ORDINALITY AS u(kind, body, i)
-      ), born AS (
+          FROM allocated, unnest($3::text[], $4::text[]) WITH ORDINALITY AS u(kind, body, i)
+      ), inserted AS (
         INSERT INTO version (version_id, bucket_id, key, size_bytes, etag, content_type, headers,
                              metadata, created, segments, part_sizes, marker, null_version, seq)
         SELECT u.version_id, u.bucket_id, u.key, u.size_bytes, u.etag, u.content_type,
                u.headers::jsonb, u.metadata::jsonb, u.created, u.segments,
                u.part_sizes::bigint[], u.marker, u.null_version, base + u.i
-          FROM tick, unnest($5::uuid[], $6::int[], $7::text[], $8::bigint[], $9::text[],
+          FROM allocated, unnest($5::uuid[], $6::int[], $7::text[], $8::bigint[], $9::text[],
                             $10::text[], $11::text[], $12::text[], $13::timestamptz[],
                             $14::int[], $15::text[], $16::bool[], $17::bool[], $18::int[])
                AS u(version_id, bucket_id, key, size_bytes, etag, content_type, headers,
                     metadata, created, segments, part_sizes, marker, null_version, i)
       )
-      SELECT base FROM tick
+      SELECT base FROM allocated
       """;
 
   private static final String SQL_WITH_DELETIONS =
       SQL.replace(
           ")\nSELECT base",
           """
-          ), died AS (
-            UPDATE version v SET died_at = base + u.i, past = false
-              FROM tick, unnest($19::uuid[], $20::int[]) AS u(version_id, i)
+          ), deleted AS (
+            UPDATE version v SET deleted_seq = base + u.i, noncurrent = false
+              FROM allocated, unnest($19::uuid[], $20::int[]) AS u(version_id, i)
              WHERE v.version_id = u.version_id
           )
           SELECT base\
@@ -89,8 +90,8 @@ public final class ChangeSequencer {
 
   /// Adds a change and returns its 1-based position. Versions added or deleted next get its
   /// sequence number.
-  public int addChange(String kind, Record body) {
-    changes.add(kind, JsonCodec.encodeToString(body));
+  public int addChange(ChangeKind kind, Record body) {
+    changes.add(kind.storedName(), JsonCodec.encodeToString(body));
     return changes.size();
   }
 

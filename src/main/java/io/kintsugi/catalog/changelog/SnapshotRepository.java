@@ -31,16 +31,16 @@ public final class SnapshotRepository {
           "location",
           "upload",
           "part",
-          "origin_absence",
+          "origin_outage",
           "write_session",
           "refused_write",
-          "remnant",
-          "origin_brake",
+          "garbage_shard",
+          "origin_safe_mode",
           "origin_definition",
           "origin_drain",
           "tree",
-          "tree_deed",
-          "collected");
+          "tree_write_intent",
+          "gc_stats");
 
   private static final int MAX_PAGE_SIZE = 10_000;
 
@@ -79,7 +79,7 @@ public final class SnapshotRepository {
     return db.withRepeatableRead()
         .inTransaction(tx ->
             Database.run(tx, "TRUNCATE snapshot_row")
-                .compose(_ -> Database.run(tx, "SELECT seq FROM clock"))
+                .compose(_ -> Database.run(tx, "SELECT seq FROM change_sequence"))
                 .compose(rows -> {
                   long seq = rows.iterator().next().getLong(0);
                   var copied = Future.succeededFuture(0L);
@@ -111,7 +111,7 @@ public final class SnapshotRepository {
     return "INSERT INTO snapshot_row (number, table_name, body)"
         + " SELECT $1 + row_number() OVER (), '%s', to_jsonb(r) FROM %s r".formatted(table, table)
         + " WHERE ctid >= $2::text::tid AND ctid < $3::text::tid"
-        + (table.equals("tree_deed") ? " AND noted" : "");
+        + (table.equals("tree_write_intent") ? " AND journaled" : "");
   }
 
   public Future<SnapshotPage> read(ReadSnapshot request) {
@@ -157,7 +157,8 @@ public final class SnapshotRepository {
   public Future<EmptyResponse> load(LoadSnapshot request) {
     fence.requireFenced();
     var byTable = new LinkedHashMap<String, List<String>>();
-    for (var row : request.rows()) {
+    for (var stored : request.rows()) {
+      var row = SnapshotUpgrader.upgrade(stored);
       if (!TABLES.contains(row.table())) {
         throw SqlIds.invalid("Cannot load snapshot: unknown table " + row.table());
       }
@@ -178,7 +179,7 @@ public final class SnapshotRepository {
   ///
   /// Columns added since the snapshot get their defaults. An unknown column is an error, because
   /// skipping it would silently lose data. A migration that drops or renames a column of one of
-  /// [#TABLES] must therefore also translate older snapshot rows here.
+  /// [#TABLES] must therefore also extend [SnapshotUpgrader].
   private static Future<?> loadTable(SqlConnection tx, String table, List<String> rows) {
     return Database.run(tx, COLUMNS, table, rows.getFirst())
         .compose(result -> {
@@ -203,7 +204,8 @@ public final class SnapshotRepository {
 
   private static Future<?> finishLoad(SqlConnection tx, long seq) {
     return Future.all(
-        Database.run(tx, "UPDATE clock SET seq = $1, written = EXISTS (SELECT FROM segment)", seq),
+        Database.run(
+            tx, "UPDATE change_sequence SET seq = $1, written = EXISTS (SELECT FROM segment)", seq),
         Database.run(tx, CatalogRebuildRepository.RESET_BUCKET_SEQUENCE),
         Database.run(tx, CatalogRebuildRepository.REBASE_SAFE_MODE));
   }

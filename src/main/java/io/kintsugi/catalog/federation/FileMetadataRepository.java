@@ -21,7 +21,8 @@ import java.util.ArrayList;
 public final class FileMetadataRepository {
   private static final int MAX_FILES = 20_000;
   static final String COLUMNS =
-      "f.origin_id, f.path, f.size_bytes, f.modified, f.tag, f.sha256, f.verified, f.rot_sha256";
+      "f.origin_id, f.path, f.size_bytes, f.modified, f.tag, f.sha256, f.verified,"
+          + " f.corrupt_sha256";
 
   private final Database db;
 
@@ -74,7 +75,7 @@ public final class FileMetadataRepository {
                 + " verified = CASE WHEN f.size_bytes = excluded.size_bytes"
                 + " AND f.modified = excluded.modified AND f.sha256 <> excluded.sha256"
                 + " THEN f.verified ELSE excluded.verified END,"
-                + " rot_sha256 = CASE WHEN f.size_bytes = excluded.size_bytes"
+                + " corrupt_sha256 = CASE WHEN f.size_bytes = excluded.size_bytes"
                 + " AND f.modified = excluded.modified AND f.sha256 <> excluded.sha256"
                 + " THEN excluded.sha256 END"
                 + " RETURNING "
@@ -101,7 +102,7 @@ public final class FileMetadataRepository {
             ? db.query("DELETE FROM file_root WHERE origin_id = $1", root.originId())
             : db.query(
                 "INSERT INTO file_root (origin_id, identity) VALUES ($1, $2)"
-                    + " ON CONFLICT (origin_id) DO UPDATE SET identity = $2, learnt = now()",
+                    + " ON CONFLICT (origin_id) DO UPDATE SET identity = $2, detected_at = now()",
                 root.originId(),
                 root.identity()))
         .map(_ -> new EmptyResponse());

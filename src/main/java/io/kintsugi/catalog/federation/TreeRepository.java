@@ -12,6 +12,7 @@ import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadedTrees;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -136,7 +137,7 @@ public final class TreeRepository {
         .compose(savedRows -> {
           var tree = toTree(savedRows.iterator().next());
           var sequencer = new ChangeSequencer();
-          sequencer.addChange("tree-saved", tree);
+          sequencer.addChange(ChangeKind.TREE_SAVED, tree);
           return sequencer.append(tx).map(_ -> tree);
         });
   }
@@ -158,7 +159,8 @@ public final class TreeRepository {
     return db.query(
             "SELECT "
                 + COLUMNS
-                + ", EXISTS (SELECT FROM tree_deed WHERE tree = name) FROM tree ORDER BY name")
+                + ", EXISTS (SELECT FROM tree_write_intent WHERE tree = name) FROM tree ORDER BY"
+                + " name")
         .map(rows -> {
           var trees = new ArrayList<Tree>();
           var withWriteIntents = new ArrayList<String>();
@@ -182,7 +184,7 @@ public final class TreeRepository {
                 return Future.succeededFuture(new EmptyResponse());
               }
               var sequencer = new ChangeSequencer();
-              sequencer.addChange("tree-dropped", request);
+              sequencer.addChange(ChangeKind.TREE_DROPPED, request);
               return sequencer.append(tx).map(_ -> new EmptyResponse());
             }));
   }

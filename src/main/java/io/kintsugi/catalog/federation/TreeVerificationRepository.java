@@ -69,7 +69,7 @@ public final class TreeVerificationRepository {
     return db.query(
             "SELECT "
                 + FileMetadataRepository.COLUMNS
-                + " FROM tree_file f WHERE f.rot_sha256 IS NOT NULL"
+                + " FROM tree_file f WHERE f.corrupt_sha256 IS NOT NULL"
                 + " AND (f.origin_id, f.path) > ($1::text, $2::text)"
                 + " ORDER BY f.origin_id, f.path LIMIT $3",
             Objects.requireNonNullElse(request.afterOriginId(), ""),
@@ -94,7 +94,7 @@ public final class TreeVerificationRepository {
                 + " ON CONFLICT (origin_id, path) DO UPDATE SET"
                 + " size_bytes = excluded.size_bytes, modified = excluded.modified,"
                 + " tag = excluded.tag, sha256 = excluded.sha256, verified = excluded.verified,"
-                + " rot_sha256 = NULL"
+                + " corrupt_sha256 = NULL"
                 + " WHERE f.size_bytes <> excluded.size_bytes OR f.modified <> excluded.modified",
             request.originId(),
             request.path(),

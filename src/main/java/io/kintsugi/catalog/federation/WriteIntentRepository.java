@@ -15,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ReleaseWriteInten
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureReason;
@@ -43,51 +44,52 @@ public final class WriteIntentRepository {
   private static final String CLAIM_LEASE = "interval '1 minute'";
 
   private static final String COLUMNS =
-      "deed_id, tree, key, kind, sha256, size_bytes, made, open, places::text, prior::text";
+      "intent_id, tree, key, kind, sha256, size_bytes, created_at, open, pending_replicas::text,"
+          + " prior::text";
 
   /// Serializes operations on one key.
   private static final String LOCK_KEY =
       "SELECT pg_advisory_xact_lock(hashtextextended($1 || '/' || $2, 11))";
 
   private static final String OPEN =
-      "INSERT INTO tree_deed (tree, key, deed_id, kind, sha256, size_bytes, open, places, prior,"
-          + " rest_until) VALUES ($1, $2, $3, $4, $5, $6, $7, $8::text::jsonb, $9::text::jsonb,"
-          + " now() + "
+      "INSERT INTO tree_write_intent (tree, key, intent_id, kind, sha256, size_bytes, open,"
+          + " pending_replicas, prior, due) VALUES ($1, $2, $3, $4, $5, $6, $7, $8::text::jsonb,"
+          + " $9::text::jsonb, now() + "
           + OPEN_LEASE
-          + ") ON CONFLICT (tree, key) DO UPDATE SET deed_id = excluded.deed_id,"
-          + " kind = excluded.kind, sha256 = excluded.sha256, size_bytes = excluded.size_bytes,"
-          + " made = excluded.made, open = excluded.open, places = excluded.places,"
-          + " prior = excluded.prior, rest_until = excluded.rest_until RETURNING "
+          + ") ON CONFLICT (tree, key) DO UPDATE SET intent_id = excluded.intent_id, kind ="
+          + " excluded.kind, sha256 = excluded.sha256, size_bytes = excluded.size_bytes, created_at"
+          + " = excluded.created_at, open = excluded.open, pending_replicas ="
+          + " excluded.pending_replicas, prior = excluded.prior, due = excluded.due RETURNING "
           + COLUMNS;
 
   private static final String RETAIN =
-      "UPDATE tree_deed SET open = false, noted = true, places = $4::text::jsonb, prior = NULL,"
-          + " rest_until = now() + $5 * interval '1 millisecond'"
-          + " WHERE tree = $1 AND key = $2 AND deed_id = $3 RETURNING "
+      "UPDATE tree_write_intent SET open = false, journaled = true, pending_replicas ="
+          + " $4::text::jsonb, prior = NULL, due = now() + $5 * interval '1 millisecond' WHERE tree"
+          + " = $1 AND key = $2 AND intent_id = $3 RETURNING "
           + COLUMNS;
 
   private static final String RESTORE =
-      "INSERT INTO tree_deed (tree, key, deed_id, kind, sha256, size_bytes, made, open, places,"
-          + " noted) VALUES ($1, $2, $3, $4, $5, $6, $7, false, $8::text::jsonb, true)"
-          + " ON CONFLICT (tree, key) DO UPDATE SET deed_id = $3, kind = $4, sha256 = $5,"
-          + " size_bytes = $6, made = $7, open = false, places = $8::text::jsonb, prior = NULL,"
-          + " noted = true, rest_until = now()";
+      "INSERT INTO tree_write_intent (tree, key, intent_id, kind, sha256, size_bytes, created_at,"
+          + " open, pending_replicas, journaled) VALUES ($1, $2, $3, $4, $5, $6, $7, false,"
+          + " $8::text::jsonb, true) ON CONFLICT (tree, key) DO UPDATE SET intent_id = $3, kind ="
+          + " $4, sha256 = $5, size_bytes = $6, created_at = $7, open = false, pending_replicas ="
+          + " $8::text::jsonb, prior = NULL, journaled = true, due = now()";
 
   private static final String CLAIM =
-      "UPDATE tree_deed d SET rest_until = now() + "
+      "UPDATE tree_write_intent d SET due = now() + "
           + CLAIM_LEASE
-          + " FROM (SELECT tree, key FROM tree_deed WHERE rest_until < now()"
-          + " AND (open OR EXISTS (SELECT FROM jsonb_array_elements(places -> 'places') p"
-          + " WHERE p ->> 'originId' = ANY($1))) ORDER BY rest_until LIMIT $2"
+          + " FROM (SELECT tree, key FROM tree_write_intent WHERE due < now()"
+          + " AND (open OR EXISTS (SELECT FROM jsonb_array_elements(pending_replicas -> 'places') p"
+          + " WHERE p ->> 'originId' = ANY($1))) ORDER BY due LIMIT $2"
           + " FOR UPDATE SKIP LOCKED) c WHERE d.tree = c.tree AND d.key = c.key RETURNING "
-          + "d.deed_id, d.tree, d.key, d.kind, d.sha256, d.size_bytes, d.made, d.open,"
-          + " d.places::text, d.prior::text";
+          + "d.intent_id, d.tree, d.key, d.kind, d.sha256, d.size_bytes, d.created_at, d.open,"
+          + " d.pending_replicas::text, d.prior::text";
 
   private static final String UPSERT_FILE =
       "INSERT INTO tree_file (origin_id, path, size_bytes, modified, tag, sha256)"
           + " VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (origin_id, path) DO UPDATE SET"
           + " size_bytes = excluded.size_bytes, modified = excluded.modified, tag = excluded.tag,"
-          + " sha256 = excluded.sha256, verified = excluded.verified, rot_sha256 = NULL";
+          + " sha256 = excluded.sha256, verified = excluded.verified, corrupt_sha256 = NULL";
 
   /// The stored form of an intent's pending replicas.
   ///
@@ -141,7 +143,7 @@ public final class WriteIntentRepository {
             tx,
             "SELECT "
                 + COLUMNS
-                + ", rest_until > now() FROM tree_deed WHERE tree = $1 AND key = $2",
+                + ", due > now() FROM tree_write_intent WHERE tree = $1 AND key = $2",
             request.tree(),
             request.key())
         .map(rows -> {
@@ -206,7 +208,7 @@ public final class WriteIntentRepository {
                     ? Database.run(
                             tx,
                             "DELETE FROM tree_file WHERE origin_id = $1 AND path = $2"
-                                + " AND rot_sha256 IS NULL",
+                                + " AND corrupt_sha256 IS NULL",
                             replica.originId(),
                             replica.path())
                         .mapEmpty()
@@ -252,8 +254,8 @@ public final class WriteIntentRepository {
     return db.inTransaction(tx ->
         Database.run(
                 tx,
-                "DELETE FROM tree_deed WHERE tree = $1 AND key = $2 AND deed_id = $3"
-                    + " RETURNING noted",
+                "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2 AND intent_id = $3"
+                    + " RETURNING journaled",
                 request.tree(),
                 request.key(),
                 SqlIds.uuid(request.id()))
@@ -273,7 +275,8 @@ public final class WriteIntentRepository {
   private static Future<EmptyResponse> logCompletion(SqlConnection tx, UpdateWriteIntent request) {
     var sequencer = new ChangeSequencer();
     sequencer.addChange(
-        "deed-ended", new IntentCompleted(request.tree(), request.key(), request.id()));
+        ChangeKind.WRITE_INTENT_COMPLETED,
+        new IntentCompleted(request.tree(), request.key(), request.id()));
     return sequencer.append(tx).map(_ -> new EmptyResponse());
   }
 
@@ -314,7 +317,7 @@ public final class WriteIntentRepository {
               return saveFileRecords(tx, request.written())
                   .compose(_ -> {
                     var sequencer = new ChangeSequencer();
-                    sequencer.addChange("deed-kept", intent);
+                    sequencer.addChange(ChangeKind.WRITE_INTENT_RETAINED, intent);
                     return sequencer.append(tx);
                   })
                   .map(_ -> new EmptyResponse());
@@ -325,7 +328,7 @@ public final class WriteIntentRepository {
     return db.inTransaction(tx ->
         Database.run(
                 tx,
-                "DELETE FROM tree_deed WHERE tree = $1 AND key = $2 AND deed_id = $3"
+                "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2 AND intent_id = $3"
                     + " RETURNING prior::text",
                 request.tree(),
                 request.key(),
@@ -357,7 +360,7 @@ public final class WriteIntentRepository {
   public static Future<?> replayCompletion(SqlConnection tx, IntentCompleted completed) {
     return Database.run(
         tx,
-        "DELETE FROM tree_deed WHERE tree = $1 AND key = $2",
+        "DELETE FROM tree_write_intent WHERE tree = $1 AND key = $2",
         completed.tree(),
         completed.key());
   }
@@ -368,7 +371,7 @@ public final class WriteIntentRepository {
     }
     var keys = request.keys().stream().filter(SqlIds::isStorable).toArray(String[]::new);
     return db.query(
-            "SELECT " + COLUMNS + " FROM tree_deed WHERE tree = $1 AND key = ANY($2)",
+            "SELECT " + COLUMNS + " FROM tree_write_intent WHERE tree = $1 AND key = ANY($2)",
             request.tree(),
             keys)
         .map(WriteIntentRepository::toIntentList);
@@ -384,8 +387,8 @@ public final class WriteIntentRepository {
 
   public Future<EmptyResponse> release(ReleaseWriteIntents request) {
     return db.query(
-            "UPDATE tree_deed SET rest_until = now()"
-                + " WHERE open AND places ->> 'node' = $1 AND places ->> 'life' <> $2",
+            "UPDATE tree_write_intent SET due = now() WHERE open AND pending_replicas ->> 'node' ="
+                + " $1 AND pending_replicas ->> 'life' <> $2",
             request.node(),
             request.processInstanceId())
         .map(_ -> new EmptyResponse());
@@ -395,7 +398,7 @@ public final class WriteIntentRepository {
     return db.query(
             "SELECT "
                 + COLUMNS
-                + " FROM tree_deed WHERE tree = $1 AND key > $2 ORDER BY key LIMIT $3",
+                + " FROM tree_write_intent WHERE tree = $1 AND key > $2 ORDER BY key LIMIT $3",
             request.tree(),
             request.afterKey() == null ? "" : request.afterKey(),
             Math.clamp(request.max(), 1, MAX_PAGE_SIZE))

@@ -33,28 +33,28 @@ public final class GarbageShardRepository {
       SELECT s.write_id FROM segment s
         LEFT JOIN write_session w
           ON w.session_id = left(replace(s.write_id::text, '-', ''), 16)
-       WHERE NOT s.live AND NOT s.retired AND s.died <= now() - $1 * interval '1 ms'
+       WHERE NOT s.live AND NOT s.retired AND s.deleted_at <= now() - $1 * interval '1 ms'
          AND (w.session_id IS NULL OR w.closed IS NOT NULL
               OR ('x' || right(replace(s.write_id::text, '-', ''), 16))::bit(64)::bigint
-                 BETWEEN 0 AND w.low_water - 1)
-       ORDER BY s.died LIMIT $2 FOR UPDATE OF s SKIP LOCKED
+                 BETWEEN 0 AND w.low_watermark - 1)
+       ORDER BY s.deleted_at LIMIT $2 FOR UPDATE OF s SKIP LOCKED
       """;
 
   private static final String RETIRE =
       """
       WITH retired AS (
         UPDATE segment SET retired = true WHERE write_id = ANY($1::uuid[])
-        RETURNING write_id, died
-      ), gone AS (
+        RETURNING write_id, deleted_at
+      ), removed AS (
         DELETE FROM location WHERE write_id = ANY($1::uuid[])
         RETURNING write_id, shard_index, attempt_id, origin_id, origin_incarnation, container,
                   length
       )
-      INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
+      INSERT INTO garbage_shard (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
                            container, length, since)
       SELECT g.write_id, shard_index, attempt_id, origin_id, origin_incarnation, container, length,
-             died
-        FROM gone g JOIN retired r USING (write_id)
+             deleted_at
+        FROM removed g JOIN retired r USING (write_id)
       ON CONFLICT DO NOTHING
       """;
 
@@ -62,18 +62,18 @@ public final class GarbageShardRepository {
   /// skip scan over incarnations to avoid reading every row.
   static final String FIND_ON_OBSOLETE_ORIGINS =
       """
-      WITH RECURSIVE place AS (
-        (SELECT origin_id, origin_incarnation FROM remnant
+      WITH RECURSIVE incarnations AS (
+        (SELECT origin_id, origin_incarnation FROM garbage_shard
           ORDER BY origin_id, origin_incarnation LIMIT 1)
         UNION ALL
-        SELECT n.origin_id, n.origin_incarnation FROM place p CROSS JOIN LATERAL (
-          SELECT origin_id, origin_incarnation FROM remnant
+        SELECT n.origin_id, n.origin_incarnation FROM incarnations p CROSS JOIN LATERAL (
+          SELECT origin_id, origin_incarnation FROM garbage_shard
            WHERE (origin_id, origin_incarnation) > (p.origin_id, p.origin_incarnation)
            ORDER BY origin_id, origin_incarnation LIMIT 1) n
       )
       SELECT r.write_id
-        FROM place p LEFT JOIN origin o USING (origin_id) CROSS JOIN LATERAL (
-             SELECT write_id FROM remnant
+        FROM incarnations p LEFT JOIN origin o USING (origin_id) CROSS JOIN LATERAL (
+             SELECT write_id FROM garbage_shard
               WHERE origin_id = p.origin_id AND origin_incarnation = p.origin_incarnation
               LIMIT $1) r
        WHERE o.origin_id IS NULL OR o.state = 'removed' OR o.incarnation <> p.origin_incarnation
@@ -82,14 +82,14 @@ public final class GarbageShardRepository {
 
   private static final String DELETE_ON_OBSOLETE_ORIGINS =
       """
-      DELETE FROM remnant r WHERE r.write_id = ANY($1::uuid[]) AND NOT EXISTS (
+      DELETE FROM garbage_shard r WHERE r.write_id = ANY($1::uuid[]) AND NOT EXISTS (
         SELECT FROM origin o WHERE o.origin_id = r.origin_id AND o.state <> 'removed'
            AND o.incarnation = r.origin_incarnation)
       """;
 
   private static final String LIST =
       """
-      SELECT write_id, shard_index, attempt_id, container IS NOT NULL, length FROM remnant
+      SELECT write_id, shard_index, attempt_id, container IS NOT NULL, length FROM garbage_shard
        WHERE origin_id = $1 AND origin_incarnation = $2 AND since <= now() - $3 * interval '1 ms'
        ORDER BY since, write_id, shard_index, attempt_id OFFSET $4 LIMIT $5
       """;
@@ -99,7 +99,7 @@ public final class GarbageShardRepository {
 
   private static final String CONFIRM =
       """
-      DELETE FROM remnant r
+      DELETE FROM garbage_shard r
        USING unnest($3::uuid[], $4::int[], $5::uuid[]) AS u(write_id, shard_index, attempt_id)
        WHERE r.write_id = u.write_id AND r.shard_index = u.shard_index
          AND r.attempt_id = u.attempt_id AND r.origin_id = $1 AND r.origin_incarnation = $2
@@ -109,20 +109,20 @@ public final class GarbageShardRepository {
   /// Makes packs without references orphan candidates, dated from the deletion of their last shard.
   private static final String RECORD_EMPTY_PACKS =
       """
-      INSERT INTO unreferenced (origin_id, name, first_seen)
+      INSERT INTO orphan_candidate (origin_id, name, first_seen)
       SELECT $1, u.name, max(u.since)
         FROM unnest($2::text[], $3::timestamptz[]) AS u(name, since)
        WHERE NOT EXISTS (SELECT FROM location l WHERE l.origin_id = $1 AND l.container = u.name)
-         AND NOT EXISTS (SELECT FROM remnant r WHERE r.origin_id = $1 AND r.container = u.name)
+         AND NOT EXISTS (SELECT FROM garbage_shard r WHERE r.origin_id = $1 AND r.container = u.name)
        GROUP BY u.name ORDER BY u.name
       ON CONFLICT DO NOTHING
       """;
 
   static final String ADD_GC_STATS =
       """
-      INSERT INTO collected (origin_id, names, bytes) VALUES ($1, $2, $3)
+      INSERT INTO gc_stats (origin_id, files, bytes) VALUES ($1, $2, $3)
       ON CONFLICT (origin_id) DO UPDATE
-         SET names = collected.names + excluded.names, bytes = collected.bytes + excluded.bytes
+         SET files = gc_stats.files + excluded.files, bytes = gc_stats.bytes + excluded.bytes
       """;
 
   private final Database db;

@@ -37,17 +37,17 @@ public final class OrphanCandidateRepository {
       SELECT u.name
         FROM unnest($2::text[], $3::uuid[], $4::int[], $5::uuid[])
              AS u(name, write_id, shard_index, attempt_id)
-        JOIN remnant d ON d.write_id = u.write_id AND d.shard_index = u.shard_index
+        JOIN garbage_shard d ON d.write_id = u.write_id AND d.shard_index = u.shard_index
                       AND d.attempt_id = u.attempt_id AND d.origin_id = $1
                       AND d.container IS NULL
       """;
 
   private static final String DELETE_CANDIDATES =
-      "DELETE FROM unreferenced WHERE origin_id = $1 AND name = ANY($2::text[])"
+      "DELETE FROM orphan_candidate WHERE origin_id = $1 AND name = ANY($2::text[])"
           + " AND state = 'seen'";
 
   private static final String INSERT_CANDIDATES =
-      "INSERT INTO unreferenced (origin_id, name)"
+      "INSERT INTO orphan_candidate (origin_id, name)"
           + " SELECT $1, name FROM unnest($2::text[]) AS u(name) ORDER BY 2 ON CONFLICT DO NOTHING";
 
   /// `$3` and `$4` are the session and counter of the attempt that wrote each file.
@@ -55,9 +55,9 @@ public final class OrphanCandidateRepository {
       """
       SELECT u.name
         FROM unnest($2::text[], $3::text[], $4::bigint[]) AS u(name, session_id, counter)
-        JOIN unreferenced r ON r.origin_id = $1 AND r.name = u.name
+        JOIN orphan_candidate r ON r.origin_id = $1 AND r.name = u.name
         JOIN write_session w ON w.session_id = u.session_id
-       WHERE (w.closed IS NOT NULL OR (u.counter >= 0 AND u.counter < w.low_water))
+       WHERE (w.closed IS NOT NULL OR (u.counter >= 0 AND u.counter < w.low_watermark))
          AND r.first_seen <= now() - $5 * interval '1 ms'
        ORDER BY 1
       """;

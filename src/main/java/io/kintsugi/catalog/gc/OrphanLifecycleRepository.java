@@ -33,10 +33,10 @@ import org.jspecify.annotations.Nullable;
 public final class OrphanLifecycleRepository {
   private static final String UNREFERENCED_PACKS =
       """
-      INSERT INTO unreferenced (origin_id, name, size_bytes)
+      INSERT INTO orphan_candidate (origin_id, name, size_bytes)
       SELECT $1, u.name, u.size FROM unnest($2::text[], $3::bigint[]) AS u(name, size)
        WHERE NOT EXISTS (SELECT FROM location l WHERE l.origin_id = $1 AND l.container = u.name)
-         AND NOT EXISTS (SELECT FROM remnant r WHERE r.origin_id = $1 AND r.container = u.name)
+         AND NOT EXISTS (SELECT FROM garbage_shard r WHERE r.origin_id = $1 AND r.container = u.name)
        ORDER BY u.name
       ON CONFLICT (origin_id, name) DO UPDATE SET size_bytes = excluded.size_bytes
       """;
@@ -45,13 +45,13 @@ public final class OrphanLifecycleRepository {
   /// the move after its restart.
   private static final String FOUND_IN_QUARANTINE =
       """
-      INSERT INTO unreferenced (origin_id, name, state, condemned)
+      INSERT INTO orphan_candidate (origin_id, name, state, marked_at)
       SELECT $1, u.name, 'quarantined', now() FROM unnest($2::text[]) AS u(name) ORDER BY u.name
       ON CONFLICT DO NOTHING
       """;
 
   private static final String LOCK_PAGE =
-      "SELECT name FROM unreferenced WHERE origin_id = $1 AND name > $2 ORDER BY name LIMIT $3"
+      "SELECT name FROM orphan_candidate WHERE origin_id = $1 AND name > $2 ORDER BY name LIMIT $3"
           + " FOR UPDATE";
 
   /// Reads all facts in one statement, so that a closed session is seen together with all of its
@@ -68,47 +68,47 @@ public final class OrphanLifecycleRepository {
                                   AND l.shard_index = u.shard_index
                                   AND l.attempt_id = u.attempt_id
                                   AND l.origin_id = $1 AND l.container IS NULL)
-                    OR EXISTS (SELECT FROM remnant d WHERE d.write_id = u.write_id
+                    OR EXISTS (SELECT FROM garbage_shard d WHERE d.write_id = u.write_id
                                   AND d.shard_index = u.shard_index
                                   AND d.attempt_id = u.attempt_id
                                   AND d.origin_id = $1 AND d.container IS NULL)
                   ELSE EXISTS (SELECT FROM location l
                                 WHERE l.origin_id = $1 AND l.container = u.pack)
-                    OR EXISTS (SELECT FROM remnant d
+                    OR EXISTS (SELECT FROM garbage_shard d
                                 WHERE d.origin_id = $1 AND d.container = u.pack)
-             END AS known,
+             END AS referenced,
              coalesce((w.closed IS NOT NULL
                         AND ($3 OR r.state <> 'seen'
                              OR w.closed <= w.lease_until + interval '2 minutes'))
-                      OR (u.counter >= 0 AND u.counter < w.low_water), false) AS over,
-             r.first_seen <= now() - $2 * interval '1 ms' AS seen_long,
-             coalesce(r.condemned <= now() - $2 * interval '1 ms', false) AS held_long,
-             coalesce(r.horizon <= pg_snapshot_xmin(pg_current_snapshot()), false) AS settled
+                      OR (u.counter >= 0 AND u.counter < w.low_watermark), false) AS uncommittable,
+             r.first_seen <= now() - $2 * interval '1 ms' AS grace_elapsed,
+             coalesce(r.marked_at <= now() - $2 * interval '1 ms', false) AS quarantine_elapsed,
+             coalesce(r.horizon <= pg_snapshot_xmin(pg_current_snapshot()), false) AS mark_visible
         FROM unnest($4::text[], $5::uuid[], $6::int[], $7::uuid[], $8::text[], $9::bigint[],
                     $10::text[])
              AS u(name, write_id, shard_index, attempt_id, session_id, counter, pack)
-        JOIN unreferenced r ON r.origin_id = $1 AND r.name = u.name
+        JOIN orphan_candidate r ON r.origin_id = $1 AND r.name = u.name
         LEFT JOIN write_session w ON w.session_id = u.session_id
        ORDER BY u.name
       """;
 
   private static final String MARK_FOR_DELETION =
-      "UPDATE unreferenced SET state = 'condemned', condemned = now()"
+      "UPDATE orphan_candidate SET state = 'condemned', marked_at = now()"
           + " WHERE origin_id = $1 AND name = ANY($2::text[]) AND state = 'seen'";
 
   /// Runs in a transaction after the marking one, so every higher transaction id sees the mark. The
   /// snapshot's `xmax` would not do, because a running transaction can have a higher id.
   private static final String SET_HORIZON =
-      "UPDATE unreferenced SET horizon = pg_current_xact_id()"
+      "UPDATE orphan_candidate SET horizon = pg_current_xact_id()"
           + " WHERE origin_id = $1 AND name = ANY($2::text[]) AND state <> 'seen'"
           + " AND horizon IS NULL";
 
   private static final String DELETE_CANDIDATES =
-      "DELETE FROM unreferenced WHERE origin_id = $1 AND name = ANY($2::text[])";
+      "DELETE FROM orphan_candidate WHERE origin_id = $1 AND name = ANY($2::text[])";
 
   private static final String SET_QUARANTINED =
       """
-      UPDATE unreferenced r SET state = 'quarantined', size_bytes = u.size, condemned = now(),
+      UPDATE orphan_candidate r SET state = 'quarantined', size_bytes = u.size, marked_at = now(),
              horizon = pg_current_xact_id()
         FROM unnest($2::text[], $3::bigint[]) AS u(name, size)
        WHERE r.origin_id = $1 AND r.name = u.name AND r.state = 'condemned'
@@ -268,11 +268,11 @@ public final class OrphanLifecycleRepository {
       var facts =
           new CandidateFacts(
               row.getString("state"),
-              row.getBoolean("known"),
-              row.getBoolean("over"),
-              row.getBoolean("seen_long"),
-              row.getBoolean("held_long"),
-              row.getBoolean("settled"));
+              row.getBoolean("referenced"),
+              row.getBoolean("uncommittable"),
+              row.getBoolean("grace_elapsed"),
+              row.getBoolean("quarantine_elapsed"),
+              row.getBoolean("mark_visible"));
       filesByAction
           .computeIfAbsent(OrphanAction.decide(facts), _ -> new ArrayList<>())
           .add(row.getString("name"));

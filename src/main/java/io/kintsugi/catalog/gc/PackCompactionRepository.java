@@ -15,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogGcContract.SealedPack;
 import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -50,7 +51,7 @@ public final class PackCompactionRepository {
         FROM unnest($3::text[], $4::bigint[]) AS u(name, size)
         JOIN live v ON v.container = u.name
        WHERE v.bytes * 100 < u.size * $5
-         AND NOT EXISTS (SELECT FROM unreferenced r WHERE r.origin_id = $1 AND r.name = u.name
+         AND NOT EXISTS (SELECT FROM orphan_candidate r WHERE r.origin_id = $1 AND r.name = u.name
                             AND r.state <> 'seen')
        ORDER BY v.bytes, u.name
       """;
@@ -64,22 +65,22 @@ public final class PackCompactionRepository {
   /// count as moved, which makes retries idempotent.
   private static final String MOVE =
       """
-      WITH wish AS (
+      WITH input AS (
         SELECT * FROM unnest($4::uuid[], $5::int[], $6::uuid[], $7::uuid[], $8::text[],
                              $9::bigint[], $10::bigint[])
                AS w(write_id, shard_index, old_attempt, attempt_id, container, at_offset, length)
       ), before AS (
-        SELECT w.write_id FROM wish w JOIN location l USING (write_id, shard_index, attempt_id)
+        SELECT w.write_id FROM input w JOIN location l USING (write_id, shard_index, attempt_id)
       ), moved AS (
         UPDATE location l
            SET attempt_id = w.attempt_id, container = w.container, at_offset = w.at_offset
-          FROM wish w
+          FROM input w
          WHERE l.write_id = w.write_id AND l.shard_index = w.shard_index
            AND l.attempt_id = w.old_attempt AND l.origin_id = $1 AND l.origin_incarnation = $2
            AND l.container = $3 AND l.length = w.length AND l.state = 'landed'
         RETURNING l.write_id, l.shard_index, w.old_attempt
-      ), left_behind AS (
-        INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
+      ), garbage AS (
+        INSERT INTO garbage_shard (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
                              container, length, since)
         SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_id, l.origin_incarnation,
                l.container, l.length, now()
@@ -246,7 +247,8 @@ public final class PackCompactionRepository {
     var sequencer = new ChangeSequencer();
     bySegment.forEach((writeId, segmentMoves) ->
         sequencer.addChange(
-            "shards-moved", new MoveShards(request.sessionId(), 0, 0, writeId, segmentMoves)));
+            ChangeKind.SHARDS_MOVED,
+            new MoveShards(request.sessionId(), 0, 0, writeId, segmentMoves)));
     return sequencer;
   }
 }

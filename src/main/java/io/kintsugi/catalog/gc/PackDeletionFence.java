@@ -20,7 +20,7 @@ public final class PackDeletionFence {
       """
       SELECT u.origin_id, u.name
         FROM unnest($1::text[], $2::text[]) AS u(origin_id, name), LATERAL (
-             SELECT FROM unreferenced r
+             SELECT FROM orphan_candidate r
               WHERE r.origin_id = u.origin_id AND r.name = u.name AND r.state <> 'seen' OFFSET 0) r
       """;
 

@@ -26,47 +26,47 @@ public final class SafeModeRepository {
 
   private static final String INSERT_SAMPLES =
       """
-      INSERT INTO origin_verdict (origin_id, verified, bad)
+      INSERT INTO origin_verify_stats (origin_id, verified, damaged)
       SELECT * FROM unnest($1::text[], $2::int[], $3::int[]) RETURNING number
       """;
 
   private static final String PRUNE_SAMPLES =
       """
-      DELETE FROM origin_verdict v USING (
-        SELECT number, row_number() OVER (PARTITION BY origin_id ORDER BY number DESC) AS place
-          FROM origin_verdict) x
-       WHERE v.number = x.number AND x.place > $1
+      DELETE FROM origin_verify_stats v USING (
+        SELECT number, row_number() OVER (PARTITION BY origin_id ORDER BY number DESC) AS recency
+          FROM origin_verify_stats) x
+       WHERE v.number = x.number AND x.recency > $1
       """;
 
   private static final String SELECT_SAFE_MODE =
-      "SELECT reason, verdict, (SELECT count(*) FROM (SELECT FROM location l"
-          + " WHERE l.origin_id = $1 LIMIT 1000) n) FROM origin_brake WHERE origin_id = $1";
+      "SELECT reason, last_sample, (SELECT count(*) FROM (SELECT FROM location l"
+          + " WHERE l.origin_id = $1 LIMIT 1000) n) FROM origin_safe_mode WHERE origin_id = $1";
 
   /// Counts referenced shards only far enough to show that orphans are a small fraction.
   private static final String GARBAGE_STATS =
       """
-      WITH dead AS (
-        SELECT origin_id, count(*) AS names, coalesce(sum(length), 0)::bigint AS bytes
-          FROM remnant GROUP BY origin_id
+      WITH garbage AS (
+        SELECT origin_id, count(*) AS files, coalesce(sum(length), 0)::bigint AS bytes
+          FROM garbage_shard GROUP BY origin_id
       ), seen AS (
         SELECT origin_id, count(*) FILTER (WHERE state = 'seen') AS seen,
                count(*) FILTER (WHERE state <> 'quarantined'
                  AND first_seen <= now() - $1 * interval '1 ms') AS orphans,
-               count(*) FILTER (WHERE state = 'quarantined') AS held,
+               count(*) FILTER (WHERE state = 'quarantined') AS quarantined,
                coalesce(sum(size_bytes) FILTER (WHERE state = 'quarantined'), 0)::bigint
-                 AS held_bytes
-          FROM unreferenced GROUP BY origin_id
+                 AS quarantined_bytes
+          FROM orphan_candidate GROUP BY origin_id
       )
-      SELECT o.origin_id, coalesce(d.names, 0), coalesce(d.bytes, 0), coalesce(s.seen, 0),
-             coalesce(s.orphans, 0), coalesce(s.held, 0), coalesce(s.held_bytes, 0),
-             coalesce(c.names, 0), coalesce(c.bytes, 0),
-             CASE WHEN s.orphans + s.held > $2
+      SELECT o.origin_id, coalesce(d.files, 0), coalesce(d.bytes, 0), coalesce(s.seen, 0),
+             coalesce(s.orphans, 0), coalesce(s.quarantined, 0), coalesce(s.quarantined_bytes, 0),
+             coalesce(c.files, 0), coalesce(c.bytes, 0),
+             CASE WHEN s.orphans + s.quarantined > $2
                   THEN (SELECT count(*) FROM (SELECT FROM location l
-                         WHERE l.origin_id = o.origin_id LIMIT 5 * (s.orphans + s.held)) n)
+                         WHERE l.origin_id = o.origin_id LIMIT 5 * (s.orphans + s.quarantined)) n)
                   ELSE 0 END,
              b.reason
-        FROM origin o LEFT JOIN dead d USING (origin_id) LEFT JOIN seen s USING (origin_id)
-        LEFT JOIN collected c USING (origin_id) LEFT JOIN origin_brake b USING (origin_id)
+        FROM origin o LEFT JOIN garbage d USING (origin_id) LEFT JOIN seen s USING (origin_id)
+        LEFT JOIN gc_stats c USING (origin_id) LEFT JOIN origin_safe_mode b USING (origin_id)
        WHERE o.state <> 'removed' ORDER BY o.origin_id
       """;
 
@@ -109,7 +109,7 @@ public final class SafeModeRepository {
     var safeModeRows = db.query(SELECT_SAFE_MODE, request.originId());
     var rows =
         db.query(
-            "SELECT verified, bad, number FROM origin_verdict WHERE origin_id = $1"
+            "SELECT verified, damaged, number FROM origin_verify_stats WHERE origin_id = $1"
                 + " ORDER BY number DESC LIMIT $2",
             request.originId(),
             RETAINED_SAMPLES);
@@ -136,14 +136,14 @@ public final class SafeModeRepository {
     var reason = request.reason();
     return db.inTransaction(tx ->
             reason == null
-                ? Database.run(tx, "DELETE FROM origin_brake WHERE origin_id = $1", originId)
+                ? Database.run(tx, "DELETE FROM origin_safe_mode WHERE origin_id = $1", originId)
                     .compose(_ ->
                         Database.run(
-                            tx, "DELETE FROM origin_verdict WHERE origin_id = $1", originId))
+                            tx, "DELETE FROM origin_verify_stats WHERE origin_id = $1", originId))
                 : Database.run(
                     tx,
-                    "INSERT INTO origin_brake (origin_id, reason, verdict) VALUES ($1, $2,"
-                        + " (SELECT coalesce(max(number), 0) FROM origin_verdict"
+                    "INSERT INTO origin_safe_mode (origin_id, reason, last_sample) VALUES ($1, $2,"
+                        + " (SELECT coalesce(max(number), 0) FROM origin_verify_stats"
                         + " WHERE origin_id = $1)) ON CONFLICT DO NOTHING",
                     originId,
                     reason))

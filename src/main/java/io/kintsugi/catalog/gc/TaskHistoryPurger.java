@@ -18,13 +18,13 @@ final class TaskHistoryPurger {
 
   /// A task is retained while a request refers to it.
   private static final String DROP_HEALS =
-      "WITH gone AS (DELETE FROM heal_task WHERE task_id IN (SELECT t.task_id FROM heal_task t"
+      "WITH removed AS (DELETE FROM heal_task WHERE task_id IN (SELECT t.task_id FROM heal_task t"
           + " WHERE t.state = 'done' AND t.completed"
           + IS_EXPIRED
           + " AND NOT EXISTS (SELECT FROM heal_request_task rt WHERE rt.task_id = t.task_id)"
           + " ORDER BY t.completed LIMIT $1 FOR UPDATE SKIP LOCKED) RETURNING task_id),"
-          + " damage AS (DELETE FROM heal_damage d USING gone WHERE d.task_id = gone.task_id)"
-          + " SELECT 1 FROM gone";
+          + " damage AS (DELETE FROM heal_damage d USING removed WHERE d.task_id = removed.task_id)"
+          + " SELECT 1 FROM removed";
 
   /// The issue counts remain in the scan's row.
   private static final String DROP_ISSUES =

@@ -16,13 +16,13 @@ final class TombstonePurger {
   private static final String DROP_SEGMENTS =
       """
       DELETE FROM segment s WHERE s.write_id = ANY($1::uuid[]) AND s.retired
-         AND NOT EXISTS (SELECT FROM remnant r WHERE r.write_id = s.write_id)
+         AND NOT EXISTS (SELECT FROM garbage_shard r WHERE r.write_id = s.write_id)
       RETURNING s.owner_id
       """;
 
   private static final String DROP_VERSIONS =
       """
-      DELETE FROM version v WHERE v.version_id = ANY($1::uuid[]) AND v.died_at IS NOT NULL
+      DELETE FROM version v WHERE v.version_id = ANY($1::uuid[]) AND v.deleted_seq IS NOT NULL
          AND NOT EXISTS (SELECT FROM segment s WHERE s.write_id = v.version_id)
          AND NOT EXISTS (SELECT FROM segment s WHERE s.owner_id = v.version_id
                             AND s.owner_id <> s.write_id)
@@ -38,7 +38,7 @@ final class TombstonePurger {
       """
       DELETE FROM version WHERE version_id IN (
         SELECT version_id FROM version
-         WHERE marker AND died_at IS NOT NULL AND created <= now() - $1 * interval '1 ms'
+         WHERE marker AND deleted_seq IS NOT NULL AND created <= now() - $1 * interval '1 ms'
          ORDER BY created LIMIT $2 FOR UPDATE SKIP LOCKED)
       """;
 

@@ -44,7 +44,7 @@ public final class BackfillEnqueuer {
           + """
           , copy AS MATERIALIZED (
             SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_id, p.m,
-                   l.origin_id = ANY($3::text[]) AS absent,
+                   l.origin_id = ANY($3::text[]) AS is_out,
           """
           + "coalesce("
           + OriginOutageRepository.IS_VALID_LOCATION
@@ -54,23 +54,23 @@ public final class BackfillEnqueuer {
               FROM page p JOIN location l USING (write_id) LEFT JOIN origin o USING (origin_id)
           ), lacking AS (
             SELECT c.* FROM copy c
-             WHERE c.valid AND c.absent
+             WHERE c.valid AND c.is_out
                AND NOT EXISTS (SELECT FROM copy x WHERE x.write_id = c.write_id
-                                  AND x.shard_index = c.shard_index AND x.valid AND NOT x.absent)
-          ), spot AS MATERIALIZED (
+                                  AND x.shard_index = c.shard_index AND x.valid AND NOT x.is_out)
+          ), target AS MATERIALIZED (
             SELECT * FROM unnest($5::text[], $6::text[], $7::bool[]) AS s(origin_id, domain, usable)
           ), free AS (
             SELECT k.write_id, count(DISTINCT s.domain) AS domains
-              FROM (SELECT DISTINCT write_id FROM lacking) k JOIN spot s ON s.usable
+              FROM (SELECT DISTINCT write_id FROM lacking) k JOIN target s ON s.usable
              WHERE s.domain NOT IN (
-               SELECT y.domain FROM copy x JOIN spot y USING (origin_id)
-                WHERE x.write_id = k.write_id AND NOT x.absent AND NOT EXISTS (
+               SELECT y.domain FROM copy x JOIN target y USING (origin_id)
+                WHERE x.write_id = k.write_id AND NOT x.is_out AND NOT EXISTS (
                   SELECT FROM copy z WHERE z.write_id = x.write_id AND z.shard_index = x.shard_index
-                     AND z.attempt_id <> x.attempt_id AND z.valid AND NOT z.absent))
+                     AND z.attempt_id <> x.attempt_id AND z.valid AND NOT z.is_out))
              GROUP BY k.write_id
           )
-          SELECT k.write_id, k.shard_index, k.attempt_id, k.origin_id, k.m < $4 AS held,
-                 coalesce(f.domains, 0) > 0 AS spare
+          SELECT k.write_id, k.shard_index, k.attempt_id, k.origin_id, k.m < $4 AS postponed,
+                 coalesce(f.domains, 0) > 0 AS has_free_domain
             FROM lacking k LEFT JOIN free f USING (write_id)
            ORDER BY k.write_id, k.shard_index
           """;
@@ -84,19 +84,19 @@ public final class BackfillEnqueuer {
   private static final String ENQUEUE_TRIMS =
       PAGE
           + """
-          , twice AS MATERIALIZED (
+          , duplicated AS MATERIALIZED (
             SELECT p.write_id, p.m FROM page p JOIN location l USING (write_id)
              GROUP BY p.write_id, p.m HAVING count(*) > count(DISTINCT l.shard_index)
           ), opened AS (
             INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
             SELECT w.write_id, 'surplus', 0, 'Background', w.m
-              FROM twice w JOIN segment s USING (write_id) WHERE s.live
+              FROM duplicated w JOIN segment s USING (write_id) WHERE s.live
              ORDER BY w.write_id
             ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
             RETURNING write_id
           )
           SELECT (SELECT count(*) FROM opened),
-                 (SELECT count(*) FROM twice w
+                 (SELECT count(*) FROM duplicated w
                    WHERE EXISTS (SELECT FROM heal_task t WHERE t.write_id = w.write_id
                                     AND t.state = 'open' AND t.cause <> 'surplus'))
           """;
@@ -105,12 +105,12 @@ public final class BackfillEnqueuer {
   private static final String SHARDS_ON_REMOVED_ORIGINS =
       PAGE
           + """
-          , gone AS MATERIALIZED (
+          , removed AS MATERIALIZED (
             SELECT origin_id FROM origin WHERE state = 'removed'
           )
           SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_id
             FROM page p JOIN location l USING (write_id)
-           WHERE l.origin_id IN (SELECT origin_id FROM gone)
+           WHERE l.origin_id IN (SELECT origin_id FROM removed)
              AND NOT EXISTS (SELECT FROM (SELECT task_id FROM heal_task t
                                           WHERE t.write_id = l.write_id AND t.state = 'open' OFFSET 0) t
                               JOIN LATERAL (SELECT FROM heal_damage d
@@ -165,9 +165,9 @@ public final class BackfillEnqueuer {
     var plan = new BackfillPlan();
     for (var row : rows) {
       var writeId = row.getUUID("write_id");
-      if (row.getBoolean("held")) {
+      if (row.getBoolean("postponed")) {
         plan.deferred.add(writeId);
-      } else if (!row.getBoolean("spare")) {
+      } else if (!row.getBoolean("has_free_domain")) {
         plan.waiting.add(writeId);
       } else {
         plan.damages.add(

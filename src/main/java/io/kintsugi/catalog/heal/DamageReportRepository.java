@@ -62,27 +62,27 @@ public final class DamageReportRepository {
   private static final String UPSERT_TASKS =
       CURRENT_DAMAGE
           + """
-          , hurt AS MATERIALIZED (
+          , damaged AS MATERIALIZED (
             SELECT write_id, array_agg(shard_index || '.' || attempt_id) AS lost
               FROM damage GROUP BY write_id
-          ), counted_on AS MATERIALIZED (
+          ), usable AS MATERIALIZED (
             SELECT array_agg(origin_id || '/' || incarnation) AS origins FROM origin o
              WHERE state = 'ready' AND NOT EXISTS (
-                   SELECT FROM origin_absence a WHERE a.origin_id = o.origin_id AND a.absent)
+                   SELECT FROM origin_outage a WHERE a.origin_id = o.origin_id AND a.is_out)
           )
           INSERT INTO heal_task (write_id, cause, scan_id, priority, mode, redundancy)
-          SELECT s.write_id, $8, $9, coalesce($10::int, p2.priority), $11, n.sound - s.k
-            FROM hurt h JOIN segment s USING (write_id)
+          SELECT s.write_id, $8, $9, coalesce($10::int, p2.priority), $11, n.intact - s.k
+            FROM damaged h JOIN segment s USING (write_id)
           """
           + JOIN_OWNERS
           + """
             JOIN heal_priority p2 ON p2.class = b.class
            CROSS JOIN LATERAL (
-                 SELECT count(DISTINCT l.shard_index)::int AS sound FROM location l
+                 SELECT count(DISTINCT l.shard_index)::int AS intact FROM location l
                   WHERE l.write_id = h.write_id AND l.state = 'landed'
                     AND l.shard_index || '.' || l.attempt_id <> ALL (h.lost)
                     AND l.origin_id || '/' || l.origin_incarnation
-                        = ANY ((SELECT origins FROM counted_on)::text[])) n
+                        = ANY ((SELECT origins FROM usable)::text[])) n
            ORDER BY s.write_id
           ON CONFLICT (write_id) WHERE state = 'open' DO UPDATE
              SET priority = greatest(heal_task.priority, excluded.priority)
@@ -96,27 +96,27 @@ public final class DamageReportRepository {
   static final String UPSERT_DAMAGES =
       CURRENT_DAMAGE
           + """
-          , met AS MATERIALIZED (
-            SELECT d.*, t.task_id, t.during,
+          , reported AS MATERIALIZED (
+            SELECT d.*, t.task_id, t.reported_in_attempt,
                    NOT EXISTS (SELECT FROM heal_damage h
                                 WHERE h.task_id = t.task_id AND h.shard_index = d.shard_index
                                   AND h.attempt_id = d.attempt_id OFFSET 0) AS fresh
               FROM damage d CROSS JOIN LATERAL (
-                   SELECT task_id, CASE WHEN owner IS NULL THEN 0 ELSE attempt END AS during
+                   SELECT task_id, CASE WHEN owner IS NULL THEN 0 ELSE attempt END AS reported_in_attempt
                      FROM heal_task t WHERE t.write_id = d.write_id AND t.state = 'open'
                    OFFSET 0) t
-          ), hurried AS (
+          ), made_due AS (
             UPDATE heal_task t SET due = least(t.due, now())
-              FROM (SELECT DISTINCT task_id FROM met WHERE fresh) f
+              FROM (SELECT DISTINCT task_id FROM reported WHERE fresh) f
              WHERE t.task_id = f.task_id AND t.due > now()
           )
           INSERT INTO heal_damage
           SELECT task_id, shard_index, attempt_id, origin_id, evidence, manifest_only, detail,
-                 during
-            FROM met ORDER BY task_id, shard_index, attempt_id
+                 reported_in_attempt
+            FROM reported ORDER BY task_id, shard_index, attempt_id
           ON CONFLICT (task_id, shard_index, attempt_id) DO UPDATE
              SET origin_id = excluded.origin_id, evidence = excluded.evidence,
-                 detail = excluded.detail, during = excluded.during,
+                 detail = excluded.detail, reported_in_attempt = excluded.reported_in_attempt,
                  since = CASE WHEN heal_damage.evidence = excluded.evidence THEN heal_damage.since
                               ELSE excluded.since END,
                  manifest_only = excluded.manifest_only AND heal_damage.manifest_only
@@ -127,7 +127,7 @@ public final class DamageReportRepository {
   private static final String RECORD_VERIFY_SAMPLES =
       CURRENT_DAMAGE
           + """
-          INSERT INTO origin_verdict (origin_id, verified, bad)
+          INSERT INTO origin_verify_stats (origin_id, verified, damaged)
           SELECT d.origin_id, count(*), count(*) FROM damage d
            WHERE d.evidence IN ('CORRUPT', 'STALE') AND NOT EXISTS (
                  SELECT FROM heal_damage h JOIN heal_task t USING (task_id)
@@ -150,7 +150,7 @@ public final class DamageReportRepository {
       "UPDATE heal_task t SET priority = p2.priority FROM segment s"
           + JOIN_OWNERS
           + " JOIN heal_priority p2 ON p2.class = b.class"
-          + " WHERE s.write_id = t.write_id AND t.state = 'open' AND NOT t.asked"
+          + " WHERE s.write_id = t.write_id AND t.state = 'open' AND NOT t.requested"
           + " AND t.priority <> p2.priority";
 
   private final Database db;

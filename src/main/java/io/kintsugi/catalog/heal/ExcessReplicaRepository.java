@@ -9,6 +9,7 @@ import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
 import io.kintsugi.contract.catalog.CatalogOutageContract.ShardsTrimmed;
 import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
@@ -19,26 +20,26 @@ import java.util.UUID;
 /// the remaining copies are usable and are not being removed themselves.
 public final class ExcessReplicaRepository {
   private static final String INSERT_GARBAGE =
-      ", left_behind AS (INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id,"
+      ", garbage AS (INSERT INTO garbage_shard (write_id, shard_index, attempt_id, origin_id,"
           + " origin_incarnation, container, length, since)"
           + " SELECT write_id, shard_index, attempt_id, origin_id, origin_incarnation, container,"
           + " length, now() FROM trimmed ON CONFLICT DO NOTHING)";
 
   private static final String TRIM =
       """
-      WITH wish AS (
+      WITH input AS (
         SELECT * FROM unnest($2::int[], $3::uuid[], $4::uuid[], $5::int[])
                AS w(shard_index, attempt_id, kept_id, copies)
-      ), sound AS MATERIALIZED (
+      ), intact AS MATERIALIZED (
         SELECT l.shard_index, l.attempt_id, l.origin_id
           FROM location l JOIN origin o USING (origin_id)
          WHERE l.write_id = $1
-           AND NOT EXISTS (SELECT FROM wish v WHERE v.attempt_id = l.attempt_id)
-           AND NOT EXISTS (SELECT FROM origin_absence a WHERE a.origin_id = l.origin_id)
+           AND NOT EXISTS (SELECT FROM input v WHERE v.attempt_id = l.attempt_id)
+           AND NOT EXISTS (SELECT FROM origin_outage a WHERE a.origin_id = l.origin_id)
            AND NOT EXISTS (SELECT FROM heal_task k JOIN heal_damage d USING (task_id)
                             WHERE k.write_id = $1 AND k.state = 'open'
                               AND d.attempt_id = l.attempt_id AND d.evidence <> 'ABSENT'
-                              AND d.during = k.attempt)
+                              AND d.reported_in_attempt = k.attempt)
            AND\
       """
           + " "
@@ -46,12 +47,12 @@ public final class ExcessReplicaRepository {
           + """
 
           ), trimmed AS (
-            DELETE FROM location t USING wish w, sound l, segment s
+            DELETE FROM location t USING input w, intact l, segment s
              WHERE t.write_id = $1 AND t.shard_index = w.shard_index AND t.attempt_id = w.attempt_id
                AND s.write_id = $1 AND l.attempt_id = w.kept_id
                AND CASE WHEN w.copies IS NULL THEN l.shard_index = w.shard_index
                         ELSE s.k = 1 AND w.copies <= (SELECT count(DISTINCT x.origin_id)
-                                                        FROM sound x) END
+                                                        FROM intact x) END
             RETURNING t.*
           )\
           """
@@ -117,7 +118,7 @@ public final class ExcessReplicaRepository {
           var applied = request.trims().stream().filter(t -> attemptIds.contains(t.attemptId()));
           var sequencer = new ChangeSequencer();
           sequencer.addChange(
-              "shards-trimmed",
+              ChangeKind.SHARDS_TRIMMED,
               new TrimShards(
                   request.sessionId(),
                   request.taskId(),

@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealsCompleted;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -41,7 +42,7 @@ public final class HealBatchTransaction {
   /// completed.
   private static final String LOCK_CLAIMS =
       """
-      SELECT t.task_id, t.settled = u.attempt AND t.outcome = 'healed' AS ended,
+      SELECT t.task_id, t.completed_attempt = u.attempt AND t.outcome = 'healed' AS ended,
              t.attempt = u.attempt AND t.state = 'open' AND t.owner = $4 AS held
         FROM unnest($1::bigint[], $2::int[], $3::uuid[]) AS u(task_id, attempt, write_id)
         JOIN heal_task t ON t.task_id = u.task_id AND t.write_id = u.write_id
@@ -50,7 +51,7 @@ public final class HealBatchTransaction {
 
   private static final String MOVE =
       """
-      WITH wish AS (
+      WITH input AS (
         SELECT * FROM unnest($1::uuid[], $2::int[], $3::uuid[], $4::uuid[], $5::text[], $6::text[],
                              $7::text[], $8::bigint[], $9::bigint[])
                AS w(write_id, shard_index, old_attempt, attempt_id, origin_id, incarnation,
@@ -61,14 +62,14 @@ public final class HealBatchTransaction {
                origin_incarnation = w.incarnation, container = w.container,
                at_offset = w.at_offset, length = coalesce(w.length, l.length),
                state = 'landed'
-          FROM wish w JOIN location b ON b.write_id = w.write_id AND b.shard_index = w.shard_index
+          FROM input w JOIN location b ON b.write_id = w.write_id AND b.shard_index = w.shard_index
                                      AND b.attempt_id = w.old_attempt
          WHERE l.write_id = w.write_id AND l.shard_index = w.shard_index
            AND l.attempt_id = w.old_attempt AND (l.container IS NULL) = (w.container IS NULL)
         RETURNING l.write_id, l.shard_index, w.old_attempt, b.origin_id, b.origin_incarnation,
                   b.container, b.length
-      ), left_behind AS (
-        INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
+      ), garbage AS (
+        INSERT INTO garbage_shard (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
                              container, length, since)
         SELECT m.*, now() FROM moved m
         ON CONFLICT DO NOTHING
@@ -80,7 +81,7 @@ public final class HealBatchTransaction {
       """
       DELETE FROM heal_damage d USING heal_task t
        WHERE d.task_id = ANY($1::bigint[]) AND t.task_id = d.task_id
-         AND NOT (d.during = t.attempt AND EXISTS (
+         AND NOT (d.reported_in_attempt = t.attempt AND EXISTS (
                SELECT FROM location l WHERE l.write_id = t.write_id
                   AND l.shard_index = d.shard_index AND l.attempt_id = d.attempt_id))
       """;
@@ -88,17 +89,17 @@ public final class HealBatchTransaction {
   private static final String CLOSE =
       """
       UPDATE heal_task t
-         SET settled = attempt, owner = NULL, lease_until = NULL, unrecoverable = false,
-             state = CASE WHEN left_over THEN 'open' ELSE 'done' END,
-             due = CASE WHEN left_over THEN now() ELSE due END, failures = 0,
-             asked = asked AND left_over,
-             completed = CASE WHEN left_over THEN NULL ELSE now() END,
+         SET completed_attempt = attempt, owner = NULL, lease_until = NULL, unrecoverable = false,
+             state = CASE WHEN has_damage THEN 'open' ELSE 'done' END,
+             due = CASE WHEN has_damage THEN now() ELSE due END, failures = 0,
+             requested = requested AND has_damage,
+             completed = CASE WHEN has_damage THEN NULL ELSE now() END,
              outcome = 'healed', result = d.result, reason = NULL
         FROM (SELECT u.task_id, u.result,
-                     EXISTS (SELECT FROM heal_damage h WHERE h.task_id = u.task_id) AS left_over
+                     EXISTS (SELECT FROM heal_damage h WHERE h.task_id = u.task_id) AS has_damage
                 FROM unnest($1::bigint[], $2::text[]) AS u(task_id, result)) d
        WHERE t.task_id = d.task_id
-      RETURNING t.task_id, left_over
+      RETURNING t.task_id, has_damage
       """;
 
   private final Database db;
@@ -205,7 +206,7 @@ public final class HealBatchTransaction {
           for (var segment : healed) {
             var change = toChange(sessionId, segment, moved);
             if (!change.moves().isEmpty()) {
-              sequencer.addChange("shards-moved", change);
+              sequencer.addChange(ChangeKind.SHARDS_MOVED, change);
             }
             if (change.moves().size() == segment.moves().size()) {
               fullyMoved.add(segment);
@@ -277,7 +278,7 @@ public final class HealBatchTransaction {
         .compose(rows -> {
           var reopened = new ArrayList<Long>();
           for (var row : rows) {
-            if (row.getBoolean("left_over")) {
+            if (row.getBoolean("has_damage")) {
               reopened.add(row.getLong("task_id"));
             }
           }

@@ -54,7 +54,7 @@ public final class HealClaimRepository {
                WHERE state = 'open' AND completed IS NULL AND due <= now()
                  AND (owner IS NULL OR lease_until < now()
                       OR (owner = $1 AND task_id <> ALL($5::bigint[])))
-                 AND (asked OR NOT $3)
+                 AND (requested OR NOT $3)
                ORDER BY redundancy, priority DESC, created, task_id
                LIMIT $4 FOR UPDATE SKIP LOCKED) due
        WHERE t.task_id = due.task_id
@@ -73,7 +73,7 @@ public final class HealClaimRepository {
       WITH first AS MATERIALIZED (
         SELECT task_id, write_id FROM heal_task
          WHERE state = 'open' AND completed IS NULL AND due <= now()
-           AND (owner IS NULL OR lease_until < now()) AND (asked OR NOT $3)
+           AND (owner IS NULL OR lease_until < now()) AND (requested OR NOT $3)
          ORDER BY redundancy, priority DESC, created, task_id LIMIT 2048
       )
       UPDATE heal_task t
@@ -113,7 +113,7 @@ public final class HealClaimRepository {
 
   private static final String CLOSE_OBSOLETE =
       "UPDATE heal_task t SET state = 'done', outcome = 'gone', completed = now(), owner = NULL,"
-          + " lease_until = NULL, asked = false WHERE t.task_id = ANY($1::bigint[])";
+          + " lease_until = NULL, requested = false WHERE t.task_id = ANY($1::bigint[])";
 
   private static final String QUEUE_STATS =
       """
@@ -139,8 +139,8 @@ public final class HealClaimRepository {
       )
       UPDATE heal_task t
          SET owner = NULL, lease_until = NULL,
-             due = now() + CASE WHEN t.attempt - t.settled < 4 THEN interval '0'
-                                ELSE interval '5 s' * least(2 ^ (t.attempt - t.settled - 4), 60) END
+             due = now() + CASE WHEN t.attempt - t.completed_attempt < 4 THEN interval '0'
+                                ELSE interval '5 s' * least(2 ^ (t.attempt - t.completed_attempt - 4), 60) END
         FROM (SELECT task_id FROM first WHERE owner = ANY($1::text[]) ORDER BY write_id) f,
              LATERAL (SELECT h.task_id FROM heal_task h
                        WHERE h.task_id = f.task_id AND h.state <> 'done'
@@ -159,7 +159,7 @@ public final class HealClaimRepository {
       """;
 
   private static String requestedOnly(String claim) {
-    return claim.replace("(asked OR NOT $3)", "asked AND $3");
+    return claim.replace("(requested OR NOT $3)", "requested AND $3");
   }
 
   private final Database db;

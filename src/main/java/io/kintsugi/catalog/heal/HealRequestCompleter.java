@@ -23,9 +23,9 @@ public final class HealRequestCompleter {
       """
       UPDATE heal_request r
          SET ended = now(),
-             status = CASE WHEN d.mended THEN 'Completed' ELSE 'Cancelled' END,
-             reason = CASE WHEN NOT d.mended THEN 'the version was overwritten or deleted' END
-        FROM (SELECT rt.request_id, bool_or(t.outcome <> 'gone') AS mended
+             status = CASE WHEN d.healed THEN 'Completed' ELSE 'Cancelled' END,
+             reason = CASE WHEN NOT d.healed THEN 'the version was overwritten or deleted' END
+        FROM (SELECT rt.request_id, bool_or(t.outcome <> 'gone') AS healed
                 FROM heal_request_task rt JOIN heal_task t USING (task_id)
                WHERE rt.request_id IN (SELECT request_id FROM heal_request_task
                                         WHERE task_id = ANY($1::bigint[]))
@@ -36,7 +36,7 @@ public final class HealRequestCompleter {
   /// Waits for transactions that are attaching a new request to these tasks.
   private static final String LOCK_REQUESTED_TASKS =
       """
-      SELECT FROM heal_task WHERE asked AND task_id IN (
+      SELECT FROM heal_task WHERE requested AND task_id IN (
         SELECT task_id FROM heal_request_task WHERE request_id = ANY($1::bigint[]))
        ORDER BY write_id FOR UPDATE
       """;
@@ -44,8 +44,8 @@ public final class HealRequestCompleter {
   /// A task counts as requested while any open request refers to it.
   private static final String CLEAR_REQUESTED =
       """
-      UPDATE heal_task t SET asked = false
-       WHERE t.asked AND t.task_id IN (SELECT task_id FROM heal_request_task
+      UPDATE heal_task t SET requested = false
+       WHERE t.requested AND t.task_id IN (SELECT task_id FROM heal_request_task
                                         WHERE request_id = ANY($1::bigint[]))
          AND NOT EXISTS (SELECT FROM heal_request_task rt JOIN heal_request r USING (request_id)
                           WHERE rt.task_id = t.task_id AND r.status IS NULL)

@@ -28,14 +28,12 @@ public final class HealRequestCreator {
   private static final String LOCK_CREATION = "SELECT pg_advisory_xact_lock(715517)";
 
   private static final String FIND_VERSION =
-      "SELECT b.bucket_id, v.version_id FROM bucket b"
-          + " LEFT JOIN object o ON o.bucket_id = b.bucket_id AND o.key = $2"
-          + " LEFT JOIN version v ON v.version_id = CASE WHEN $4::bool AND NOT o.null_version"
-          + " THEN (SELECT p.version_id FROM version p WHERE p.bucket_id = b.bucket_id"
-          + " AND p.key = $2 AND p.past AND p.null_version) ELSE coalesce($3::uuid, o.version_id)"
-          + " END AND v.bucket_id = b.bucket_id AND v.key = $2 AND v.died_at IS NULL"
-          + " AND NOT v.marker"
-          + " WHERE b.name = $1";
+      "SELECT b.bucket_id, v.version_id FROM bucket b LEFT JOIN object o ON o.bucket_id ="
+          + " b.bucket_id AND o.key = $2 LEFT JOIN version v ON v.version_id = CASE WHEN $4::bool"
+          + " AND NOT o.null_version THEN (SELECT p.version_id FROM version p WHERE p.bucket_id ="
+          + " b.bucket_id AND p.key = $2 AND p.noncurrent AND p.null_version) ELSE"
+          + " coalesce($3::uuid, o.version_id) END AND v.bucket_id = b.bucket_id AND v.key = $2 AND"
+          + " v.deleted_seq IS NULL AND NOT v.marker WHERE b.name = $1";
 
   private static final String LOCK_SEGMENTS =
       "SELECT write_id FROM segment WHERE live AND ((write_id = $1 AND owner_id = $1)"
@@ -57,11 +55,11 @@ public final class HealRequestCreator {
   /// A request raises the priority of an existing task and ends its backoff.
   private static final String UPSERT_TASKS =
       """
-      INSERT INTO heal_task (write_id, cause, priority, mode, asked, redundancy)
+      INSERT INTO heal_task (write_id, cause, priority, mode, requested, redundancy)
       SELECT write_id, 'request', $2::int, $3, true, m FROM segment
        WHERE write_id = ANY($1::uuid[]) ORDER BY write_id
       ON CONFLICT (write_id) WHERE state = 'open' DO UPDATE
-         SET priority = greatest(heal_task.priority, excluded.priority), asked = true,
+         SET priority = greatest(heal_task.priority, excluded.priority), requested = true,
              due = least(heal_task.due, now()),
              mode = CASE WHEN heal_task.mode = 'Emergency' THEN heal_task.mode
                          ELSE excluded.mode END

@@ -34,43 +34,43 @@ public final class HealRequestRepository {
   /// position and the mean duration of the last 100 tasks.
   private static final String READ =
       """
-      WITH wanted AS (
+      WITH selected AS (
         SELECT * FROM heal_request r
          WHERE ($1::bigint IS NULL OR request_id = $1)
            AND ($3::bigint IS NULL OR request_id < $3)
            AND ($2::text IS NULL OR r.status = $2
                 OR (r.status IS NULL AND $2 IN ('Queued', 'Running')))
-      ), place AS (
+      ), queue_position AS (
         SELECT task_id, row_number() OVER (
-                 ORDER BY due > now(), redundancy, priority DESC, created, task_id) AS place
+                 ORDER BY due > now(), redundancy, priority DESC, created, task_id) AS queue_position
           FROM heal_task
          WHERE state = 'open' AND (owner IS NULL OR lease_until < now())
-           AND EXISTS (SELECT FROM wanted WHERE status IS NULL)
-      ), pace AS (
+           AND EXISTS (SELECT FROM selected WHERE status IS NULL)
+      ), mean_duration AS (
         SELECT coalesce(avg(extract(epoch FROM completed - claimed)), 1)::float8 AS seconds
           FROM (SELECT completed, claimed FROM heal_task
                  WHERE state = 'done' AND claimed IS NOT NULL ORDER BY task_id DESC LIMIT 100) x
-      ), standing AS (
-        SELECT w.*, t.*, pace.seconds, now() AS now,
+      ), progress AS (
+        SELECT w.*, t.*, mean_duration.seconds, now() AS now,
                CASE WHEN w.status IS NOT NULL THEN w.status
                     WHEN t.running OR (t.some_done AND NOT t.all_done) THEN 'Running'
-                    ELSE 'Queued' END AS word
-          FROM wanted w CROSS JOIN pace CROSS JOIN LATERAL (
+                    ELSE 'Queued' END AS current_status
+          FROM selected w CROSS JOIN mean_duration CROSS JOIN LATERAL (
             SELECT coalesce(bool_or(h.state = 'open' AND h.owner IS NOT NULL
                                     AND h.lease_until >= now()), false) AS running,
                    coalesce(bool_or(h.state = 'done'), false) AS some_done,
                    coalesce(bool_and(h.state = 'done'), true) AS all_done,
                    coalesce(max(rt.failures), 0) AS failures,
                    coalesce(sum(s.k + s.m), 0)::int AS shards,
-                   min(p.place) AS place, max(h.due) AS due,
+                   min(p.queue_position) AS queue_position, max(h.due) AS due,
                    coalesce(array_agg(h.result) FILTER (WHERE h.result IS NOT NULL), '{}')
                      AS results
               FROM heal_request_task rt JOIN heal_task h USING (task_id)
               JOIN segment s ON s.write_id = h.write_id
-              LEFT JOIN place p ON p.task_id = h.task_id
+              LEFT JOIN queue_position p ON p.task_id = h.task_id
              WHERE rt.request_id = w.request_id) t
       )
-      SELECT * FROM standing WHERE $2::text IS NULL OR word = $2
+      SELECT * FROM progress WHERE $2::text IS NULL OR current_status = $2
        ORDER BY request_id DESC LIMIT $4
       """;
 
@@ -154,9 +154,9 @@ public final class HealRequestRepository {
   }
 
   private static HealRequest toRequest(Row row) {
-    var status = EnumLabels.parse(HealStatus.class, row.getString("word"));
+    var status = EnumLabels.parse(HealStatus.class, row.getString("current_status"));
     boolean queued = status == HealStatus.QUEUED;
-    var position = row.getLong("place");
+    var position = row.getLong("queue_position");
     var version = row.getUUID("version_id");
     return new HealRequest(
         "heal-" + row.getLong("request_id"),

@@ -25,7 +25,7 @@ public final class HealTaskCompleter {
           + " (SELECT write_id FROM heal_task WHERE task_id = $1) FOR NO KEY UPDATE";
 
   private static final String LOCK_TASK =
-      "SELECT attempt, owner, state, settled, write_id FROM heal_task WHERE task_id = $1"
+      "SELECT attempt, owner, state, completed_attempt, write_id FROM heal_task WHERE task_id = $1"
           + " FOR UPDATE";
 
   /// Retains damage to current locations that was reported during this attempt, since the worker
@@ -34,7 +34,7 @@ public final class HealTaskCompleter {
       """
       DELETE FROM heal_damage d USING heal_task t
        WHERE d.task_id = $1 AND t.task_id = d.task_id
-         AND NOT (d.during = $2 AND EXISTS (
+         AND NOT (d.reported_in_attempt = $2 AND EXISTS (
                SELECT FROM location l WHERE l.write_id = t.write_id
                   AND l.shard_index = d.shard_index AND l.attempt_id = d.attempt_id))
       """;
@@ -42,20 +42,20 @@ public final class HealTaskCompleter {
   private static final String CLOSE =
       """
       UPDATE heal_task t
-         SET settled = attempt, owner = NULL, lease_until = NULL, unrecoverable = false,
-             state = CASE WHEN left_over THEN 'open' ELSE 'done' END,
-             due = CASE WHEN left_over THEN now() ELSE due END, failures = 0,
-             asked = asked AND left_over,
-             completed = CASE WHEN left_over THEN NULL ELSE now() END,
+         SET completed_attempt = attempt, owner = NULL, lease_until = NULL, unrecoverable = false,
+             state = CASE WHEN has_damage THEN 'open' ELSE 'done' END,
+             due = CASE WHEN has_damage THEN now() ELSE due END, failures = 0,
+             requested = requested AND has_damage,
+             completed = CASE WHEN has_damage THEN NULL ELSE now() END,
              outcome = $2, result = $3, reason = $4
-        FROM (SELECT EXISTS (SELECT FROM heal_damage WHERE task_id = $1) AS left_over) d
+        FROM (SELECT EXISTS (SELECT FROM heal_damage WHERE task_id = $1) AS has_damage) d
        WHERE t.task_id = $1
       """;
 
   private static final String REQUEUE =
       """
       UPDATE heal_task
-         SET settled = attempt, owner = NULL, lease_until = NULL, unrecoverable = $2,
+         SET completed_attempt = attempt, owner = NULL, lease_until = NULL, unrecoverable = $2,
              failures = failures + 1, due = now() + $3 * interval '1 ms', outcome = $4, result = $5, reason = $6
        WHERE task_id = $1
       """;
@@ -63,7 +63,7 @@ public final class HealTaskCompleter {
   /// Requeues an interrupted task without backoff or a counted failure.
   private static final String RELEASE_CLAIM =
       """
-      UPDATE heal_task SET settled = attempt, owner = NULL, lease_until = NULL, due = now()
+      UPDATE heal_task SET completed_attempt = attempt, owner = NULL, lease_until = NULL, due = now()
        WHERE task_id = $1
       """;
 
@@ -117,7 +117,7 @@ public final class HealTaskCompleter {
           FailureReason.TASK, "Heal task " + request.taskId() + " does not exist");
     }
     var row = rows.iterator().next();
-    if (row.getInteger("settled") == request.attempt()) {
+    if (row.getInteger("completed_attempt") == request.attempt()) {
       return true;
     }
     if (row.getInteger("attempt") != request.attempt()) {

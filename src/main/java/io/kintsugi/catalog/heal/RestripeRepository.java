@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.RestripesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
@@ -39,19 +40,19 @@ public final class RestripeRepository {
       """
       c.k = 1 AND (
         SELECT count(*) < 9 AND bool_and(coalesce(y.usable, false))
-          FROM location x LEFT JOIN spot y USING (origin_id) WHERE x.write_id = c.write_id)
+          FROM location x LEFT JOIN target y USING (origin_id) WHERE x.write_id = c.write_id)
       AND EXISTS (
-        SELECT FROM spot s WHERE s.usable AND coalesce(s.room >= c.shard_bytes, true)
+        SELECT FROM target s WHERE s.usable AND coalesce(s.available_bytes >= c.shard_bytes, true)
                              AND s.domain NOT IN (
-          SELECT y.domain FROM location x JOIN spot y USING (origin_id)
+          SELECT y.domain FROM location x JOIN target y USING (origin_id)
            WHERE x.write_id = c.write_id))
       """;
 
   private static final String ENQUEUE =
       """
-      WITH spot AS MATERIALIZED (
+      WITH target AS MATERIALIZED (
         SELECT * FROM unnest($5::text[], $6::text[], $7::bool[], $8::bigint[])
-                      AS s(origin_id, domain, usable, room)
+                      AS s(origin_id, domain, usable, available_bytes)
       ), page AS MATERIALIZED (
         SELECT write_id, owner_id, k, m, size_bytes, shard_bytes FROM segment
          WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2
@@ -181,7 +182,8 @@ public final class RestripeRepository {
     missed.add(old.getInteger("bucket_id"), List.of(segment));
     var sequencer = new ChangeSequencer();
     sequencer.addChange(
-        "segment-relaid", new SegmentRestriped(request.oldWriteId(), SqlIds.hex(owner), segment));
+        ChangeKind.SEGMENT_RESTRIPED,
+        new SegmentRestriped(request.oldWriteId(), SqlIds.hex(owner), segment));
     sequencer.markDataWritten();
     return replace(tx, request.oldWriteId(), owner, segment, null)
         .compose(_ -> missed.insert(tx))
@@ -202,8 +204,8 @@ public final class RestripeRepository {
         .compose(_ ->
             Database.run(
                 client,
-                "UPDATE segment SET live = false, relaid = true,"
-                    + " died = coalesce($2::timestamptz, now()) WHERE write_id = $1",
+                "UPDATE segment SET live = false, restriped = true,"
+                    + " deleted_at = coalesce($2::timestamptz, now()) WHERE write_id = $1",
                 SqlIds.uuid(oldWriteId),
                 at));
   }

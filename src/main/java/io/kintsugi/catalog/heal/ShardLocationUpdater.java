@@ -13,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardsMoved;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
@@ -40,13 +41,13 @@ public final class ShardLocationUpdater {
   /// copy count as moved, which makes retries idempotent.
   private static final String MOVE =
       """
-      WITH wish AS (
+      WITH input AS (
         SELECT * FROM unnest($2::int[], $3::uuid[], $4::uuid[], $5::text[], $6::text[], $7::bool[],
                              $8::text[], $9::bigint[], $10::bigint[])
                AS w(shard_index, old_attempt, attempt_id, origin_id, incarnation, landed,
                     container, at_offset, length)
       ), before AS (
-        SELECT w.shard_index FROM wish w JOIN location l ON l.write_id = $1
+        SELECT w.shard_index FROM input w JOIN location l ON l.write_id = $1
            AND l.shard_index = w.shard_index AND l.attempt_id = w.attempt_id
       ), moved AS (
         UPDATE location l
@@ -54,16 +55,16 @@ public final class ShardLocationUpdater {
                origin_incarnation = w.incarnation, container = w.container,
                at_offset = w.at_offset, length = coalesce(w.length, s.shard_bytes),
                state = CASE WHEN w.landed THEN 'landed' ELSE 'missed' END
-          FROM wish w, segment s
+          FROM input w, segment s
          WHERE s.write_id = $1 AND l.write_id = $1 AND l.shard_index = w.shard_index
            AND l.attempt_id = w.old_attempt
         RETURNING l.shard_index
-      ), left_behind AS (
-        INSERT INTO remnant (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
+      ), garbage AS (
+        INSERT INTO garbage_shard (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
                              container, length, since)
         SELECT l.write_id, l.shard_index, l.attempt_id, l.origin_id, l.origin_incarnation,
                l.container, l.length, now()
-          FROM moved m JOIN wish w USING (shard_index)
+          FROM moved m JOIN input w USING (shard_index)
           JOIN location l ON l.write_id = $1 AND l.shard_index = w.shard_index
                          AND l.attempt_id = w.old_attempt
         ON CONFLICT DO NOTHING
@@ -76,13 +77,13 @@ public final class ShardLocationUpdater {
   /// check.
   private static final String ADD =
       """
-      WITH wish AS (
+      WITH input AS (
         SELECT * FROM unnest($3::int[], $4::uuid[], $5::text[], $6::text[], $7::bool[],
                              $8::text[], $9::bigint[], $10::bigint[])
                AS w(shard_index, attempt_id, origin_id, incarnation, landed, container, at_offset,
                     length)
       ), before AS (
-        SELECT w.shard_index FROM wish w JOIN location l ON l.write_id = $1
+        SELECT w.shard_index FROM input w JOIN location l ON l.write_id = $1
            AND l.shard_index = w.shard_index AND l.attempt_id = w.attempt_id
       ), added AS (
         INSERT INTO location (write_id, shard_index, attempt_id, origin_id, origin_incarnation,
@@ -90,12 +91,12 @@ public final class ShardLocationUpdater {
         SELECT s.write_id, w.shard_index, w.attempt_id, w.origin_id, w.incarnation, w.container,
                w.at_offset, coalesce(w.length, s.shard_bytes),
                CASE WHEN w.landed THEN 'landed' ELSE 'missed' END
-          FROM wish w JOIN segment s ON s.write_id = $1
+          FROM input w JOIN segment s ON s.write_id = $1
          WHERE $2 OR NOT EXISTS (
            SELECT FROM location l JOIN origin o USING (origin_id)
             WHERE l.write_id = $1 AND l.shard_index = w.shard_index
-              AND NOT EXISTS (SELECT FROM origin_absence a
-                               WHERE a.origin_id = l.origin_id AND a.absent)
+              AND NOT EXISTS (SELECT FROM origin_outage a
+                               WHERE a.origin_id = l.origin_id AND a.is_out)
               AND NOT EXISTS (SELECT FROM heal_task t JOIN heal_damage d USING (task_id)
                                WHERE t.write_id = $1 AND t.state = 'open'
                                  AND d.attempt_id = l.attempt_id AND d.evidence <> 'ABSENT')
@@ -277,7 +278,7 @@ public final class ShardLocationUpdater {
             return Future.succeededFuture(response);
           }
           var sequencer = new ChangeSequencer();
-          sequencer.addChange("shards-moved", toChange(request, result.indexes()));
+          sequencer.addChange(ChangeKind.SHARDS_MOVED, toChange(request, result.indexes()));
           return Database.run(tx, REFRESH_PACKED, writeId)
               .compose(_ ->
                   DrainRepository.recordProgress(

@@ -20,6 +20,7 @@ import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -247,7 +248,7 @@ public final class CommitTransaction {
       }
     }
     if (!rejected.isEmpty()) {
-      sequencer.addChange("writes-refused", new WritesRejected(rejected));
+      sequencer.addChange(ChangeKind.WRITES_REJECTED, new WritesRejected(rejected));
     }
     if (sequencer.isEmpty()) {
       return Future.succeededFuture(toOutcomes(decisions, positions, 0));
@@ -287,7 +288,7 @@ public final class CommitTransaction {
       ChangeSequencer sequencer) {
     int position =
         sequencer.addChange(
-            "object-committed",
+            ChangeKind.OBJECT_COMMITTED,
             new ObjectCommitted(
                 request.bucket(),
                 request.key(),

@@ -32,12 +32,14 @@ final class DeadSegmentMarker {
             ids);
     var marked =
         Database.run(
-            tx, "UPDATE segment SET live = false, died = now() WHERE live AND " + OWNED_BY, ids);
+            tx,
+            "UPDATE segment SET live = false, deleted_at = now() WHERE live AND " + OWNED_BY,
+            ids);
     var closed =
         Database.run(
             tx,
             "UPDATE heal_task SET state = 'done', outcome = 'gone', completed = now(),"
-                + " owner = NULL, lease_until = NULL, asked = false"
+                + " owner = NULL, lease_until = NULL, requested = false"
                 + " WHERE state = 'open' AND write_id IN (SELECT write_id FROM segment WHERE "
                 + OWNED_BY
                 + ") RETURNING task_id",

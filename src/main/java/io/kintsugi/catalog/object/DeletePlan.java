@@ -13,6 +13,7 @@ import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureCode;
 import java.time.Instant;
@@ -126,7 +127,7 @@ public final class DeletePlan {
     if (target != null) {
       var id = target.versionId();
       sequencer.addChange(
-          "object-deleted", new FindObject(bucketName, request.key(), SqlIds.hex(id)));
+          ChangeKind.OBJECT_DELETED, new FindObject(bucketName, request.key(), SqlIds.hex(id)));
       sequencer.deleteVersion(id);
       deleted.add(id);
       if (target.etag() == null) {
@@ -147,7 +148,7 @@ public final class DeletePlan {
       marker = newDeleteMarker(request.key(), transition.nullVersion());
       state.marker = marker;
       sequencer.addChange(
-          "marker-set",
+          ChangeKind.DELETE_MARKER_ADDED,
           new DeleteMarkerAdded(
               bucketName,
               request.key(),

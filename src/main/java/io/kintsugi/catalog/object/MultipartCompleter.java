@@ -13,6 +13,7 @@ import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -150,7 +151,8 @@ public final class MultipartCompleter {
 
   private static Future<CommitResult> findPreviousResult(
       SqlConnection tx, CompleteUpload request, Row upload) {
-    if (!MultipartPartValidator.formatPartList(request.parts()).equals(upload.getString("named"))) {
+    if (!MultipartPartValidator.formatPartList(request.parts())
+        .equals(upload.getString("part_list"))) {
       throw MultipartUploadRepository.uploadNotFound(request.uploadId());
     }
     var versionId = upload.getUUID("version_id");
@@ -269,7 +271,7 @@ public final class MultipartCompleter {
         .compose(_ ->
             Database.run(
                 tx,
-                "UPDATE upload SET state = 'completed', version_id = $2, named = $3"
+                "UPDATE upload SET state = 'completed', version_id = $2, part_list = $3"
                     + " WHERE upload_id = $1",
                 locked.uploadId(),
                 versionId,
@@ -321,7 +323,7 @@ public final class MultipartCompleter {
     var request = locked.request();
     var sequencer = new ChangeSequencer();
     sequencer.addChange(
-        "upload-completed",
+        ChangeKind.UPLOAD_COMPLETED,
         new UploadCompleted(
             request.bucket(),
             request.key(),

@@ -16,6 +16,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureReason;
@@ -34,7 +35,7 @@ import java.util.UUID;
 public final class MultipartUploadRepository {
   static final String COLUMNS =
       "u.upload_id, u.key, u.content_type, u.headers, u.metadata, u.created, u.state,"
-          + " u.version_id, u.named, b.bucket_id, b.name";
+          + " u.version_id, u.part_list, b.bucket_id, b.name";
 
   /// Finds an upload only if its id, bucket and key all match.
   static final String FIND =
@@ -96,7 +97,7 @@ public final class MultipartUploadRepository {
             })
             .compose(_ -> Database.run(tx, FIND, id, request.bucket(), request.key()))
             .map(rows -> toUpload(rows.iterator().next()))
-            .compose(upload -> logChange(tx, "upload-created", upload)));
+            .compose(upload -> logChange(tx, ChangeKind.UPLOAD_CREATED, upload)));
   }
 
   public Future<Upload> find(FindUpload request) {
@@ -222,7 +223,7 @@ public final class MultipartUploadRepository {
             Future.all(segments.insert(tx), missed.insert(tx))
                 .compose(_ -> {
                   var sequencer = new ChangeSequencer();
-                  sequencer.addChange("part-committed", request);
+                  sequencer.addChange(ChangeKind.PART_COMMITTED, request);
                   sequencer.markDataWritten();
                   return sequencer.append(tx);
                 })
@@ -285,7 +286,7 @@ public final class MultipartUploadRepository {
     return Database.run(tx, "UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
         .compose(_ -> removeParts(tx, uploadId))
         .compose(parts -> DeadSegmentMarker.markDead(tx, parts))
-        .compose(_ -> logChange(tx, "upload-aborted", request))
+        .compose(_ -> logChange(tx, ChangeKind.UPLOAD_ABORTED, request))
         .map(_ -> new EmptyResponse());
   }
 
@@ -303,7 +304,8 @@ public final class MultipartUploadRepository {
             var id = row.getUUID("upload_id");
             ids.add(id);
             sequencer.addChange(
-                "upload-aborted", new AbortUpload(bucket, row.getString("key"), SqlIds.hex(id)));
+                ChangeKind.UPLOAD_ABORTED,
+                new AbortUpload(bucket, row.getString("key"), SqlIds.hex(id)));
           }
           return deleteParts(
               tx,
@@ -326,7 +328,7 @@ public final class MultipartUploadRepository {
         });
   }
 
-  private static <R extends Record> Future<R> logChange(SqlConnection tx, String kind, R body) {
+  private static <R extends Record> Future<R> logChange(SqlConnection tx, ChangeKind kind, R body) {
     var sequencer = new ChangeSequencer();
     sequencer.addChange(kind, body);
     return sequencer.append(tx).map(_ -> body);

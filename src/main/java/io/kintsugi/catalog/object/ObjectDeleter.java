@@ -23,7 +23,7 @@ public final class ObjectDeleter {
 
   private static final String FIND_NONCURRENT =
       "SELECT version_id, key, etag, marker, null_version FROM version"
-          + " WHERE version_id = ANY($1::uuid[]) AND bucket_id = $2 AND past";
+          + " WHERE version_id = ANY($1::uuid[]) AND bucket_id = $2 AND noncurrent";
 
   /// Makes the newest remaining version of each key current, or deletes the key if none remains.
   public static final String PROMOTE =
@@ -32,11 +32,11 @@ public final class ObjectDeleter {
         SELECT u.key, n.* FROM unnest($2::text[]) AS u(key) LEFT JOIN LATERAL (
           SELECT v.version_id, v.size_bytes, v.etag, v.created, v.marker, v.null_version
             FROM version v
-           WHERE v.bucket_id = $1 AND v.key = u.key AND v.past
+           WHERE v.bucket_id = $1 AND v.key = u.key AND v.noncurrent
              AND v.version_id <> ALL($3::uuid[])
            ORDER BY v.seq DESC LIMIT 1) n ON true
       ), promoted AS (
-        UPDATE version v SET past = false FROM next WHERE v.version_id = next.version_id
+        UPDATE version v SET noncurrent = false FROM next WHERE v.version_id = next.version_id
       ), moved AS (
         UPDATE object o SET version_id = n.version_id, size_bytes = n.size_bytes, etag = n.etag,
                created = n.created, marker = n.marker, null_version = n.null_version

@@ -34,7 +34,7 @@ public final class ObjectRepository {
       "SELECT b.bucket_id, b.versioning, "
           + ObjectRowMapper.VERSION_COLUMNS
           + " FROM bucket b LEFT JOIN version v ON v.version_id = $3 AND v.key = $2"
-          + " AND v.bucket_id = b.bucket_id AND v.died_at IS NULL WHERE b.name = $1";
+          + " AND v.bucket_id = b.bucket_id AND v.deleted_seq IS NULL WHERE b.name = $1";
 
   private static final String FIND_NULL_VERSION =
       "SELECT b.bucket_id, b.versioning, "
@@ -43,7 +43,7 @@ public final class ObjectRepository {
           + "SELECT c.* FROM object o JOIN version c USING (version_id)"
           + " WHERE o.bucket_id = b.bucket_id AND o.key = $2 AND o.null_version"
           + " UNION ALL SELECT p.* FROM version p"
-          + " WHERE p.bucket_id = b.bucket_id AND p.key = $2 AND p.past AND p.null_version"
+          + " WHERE p.bucket_id = b.bucket_id AND p.key = $2 AND p.noncurrent AND p.null_version"
           + ") v ON true WHERE b.name = $1";
 
   private final Database db;

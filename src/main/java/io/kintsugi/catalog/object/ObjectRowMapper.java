@@ -50,7 +50,7 @@ public final class ObjectRowMapper {
           + " FROM unnest($1::text[], $2::text[]) AS u(bucket, key), LATERAL ("
           + "SELECT p.* FROM version p"
           + " WHERE p.bucket_id = (SELECT b.bucket_id FROM bucket b WHERE b.name = u.bucket)"
-          + " AND p.key = u.key AND p.past AND p.null_version) v";
+          + " AND p.key = u.key AND p.noncurrent AND p.null_version) v";
 
   static final String CREATE_HEADS =
       "INSERT INTO object (bucket_id, key, version_id, size_bytes, etag, created, marker,"
@@ -68,7 +68,7 @@ public final class ObjectRowMapper {
 
   /// Marks versions as noncurrent.
   private static final String SUPERSEDE =
-      "UPDATE version SET past = true WHERE version_id = ANY($1::uuid[])";
+      "UPDATE version SET noncurrent = true WHERE version_id = ANY($1::uuid[])";
 
   private ObjectRowMapper() {}
 

@@ -36,16 +36,16 @@ public final class SegmentRowMapper {
   private static final String FIND_BY_OWNER =
       "SELECT "
           + COLUMNS
-          + " FROM (SELECT * FROM segment WHERE write_id = $1 AND owner_id = $1 AND NOT relaid"
+          + " FROM (SELECT * FROM segment WHERE write_id = $1 AND owner_id = $1 AND NOT restriped"
           + " UNION ALL SELECT * FROM segment WHERE owner_id = $1 AND owner_id <> write_id"
-          + " AND NOT relaid) s"
+          + " AND NOT restriped) s"
           + " CROSS JOIN LATERAL (SELECT * FROM location WHERE write_id = s.write_id OFFSET 0) l"
           + " WHERE s.at_offset + s.size_bytes > $2 AND s.at_offset <= $3"
           + " ORDER BY s.ordinal, l.shard_index";
 
   private static final String INSERT_SEGMENTS =
       """
-      INSERT INTO segment (write_id, owner_id, leaf, ordinal, at_offset, size_bytes, k, m,
+      INSERT INTO segment (write_id, owner_id, partition_id, ordinal, at_offset, size_bytes, k, m,
                            footer_bytes, footer_sha256, shard_sha256, shard_bytes, packed)
       SELECT * FROM unnest($1::uuid[], $2::uuid[], $3::int[], $4::int[], $5::bigint[],
                            $6::bigint[], $7::int[], $8::int[], $9::int[], $10::bytea[],

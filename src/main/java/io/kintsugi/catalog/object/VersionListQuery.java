@@ -57,7 +57,7 @@ public final class VersionListQuery {
               SELECT * FROM version WHERE version_id = w.version_id
               UNION ALL
               (SELECT p.* FROM b, version p
-                WHERE p.bucket_id = b.bucket_id AND p.key = w.key AND p.past
+                WHERE p.bucket_id = b.bucket_id AND p.key = w.key AND p.noncurrent
                   AND p.seq < CASE WHEN w.key = $8 THEN $9 ELSE 9223372036854775807 END
                 ORDER BY p.seq DESC LIMIT $4)
             ) v ON w.at = 0
@@ -74,7 +74,7 @@ public final class VersionListQuery {
       "SELECT v.seq FROM bucket b JOIN object o USING (bucket_id) JOIN version v USING (version_id)"
           + " WHERE b.name = $1 AND o.key = $2 AND o.null_version UNION ALL"
           + " SELECT v.seq FROM bucket b JOIN version v USING (bucket_id)"
-          + " WHERE b.name = $1 AND v.key = $2 AND v.past AND v.null_version";
+          + " WHERE b.name = $1 AND v.key = $2 AND v.noncurrent AND v.null_version";
 
   private final Database db;
 

@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.Session;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -31,7 +32,7 @@ import java.util.Map;
 public final class WriteSessionRepository {
   /// Locks sessions in id order and returns those that are open and unexpired.
   static final String LOCK =
-      "SELECT session_id, low_water FROM write_session WHERE session_id = ANY($1::text[])"
+      "SELECT session_id, low_watermark FROM write_session WHERE session_id = ANY($1::text[])"
           + " AND closed IS NULL AND lease_until > clock_timestamp()"
           + " ORDER BY session_id FOR SHARE";
 
@@ -39,9 +40,9 @@ public final class WriteSessionRepository {
       """
       UPDATE write_session SET closed = clock_timestamp() WHERE session_id IN (
         SELECT session_id FROM write_session
-         WHERE closed IS NULL AND holder = $1 AND life IS DISTINCT FROM $2
+         WHERE closed IS NULL AND holder = $1 AND process_instance_id IS DISTINCT FROM $2
            AND opened < coalesce((SELECT min(opened) FROM write_session
-                                   WHERE holder = $1 AND life = $2), now())
+                                   WHERE holder = $1 AND process_instance_id = $2), now())
          ORDER BY session_id FOR UPDATE)
       RETURNING session_id
       """;
@@ -92,13 +93,13 @@ public final class WriteSessionRepository {
   private Future<?> insert(SqlClient tx, String id, OpenSession request) {
     return Database.run(
             tx,
-            "INSERT INTO write_session (session_id, holder, life, lease_until)"
+            "INSERT INTO write_session (session_id, holder, process_instance_id, lease_until)"
                 + " VALUES ($1, $2, $3, clock_timestamp() + $4 * interval '1 ms')"
                 + " ON CONFLICT (session_id) DO UPDATE"
                 + " SET lease_until = excluded.lease_until"
                 + " WHERE write_session.holder = excluded.holder"
                 + " AND write_session.closed IS NULL"
-                + " AND write_session.low_water = 0",
+                + " AND write_session.low_watermark = 0",
             id,
             request.holder(),
             request.processInstanceId(),
@@ -130,7 +131,7 @@ public final class WriteSessionRepository {
     AdvisoryLocks.lockExclusive(tx, request.sessionId());
     return Database.run(
             tx,
-            "UPDATE write_session SET low_water = greatest(low_water, $2),"
+            "UPDATE write_session SET low_watermark = greatest(low_watermark, $2),"
                 + " lease_until = clock_timestamp() + $3 * interval '1 ms'"
                 + " WHERE session_id = $1 AND closed IS NULL"
                 + " AND lease_until > clock_timestamp()",
@@ -208,7 +209,7 @@ public final class WriteSessionRepository {
     var sequencer = new ChangeSequencer();
     Future<?> purged = Future.succeededFuture();
     for (var change : changes) {
-      sequencer.addChange("writes-settled", change);
+      sequencer.addChange(ChangeKind.SESSION_ADVANCED, change);
       purged =
           purged.compose(_ ->
               Database.run(tx, PURGE_REJECTED_WRITES, change.sessionId(), change.lowWatermark()));

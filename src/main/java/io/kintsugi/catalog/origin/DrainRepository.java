@@ -15,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.UsageList;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.DrainState;
@@ -47,8 +48,8 @@ public final class DrainRepository {
               WHERE x.write_id = l.write_id AND x.shard_index = l.shard_index
                 AND x.attempt_id <> l.attempt_id AND x.state = 'landed' AND q.state = 'ready'
                 AND q.incarnation = x.origin_incarnation AND NOT x.origin_id = ANY($1::text[])
-                AND NOT EXISTS (SELECT FROM origin_absence a
-                                 WHERE a.origin_id = x.origin_id AND a.absent)
+                AND NOT EXISTS (SELECT FROM origin_outage a
+                                 WHERE a.origin_id = x.origin_id AND a.is_out)
                 AND NOT EXISTS (SELECT FROM heal_task t JOIN heal_damage d USING (task_id)
                                  WHERE t.write_id = x.write_id AND t.state = 'open'
                                    AND d.attempt_id = x.attempt_id))
@@ -59,16 +60,16 @@ public final class DrainRepository {
   static final String COUNT_REMAINING =
       "SELECT l.origin_id, count(*), sum(l.length)::bigint FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
-          + IS_SOLE_COPY.replace(" AND a.absent", "")
+          + IS_SOLE_COPY.replace(" AND a.is_out", "")
           + " GROUP BY l.origin_id";
 
   private static final String LIST =
-      "SELECT origin_id, state, towards, began, moved_segments, moved_bytes FROM origin_drain"
-          + " ORDER BY origin_id";
+      "SELECT origin_id, state, target_origin_id, started_at, moved_segments, moved_bytes FROM"
+          + " origin_drain ORDER BY origin_id";
 
   /// Yields a segment once per shard to move.
   private static final String CANDIDATES =
-      "WITH spot AS MATERIALIZED ("
+      "WITH target AS MATERIALIZED ("
           + " SELECT * FROM unnest($2::text[], $3::text[], $4::bool[]) AS s(origin_id, domain,"
           + " usable)), candidate AS (SELECT l.write_id, s.k, s.m FROM location l"
           + " JOIN origin o USING (origin_id) JOIN segment s USING (write_id) WHERE "
@@ -84,8 +85,8 @@ public final class DrainRepository {
   private static final String HAS_FREE_DOMAIN =
       """
       EXISTS (
-        SELECT FROM spot s WHERE s.usable AND s.domain NOT IN (
-          SELECT coalesce(y.domain, x.origin_id) FROM location x LEFT JOIN spot y USING (origin_id)
+        SELECT FROM target s WHERE s.usable AND s.domain NOT IN (
+          SELECT coalesce(y.domain, x.origin_id) FROM location x LEFT JOIN target y USING (origin_id)
            WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[])))\
       """;
 
@@ -97,8 +98,8 @@ public final class DrainRepository {
         SELECT count(DISTINCT x.origin_id) FROM location x JOIN origin q USING (origin_id)
          WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[])
            AND x.state = 'landed' AND q.state = 'ready' AND q.incarnation = x.origin_incarnation
-           AND NOT EXISTS (SELECT FROM origin_absence a
-                            WHERE a.origin_id = x.origin_id AND a.absent)) AND\
+           AND NOT EXISTS (SELECT FROM origin_outage a
+                            WHERE a.origin_id = x.origin_id AND a.is_out)) AND\
       """
           + " "
           + DamageReportRepository.IN_REPLICATED_BUCKET;
@@ -140,7 +141,7 @@ public final class DrainRepository {
   private static final String DEQUEUE =
       """
       UPDATE heal_task t SET state = 'done', outcome = 'interrupted', completed = now()
-       WHERE state = 'open' AND owner IS NULL AND cause = $1 AND NOT asked
+       WHERE state = 'open' AND owner IS NULL AND cause = $1 AND NOT requested
          AND NOT EXISTS (SELECT FROM heal_damage d WHERE d.task_id = t.task_id)
          AND ($1 = 'rebalance' OR NOT EXISTS (
            SELECT FROM location l JOIN origin_drain r USING (origin_id)
@@ -149,18 +150,18 @@ public final class DrainRepository {
 
   private static final String ADD_PROGRESS =
       """
-      WITH gone AS (
-        SELECT r.origin_id, count(*) AS shards, sum(r.length) AS bytes FROM remnant r
+      WITH removed AS (
+        SELECT r.origin_id, count(*) AS shards, sum(r.length) AS bytes FROM garbage_shard r
          WHERE r.write_id = $1 AND r.attempt_id = ANY($2::uuid[]) GROUP BY r.origin_id
-      ), told AS (
-        SELECT origin_id, shards, bytes FROM gone
+      ), totals AS (
+        SELECT origin_id, shards, bytes FROM removed
         UNION ALL
-        SELECT '*', sum(shards), sum(bytes) FROM gone
+        SELECT '*', sum(shards), sum(bytes) FROM removed
          WHERE EXISTS (SELECT FROM heal_task WHERE task_id = $3 AND cause = 'rebalance')
       )
       UPDATE origin_drain d SET moved_segments = d.moved_segments + t.shards,
              moved_bytes = d.moved_bytes + t.bytes
-        FROM told t WHERE t.origin_id = d.origin_id AND t.shards > 0
+        FROM totals t WHERE t.origin_id = d.origin_id AND t.shards > 0
       """;
 
   private static final String USAGE =
@@ -171,7 +172,7 @@ public final class DrainRepository {
                 FROM location l JOIN segment s USING (write_id)
                WHERE l.state = 'landed' GROUP BY 1, 2
               UNION ALL
-              SELECT origin_id, false, sum(length), 0 FROM remnant GROUP BY 1) u
+              SELECT origin_id, false, sum(length), 0 FROM garbage_shard GROUP BY 1) u
        GROUP BY origin_id ORDER BY origin_id
       """;
 
@@ -230,8 +231,8 @@ public final class DrainRepository {
           new Drain(
               id,
               LabeledEnum.parse(DrainState.class, row.getString("state")),
-              row.getString("towards"),
-              row.getOffsetDateTime("began").toInstant(),
+              row.getString("target_origin_id"),
+              row.getOffsetDateTime("started_at").toInstant(),
               segments,
               bytes,
               row.getLong("moved_segments"),
@@ -259,7 +260,7 @@ public final class DrainRepository {
             tx -> {
               var saved = new DrainSaved(request.originId(), state, request.targetOriginId());
               var sequencer = new ChangeSequencer();
-              sequencer.addChange("drain-saved", saved);
+              sequencer.addChange(ChangeKind.DRAIN_SAVED, saved);
               return apply(tx, saved, null)
                   .compose(_ ->
                       state == DrainState.RUNNING
@@ -278,14 +279,13 @@ public final class DrainRepository {
         ? Database.run(tx, "DELETE FROM origin_drain WHERE origin_id = $1", saved.originId())
         : Database.run(
             tx,
-            "INSERT INTO origin_drain AS d (origin_id, state, towards, began)"
-                + " VALUES ($1, $2, $3, coalesce($4::timestamptz, now()))"
-                + " ON CONFLICT (origin_id) DO UPDATE SET state = $2, towards = $3,"
-                + " began = CASE WHEN d.state = 'done' THEN excluded.began ELSE d.began END,"
-                + " moved_segments = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0"
-                + " ELSE d.moved_segments END,"
-                + " moved_bytes = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0"
-                + " ELSE d.moved_bytes END",
+            "INSERT INTO origin_drain AS d (origin_id, state, target_origin_id, started_at) VALUES"
+                + " ($1, $2, $3, coalesce($4::timestamptz, now())) ON CONFLICT (origin_id) DO"
+                + " UPDATE SET state = $2, target_origin_id = $3, started_at = CASE WHEN d.state ="
+                + " 'done' THEN excluded.started_at ELSE d.started_at END, moved_segments = CASE"
+                + " WHEN d.state = 'done' AND $2 = 'running' THEN 0 ELSE d.moved_segments END,"
+                + " moved_bytes = CASE WHEN d.state = 'done' AND $2 = 'running' THEN 0 ELSE"
+                + " d.moved_bytes END",
             saved.originId(),
             saved.state().label(),
             saved.targetOriginId(),

@@ -20,7 +20,7 @@ public final class HealthOverrideRepository {
 
   public Future<HealthOverrideRow> get(GetHealthOverride request) {
     var id = request.originId();
-    return db.query("SELECT state, until_when FROM forced_health WHERE origin_id = $1", id)
+    return db.query("SELECT state, expires_at FROM health_override WHERE origin_id = $1", id)
         .map(rows -> {
           if (rows.size() == 0) {
             return new HealthOverrideRow(id, null, null);
@@ -37,10 +37,10 @@ public final class HealthOverrideRepository {
     var until = override.until();
     var saved =
         state == null || until == null
-            ? db.query("DELETE FROM forced_health WHERE origin_id = $1", id)
+            ? db.query("DELETE FROM health_override WHERE origin_id = $1", id)
             : db.query(
-                "INSERT INTO forced_health (origin_id, state, until_when) VALUES ($1, $2, $3)"
-                    + " ON CONFLICT (origin_id) DO UPDATE SET state = $2, until_when = $3",
+                "INSERT INTO health_override (origin_id, state, expires_at) VALUES ($1, $2, $3)"
+                    + " ON CONFLICT (origin_id) DO UPDATE SET state = $2, expires_at = $3",
                 id,
                 state.label(),
                 OffsetDateTime.ofInstant(until, ZoneOffset.UTC));

@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.core.FailureCode;
@@ -37,11 +38,11 @@ public final class OriginDefinitionRepository {
       "WITH a AS (DELETE FROM origin_definition WHERE origin_id = $1),"
           + " b AS (DELETE FROM origin_secret WHERE origin_id = $1),"
           + " c AS (DELETE FROM origin_drain WHERE origin_id = $1),"
-          + " d AS (DELETE FROM origin_absence WHERE origin_id = $1),"
-          + " e AS (DELETE FROM origin_brake WHERE origin_id = $1),"
+          + " d AS (DELETE FROM origin_outage WHERE origin_id = $1),"
+          + " e AS (DELETE FROM origin_safe_mode WHERE origin_id = $1),"
           + " f AS (DELETE FROM file_root WHERE origin_id = $1),"
           + " g AS (DELETE FROM tree_file WHERE origin_id = $1),"
-          + " h AS (DELETE FROM forced_health WHERE origin_id = $1)"
+          + " h AS (DELETE FROM health_override WHERE origin_id = $1)"
           + " UPDATE origin SET state = 'removed' WHERE origin_id = $1";
 
   private final Database db;
@@ -89,7 +90,7 @@ public final class OriginDefinitionRepository {
               }
               var saved = new DefinitionRow(request.definition(), null, version(rows));
               var sequencer = new ChangeSequencer();
-              sequencer.addChange("origin-defined", saved);
+              sequencer.addChange(ChangeKind.ORIGIN_DEFINED, saved);
               return saveSecrets(tx, request).compose(_ -> sequencer.append(tx)).map(_ -> saved);
             }));
   }
@@ -192,7 +193,7 @@ public final class OriginDefinitionRepository {
               }
               var removed = new OriginOutageRepository.OriginChange(id);
               var sequencer = new ChangeSequencer();
-              sequencer.addChange("origin-dropped", removed);
+              sequencer.addChange(ChangeKind.ORIGIN_DROPPED, removed);
               return drop(tx, removed)
                   .compose(_ -> sequencer.append(tx))
                   .map(_ -> new OriginDropped(segments));

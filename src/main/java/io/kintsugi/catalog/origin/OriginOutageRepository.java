@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.NeededOrigins;
 import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
 import io.kintsugi.contract.catalog.CatalogOutageContract.OutageList;
 import io.kintsugi.contract.catalog.CatalogOutageContract.RecordOutages;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -29,19 +30,19 @@ public final class OriginOutageRepository {
       "(l.state = 'landed' AND o.state = 'ready' AND o.incarnation = l.origin_incarnation)";
 
   private static final String LIST =
-      "SELECT origin_id, since, declared, absent FROM origin_absence ORDER BY origin_id";
+      "SELECT origin_id, since, marked_lost, is_out FROM origin_outage ORDER BY origin_id";
 
   private static final String UPSERT_OUTAGES =
       """
-      INSERT INTO origin_absence (origin_id, since, absent)
+      INSERT INTO origin_outage (origin_id, since, is_out)
       SELECT * FROM unnest($1::text[], $2::timestamptz[], $3::bool[]) AS u(o, s, a) ORDER BY o
-      ON CONFLICT (origin_id) DO UPDATE SET absent = excluded.absent
+      ON CONFLICT (origin_id) DO UPDATE SET is_out = excluded.is_out
       """;
 
   private static final String MARK_LOST =
       """
-      INSERT INTO origin_absence (origin_id, since, declared) VALUES ($1, $2, $3)
-      ON CONFLICT (origin_id) DO UPDATE SET declared = $3
+      INSERT INTO origin_outage (origin_id, since, marked_lost) VALUES ($1, $2, $3)
+      ON CONFLICT (origin_id) DO UPDATE SET marked_lost = $3
       """;
 
   /// Finds origins that have the only copy of a shard. If all copies are on the given origins, only
@@ -49,7 +50,7 @@ public final class OriginOutageRepository {
   /// simultaneous.
   private static final String FIND_NEEDED =
       """
-      SELECT u.id FROM unnest($1::text[]) AS u(id) LEFT JOIN origin_absence a ON a.origin_id = u.id
+      SELECT u.id FROM unnest($1::text[]) AS u(id) LEFT JOIN origin_outage a ON a.origin_id = u.id
        WHERE EXISTS (
          SELECT FROM location l JOIN origin o USING (origin_id) JOIN segment s USING (write_id)
           WHERE l.origin_id = u.id AND s.live AND\
@@ -60,7 +61,7 @@ public final class OriginOutageRepository {
 
                 AND NOT EXISTS (
                   SELECT FROM location x JOIN origin q ON q.origin_id = x.origin_id
-                    LEFT JOIN origin_absence b ON b.origin_id = x.origin_id
+                    LEFT JOIN origin_outage b ON b.origin_id = x.origin_id
                    WHERE x.write_id = l.write_id AND x.shard_index = l.shard_index
                      AND x.attempt_id <> l.attempt_id AND x.state = 'landed' AND q.state = 'ready'
                      AND q.incarnation = x.origin_incarnation
@@ -92,8 +93,8 @@ public final class OriginOutageRepository {
             .compose(_ ->
                 Database.run(
                     tx,
-                    "DELETE FROM origin_absence WHERE origin_id = ANY($1::text[])"
-                        + " RETURNING origin_id, declared",
+                    "DELETE FROM origin_outage WHERE origin_id = ANY($1::text[])"
+                        + " RETURNING origin_id, marked_lost",
                     (Object) recovered.toArray(String[]::new)))
             .compose(endedOutages -> logRecoveries(tx, endedOutages)));
   }
@@ -103,7 +104,7 @@ public final class OriginOutageRepository {
     var sequencer = new ChangeSequencer();
     for (var row : endedOutages) {
       if (row.getBoolean(1)) {
-        sequencer.addChange("origin-found", new OriginChange(row.getString(0)));
+        sequencer.addChange(ChangeKind.ORIGIN_RECOVERED, new OriginChange(row.getString(0)));
       }
     }
     return Database.run(tx, LIST)
@@ -125,7 +126,7 @@ public final class OriginOutageRepository {
             .map(OriginOutageRepository::toOutages)
             .compose(outages -> {
               var sequencer = new ChangeSequencer();
-              sequencer.addChange("origin-declared", request);
+              sequencer.addChange(ChangeKind.ORIGIN_LOST_MARK_SET, request);
               return sequencer.append(tx).map(outages);
             }));
   }
@@ -137,7 +138,7 @@ public final class OriginOutageRepository {
 
   public static Future<?> deleteOutage(SqlClient client, OriginChange origin) {
     return Database.run(
-        client, "DELETE FROM origin_absence WHERE origin_id = $1", origin.originId());
+        client, "DELETE FROM origin_outage WHERE origin_id = $1", origin.originId());
   }
 
   public Future<NeededOrigins> findNeeded(FindNeededOrigins request) {

@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.contract.origin.OriginLifecycle;
@@ -39,15 +40,15 @@ public final class OriginRepository {
       """
       WITH shard AS (
         SELECT l.write_id, l.shard_index, s.k, l.origin_id <> $1 AS other,
-               NOT EXISTS (SELECT FROM origin_absence a
-                            WHERE a.origin_id = l.origin_id AND a.origin_id <> $1 AND a.declared)
+               NOT EXISTS (SELECT FROM origin_outage a
+                            WHERE a.origin_id = l.origin_id AND a.origin_id <> $1 AND a.marked_lost)
            AND NOT EXISTS (SELECT FROM heal_task t JOIN heal_damage d USING (task_id)
                             WHERE t.write_id = l.write_id AND t.state = 'open'
                               AND d.shard_index = l.shard_index AND d.attempt_id = l.attempt_id
                               AND d.evidence IN ('MISSING', 'CORRUPT', 'STALE')
-                              AND NOT d.manifest_only) AS sound
+                              AND NOT d.manifest_only) AS intact
           FROM location l JOIN segment s USING (write_id) JOIN origin o USING (origin_id)
-         WHERE s.live AND s.m > 0 AND (EXISTS (SELECT FROM origin_absence WHERE origin_id <> $1)
+         WHERE s.live AND s.m > 0 AND (EXISTS (SELECT FROM origin_outage WHERE origin_id <> $1)
                                        OR EXISTS (SELECT FROM heal_task WHERE state = 'open')) AND\
       """
           + " "
@@ -59,8 +60,8 @@ public final class OriginRepository {
             SELECT FROM shard GROUP BY write_id, k
             HAVING (count(DISTINCT shard_index) >= k
                     AND count(DISTINCT shard_index) FILTER (WHERE other) < k)
-                OR (count(DISTINCT shard_index) FILTER (WHERE sound) >= k
-                    AND count(DISTINCT shard_index) FILTER (WHERE sound AND other) < k)) x
+                OR (count(DISTINCT shard_index) FILTER (WHERE intact) >= k
+                    AND count(DISTINCT shard_index) FILTER (WHERE intact AND other) < k)) x
           """;
 
   private final Database db;
@@ -82,7 +83,7 @@ public final class OriginRepository {
   }
 
   public Future<Cluster> getCluster(GetCluster request) {
-    return db.query("SELECT cluster_id, created, NOT written FROM cluster, clock")
+    return db.query("SELECT cluster_id, created, NOT written FROM cluster, change_sequence")
         .map(rows -> {
           var row = rows.iterator().next();
           return new Cluster(
@@ -97,7 +98,7 @@ public final class OriginRepository {
     return db.query(
             "SELECT "
                 + COLUMNS
-                + ", reason FROM origin LEFT JOIN origin_brake USING (origin_id)"
+                + ", reason FROM origin LEFT JOIN origin_safe_mode USING (origin_id)"
                 + " ORDER BY origin_id")
         .map(rows -> {
           var origins = new ArrayList<OriginRow>();
@@ -202,7 +203,7 @@ public final class OriginRepository {
           }
           var saved = toOrigin(rows.iterator().next());
           var sequencer = new ChangeSequencer();
-          sequencer.addChange("origin-saved", saved);
+          sequencer.addChange(ChangeKind.ORIGIN_SAVED, saved);
           return resetSafeModeIfReplaced(tx, request)
               .compose(_ -> sequencer.append(tx))
               .map(_ -> saved);
@@ -214,9 +215,10 @@ public final class OriginRepository {
     return request.incarnation().equals(request.expectedIncarnation())
         ? Future.succeededFuture()
         : Future.all(
-            Database.run(tx, "DELETE FROM origin_brake WHERE origin_id = $1", request.originId()),
             Database.run(
-                tx, "DELETE FROM origin_verdict WHERE origin_id = $1", request.originId()));
+                tx, "DELETE FROM origin_safe_mode WHERE origin_id = $1", request.originId()),
+            Database.run(
+                tx, "DELETE FROM origin_verify_stats WHERE origin_id = $1", request.originId()));
   }
 
   private static OriginRow toOrigin(Row row) {

@@ -40,16 +40,17 @@ public final class CatalogRebuildRepository {
 
   private static final String TRUNCATE_TABLES =
       "TRUNCATE bucket, origin, policy, version, object, segment, location, upload, part, change,"
-          + " write_session, refused_write, remnant, collected, origin_verdict, origin_absence,"
-          + " scan, scan_issue, coverage, pack_coverage, origin_definition, origin_drain, tree,"
-          + " tree_deed, unreferenced, heal_task, heal_damage, heal_request, heal_request_task"
-          + " RESTART IDENTITY CASCADE";
+          + " write_session, refused_write, garbage_shard, gc_stats, origin_verify_stats,"
+          + " origin_outage, scan, scan_issue, coverage, pack_coverage, origin_definition,"
+          + " origin_drain, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,"
+          + " heal_request, heal_request_task RESTART IDENTITY CASCADE";
 
   /// Safe mode survives a rebuild, but sample numbers restart. Lowers the stored sample number so
   /// that new samples count as later.
   public static final String REBASE_SAFE_MODE =
-      "UPDATE origin_brake b SET verdict = least(b.verdict, (SELECT coalesce(max(number), 0)"
-          + " FROM origin_verdict v WHERE v.origin_id = b.origin_id))";
+      "UPDATE origin_safe_mode b SET last_sample = least(b.last_sample, (SELECT"
+          + " coalesce(max(number), 0) FROM origin_verify_stats v WHERE v.origin_id ="
+          + " b.origin_id))";
 
   /// Closes the sessions that wrote before the rebuild, so that they cannot commit anything more.
   private static final String CLOSE_SESSIONS =
@@ -95,7 +96,7 @@ public final class CatalogRebuildRepository {
          AND NOT EXISTS (SELECT FROM refused_write r WHERE r.write_id = u.id)
          AND NOT EXISTS (SELECT FROM write_session w WHERE w.session_id = left(u.hex, 16)
                           AND (w.closed IS NOT NULL
-                               OR right(u.hex, 16) < lpad(to_hex(w.low_water), 16, '0') COLLATE "C"))
+                               OR right(u.hex, 16) < lpad(to_hex(w.low_watermark), 16, '0') COLLATE "C"))
       """;
 
   /// Pack records are contiguous and padded to multiples of 64 bytes.
@@ -126,14 +127,14 @@ public final class CatalogRebuildRepository {
 
   private static Future<?> truncate(SqlConnection tx) {
     return Database.run(tx, TRUNCATE_TABLES)
-        .compose(_ -> Database.run(tx, "UPDATE clock SET seq = 0, written = false"))
+        .compose(_ -> Database.run(tx, "UPDATE change_sequence SET seq = 0, written = false"))
         .compose(_ -> Database.run(tx, REBASE_SAFE_MODE));
   }
 
   public Future<ReplayResult> replay(ReplayChanges request) {
     fence.requireFenced();
     return db.inTransaction(tx ->
-        Database.run(tx, "SELECT seq FROM clock FOR UPDATE")
+        Database.run(tx, "SELECT seq FROM change_sequence FOR UPDATE")
             .compose(rows -> {
               long lastSeq = rows.iterator().next().getLong(0);
               var unapplied = request.changes().stream().filter(c -> c.seq() > lastSeq).toList();

@@ -34,6 +34,7 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
@@ -58,20 +59,20 @@ public final class ChangeReplayer {
   /// Marks dead the segments of the versions or parts in the preceding CTE. The lookup is split as
   /// in [MultipartCompleter#REASSIGN_SEGMENTS].
   public static final String MARK_SEGMENTS_DEAD =
-      " UPDATE segment s SET live = false, died = f.at FROM ("
-          + "SELECT o.write_id, died.at FROM died"
-          + " JOIN segment o ON o.write_id = died.id AND o.owner_id = died.id"
-          + " UNION ALL SELECT o.write_id, died.at FROM died"
-          + " JOIN segment o ON o.owner_id = died.id AND o.owner_id <> o.write_id"
+      " UPDATE segment s SET live = false, deleted_at = f.at FROM ("
+          + "SELECT o.write_id, deleted.at FROM deleted"
+          + " JOIN segment o ON o.write_id = deleted.id AND o.owner_id = deleted.id"
+          + " UNION ALL SELECT o.write_id, deleted.at FROM deleted"
+          + " JOIN segment o ON o.owner_id = deleted.id AND o.owner_id <> o.write_id"
           + ") f WHERE s.write_id = f.write_id AND s.live";
 
   /// Clears the verification history of a replaced disk. Safe mode entered after the change belongs
   /// to the new disk and is retained.
   private static final String RESET_SAFE_MODE_IF_REPLACED =
       "WITH replaced AS (SELECT FROM origin WHERE origin_id = $1 AND incarnation <> $2),"
-          + " v AS (DELETE FROM origin_verdict WHERE origin_id = $1"
+          + " v AS (DELETE FROM origin_verify_stats WHERE origin_id = $1"
           + " AND EXISTS (SELECT FROM replaced))"
-          + " DELETE FROM origin_brake WHERE origin_id = $1 AND since < $3"
+          + " DELETE FROM origin_safe_mode WHERE origin_id = $1 AND since < $3"
           + " AND EXISTS (SELECT FROM replaced)";
 
   private final SqlConnection tx;
@@ -85,11 +86,11 @@ public final class ChangeReplayer {
     Future<Void> chain = Future.succeededFuture();
     boolean dataWritten = false;
     for (var batch : toBatches(changes)) {
-      var kind = batch.getFirst().kind();
-      dataWritten |= kind.equals("object-committed") || kind.equals("part-committed");
+      var kind = ChangeKind.of(batch.getFirst());
+      dataWritten |= kind == ChangeKind.OBJECT_COMMITTED || kind == ChangeKind.PART_COMMITTED;
       chain =
           chain.compose(_ ->
-              kind.equals("object-committed")
+              kind == ChangeKind.OBJECT_COMMITTED
                   ? new ObjectCommitReplayer(tx, batch).apply()
                   : applyOne(batch.getFirst()).mapEmpty());
     }
@@ -102,12 +103,12 @@ public final class ChangeReplayer {
     var batches = new ArrayList<List<Change>>();
     Set<String> keys = new HashSet<>();
     for (var change : changes) {
-      boolean isCommit = change.kind().equals("object-committed");
+      boolean isCommit = ChangeKind.of(change) == ChangeKind.OBJECT_COMMITTED;
       var key = isCommit ? objectKey(change) : "";
       boolean fitsBatch =
           isCommit
               && !batches.isEmpty()
-              && batches.getLast().getFirst().kind().equals("object-committed")
+              && ChangeKind.of(batches.getLast().getFirst()) == ChangeKind.OBJECT_COMMITTED
               && !keys.contains(key);
       if (!fitsBatch) {
         batches.add(new ArrayList<>());
@@ -141,7 +142,7 @@ public final class ChangeReplayer {
         .compose(_ ->
             Database.run(
                 tx,
-                "UPDATE clock SET seq = $1, written = written OR $2",
+                "UPDATE change_sequence SET seq = $1, written = written OR $2",
                 changes.getLast().seq(),
                 dataWritten));
   }
@@ -155,53 +156,56 @@ public final class ChangeReplayer {
   }
 
   private Future<?> applyOne(Change change) {
-    return switch (change.kind()) {
-      case "bucket-created" -> createBucket(decode(change, BucketRepository.BucketChange.class));
-      case "bucket-changed" -> updateBucket(decode(change, BucketRepository.BucketChange.class));
-      case "bucket-deleted" ->
+    return switch (ChangeKind.of(change)) {
+      case BUCKET_CREATED -> createBucket(decode(change, BucketRepository.BucketChange.class));
+      case BUCKET_UPDATED -> updateBucket(decode(change, BucketRepository.BucketChange.class));
+      case BUCKET_DELETED ->
           run("DELETE FROM bucket WHERE name = $1", decode(change, DeleteBucket.class).name());
-      case "marker-set" ->
+      case DELETE_MARKER_ADDED ->
           addDeleteMarker(change, decode(change, DeletePlan.DeleteMarkerAdded.class));
-      case "object-deleted" -> deleteVersion(change, decode(change, FindObject.class));
-      case "upload-created" -> createUpload(decode(change, Upload.class));
-      case "part-committed" ->
+      case OBJECT_DELETED -> deleteVersion(change, decode(change, FindObject.class));
+      case UPLOAD_CREATED -> createUpload(decode(change, Upload.class));
+      case PART_COMMITTED ->
           new UploadReplayer(tx, change).commitPart(decode(change, CommitPart.class));
-      case "upload-completed" ->
+      case UPLOAD_COMPLETED ->
           new UploadReplayer(tx, change)
               .complete(decode(change, MultipartCompleter.UploadCompleted.class));
-      case "upload-aborted" ->
+      case UPLOAD_ABORTED ->
           new UploadReplayer(tx, change).abort(decode(change, AbortUpload.class));
-      case "writes-refused" ->
+      case WRITES_REJECTED ->
           CommitTransaction.recordRejected(
               tx, decode(change, CommitTransaction.WritesRejected.class).versionIds());
-      case "writes-settled" ->
+      case SESSION_ADVANCED ->
           advanceSession(change, decode(change, WriteSessionRepository.SessionAdvanced.class));
-      case "shards-moved" -> ShardLocationUpdater.replay(tx, decode(change, MoveShards.class));
-      case "shards-trimmed" -> ExcessReplicaRepository.replay(tx, decode(change, TrimShards.class));
-      case "segment-relaid" ->
+      case SHARDS_MOVED -> ShardLocationUpdater.replay(tx, decode(change, MoveShards.class));
+      case SHARDS_TRIMMED -> ExcessReplicaRepository.replay(tx, decode(change, TrimShards.class));
+      case SEGMENT_RESTRIPED ->
           RestripeRepository.replay(
               tx, decode(change, RestripeRepository.SegmentRestriped.class), timeOf(change));
-      case "origin-declared" -> OriginOutageRepository.markLost(tx, decode(change, MarkLost.class));
-      case "origin-found" ->
+      case ORIGIN_LOST_MARK_SET ->
+          OriginOutageRepository.markLost(tx, decode(change, MarkLost.class));
+      case ORIGIN_RECOVERED ->
           OriginOutageRepository.deleteOutage(
               tx, decode(change, OriginOutageRepository.OriginChange.class));
-      case "origin-saved" -> saveOrigin(change, decode(change, OriginRow.class));
-      case "origin-defined" ->
+      case ORIGIN_SAVED -> saveOrigin(change, decode(change, OriginRow.class));
+      case ORIGIN_DEFINED ->
           OriginDefinitionRepository.replay(tx, decode(change, DefinitionRow.class));
-      case "origin-dropped" ->
+      case ORIGIN_DROPPED ->
           OriginDefinitionRepository.drop(
               tx, decode(change, OriginOutageRepository.OriginChange.class));
-      case "drain-saved" ->
+      case DRAIN_SAVED ->
           DrainRepository.apply(
               tx, decode(change, DrainRepository.DrainSaved.class), timeOf(change));
-      case "tree-saved" -> TreeRepository.replay(tx, decode(change, Tree.class));
-      case "tree-dropped" -> TreeRepository.drop(tx, decode(change, DropTree.class));
-      case "deed-kept" -> WriteIntentRepository.replay(tx, decode(change, WriteIntent.class));
-      case "deed-ended" ->
+      case TREE_SAVED -> TreeRepository.replay(tx, decode(change, Tree.class));
+      case TREE_DROPPED -> TreeRepository.drop(tx, decode(change, DropTree.class));
+      case WRITE_INTENT_RETAINED ->
+          WriteIntentRepository.replay(tx, decode(change, WriteIntent.class));
+      case WRITE_INTENT_COMPLETED ->
           WriteIntentRepository.replayCompletion(
               tx, decode(change, WriteIntentRepository.IntentCompleted.class));
-      case "policy-saved" -> savePolicy(decode(change, PolicyRow.class));
-      default ->
+      case POLICY_SAVED -> savePolicy(decode(change, PolicyRow.class));
+      case OBJECT_COMMITTED -> new ObjectCommitReplayer(tx, List.of(change)).apply();
+      case UNKNOWN ->
           Future.failedFuture(
               SqlIds.conflict(
                   FailureReason.CHANGE,
@@ -274,12 +278,13 @@ public final class ChangeReplayer {
   private Future<?> deleteVersion(Change change, FindObject object) {
     var versionId = SqlIds.uuid(String.valueOf(object.versionId()));
     return run(
-            "UPDATE version SET died_at = $2, past = false WHERE version_id = $1",
+            "UPDATE version SET deleted_seq = $2, noncurrent = false WHERE version_id = $1",
             versionId,
             change.seq())
         .compose(_ ->
             run(
-                "WITH died AS (SELECT $1::uuid AS id, $2::timestamptz AS at)" + MARK_SEGMENTS_DEAD,
+                "WITH deleted AS (SELECT $1::uuid AS id, $2::timestamptz AS at)"
+                    + MARK_SEGMENTS_DEAD,
                 versionId,
                 timeOf(change)))
         .compose(_ ->
@@ -315,11 +320,11 @@ public final class ChangeReplayer {
 
   private Future<?> advanceSession(Change change, WriteSessionRepository.SessionAdvanced session) {
     return run(
-            "INSERT INTO write_session (session_id, holder, low_water, lease_until, closed)"
+            "INSERT INTO write_session (session_id, holder, low_watermark, lease_until, closed)"
                 + " VALUES ($1, 'before the rebuild', $2, $3::timestamptz,"
                 + " CASE WHEN $4::bool THEN $3::timestamptz END)"
                 + " ON CONFLICT (session_id) DO UPDATE SET"
-                + " low_water = greatest(write_session.low_water, excluded.low_water),"
+                + " low_watermark = greatest(write_session.low_watermark, excluded.low_watermark),"
                 + " closed = coalesce(write_session.closed, excluded.closed)",
             session.sessionId(),
             session.lowWatermark(),

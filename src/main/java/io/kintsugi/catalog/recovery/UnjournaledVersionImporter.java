@@ -11,6 +11,7 @@ import io.kintsugi.catalog.object.ObjectRowMapper.LockedBucket;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ImportResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ImportVersion;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -33,10 +34,10 @@ final class UnjournaledVersionImporter {
           ON (s.write_id = v.version_id OR s.owner_id = v.version_id)
        WHERE v.bucket_id = $1 AND v.key = $2
          AND (v.created > $3
-           OR (s.died > $3 AND NOT s.relaid)
+           OR (s.deleted_at > $3 AND NOT s.restriped)
            OR (s.created > $3 AND NOT EXISTS (
                 SELECT FROM segment r
-                 WHERE r.relaid AND r.ordinal = s.ordinal AND r.died <= s.created
+                 WHERE r.restriped AND r.ordinal = s.ordinal AND r.deleted_at <= s.created
                    AND r.write_id <> s.write_id AND r.owner_id = s.owner_id
                    AND (r.write_id = s.owner_id OR r.owner_id <> r.write_id))))
        LIMIT 1
@@ -53,7 +54,7 @@ final class UnjournaledVersionImporter {
   }
 
   Future<ImportResult> run() {
-    var sequence = Database.run(tx, "SELECT seq FROM clock FOR UPDATE");
+    var sequence = Database.run(tx, "SELECT seq FROM change_sequence FOR UPDATE");
     var buckets = ObjectRowMapper.lockBuckets(tx, Stream.of(version.bucket()));
     var existing =
         Database.run(
@@ -97,7 +98,7 @@ final class UnjournaledVersionImporter {
           var change =
               new Change(
                   sequence.getLong(0) + 1,
-                  "object-committed",
+                  ChangeKind.OBJECT_COMMITTED.storedName(),
                   version.startedAt(),
                   JsonCodec.encodeToString(toChangeBody(transition)));
           return new ChangeReplayer(tx).apply(List.of(change));

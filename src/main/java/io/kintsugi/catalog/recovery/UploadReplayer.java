@@ -30,14 +30,14 @@ final class UploadReplayer {
       "SELECT number, part_id, size_bytes, etag, segments FROM part WHERE upload_id = $1";
 
   private static final String DELETE_REPLACED_PART =
-      "WITH gone AS (DELETE FROM part WHERE upload_id = $1 AND number = $2 RETURNING part_id),"
-          + " died AS (SELECT part_id AS id, $3::timestamptz AS at FROM gone)"
+      "WITH removed AS (DELETE FROM part WHERE upload_id = $1 AND number = $2 RETURNING part_id),"
+          + " deleted AS (SELECT part_id AS id, $3::timestamptz AS at FROM removed)"
           + ChangeReplayer.MARK_SEGMENTS_DEAD;
 
   /// Deletes all part rows, and marks dead the segments of parts that are not in `$2`.
   private static final String DELETE_PARTS =
-      "WITH gone AS (DELETE FROM part WHERE upload_id = $1 RETURNING part_id),"
-          + " died AS (SELECT part_id AS id, $3::timestamptz AS at FROM gone"
+      "WITH removed AS (DELETE FROM part WHERE upload_id = $1 RETURNING part_id),"
+          + " deleted AS (SELECT part_id AS id, $3::timestamptz AS at FROM removed"
           + " WHERE part_id <> ALL($2::uuid[]))"
           + ChangeReplayer.MARK_SEGMENTS_DEAD;
 
@@ -152,7 +152,7 @@ final class UploadReplayer {
                 at))
         .compose(_ ->
             run(
-                "UPDATE upload SET state = 'completed', version_id = $2, named = $3"
+                "UPDATE upload SET state = 'completed', version_id = $2, part_list = $3"
                     + " WHERE upload_id = $1",
                 uploadId,
                 versionId,

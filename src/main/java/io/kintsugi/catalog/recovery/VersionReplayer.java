@@ -25,14 +25,14 @@ final class VersionReplayer {
                AS u(bucket, key, seq, at, replaces)
           JOIN bucket b ON b.name = u.bucket
           JOIN object o ON o.bucket_id = b.bucket_id AND o.key = u.key
-      ), gone AS (
+      ), removed AS (
         SELECT version_id, seq, at FROM head WHERE replaces
          UNION SELECT * FROM unnest($6::uuid[], $7::bigint[], $8::timestamptz[])
-      ), kept AS (
-        UPDATE version v SET past = true FROM head h
-         WHERE v.version_id = h.version_id AND h.version_id NOT IN (SELECT version_id FROM gone)
-      ), died AS (
-        UPDATE version v SET died_at = g.seq, past = false FROM gone g
+      ), superseded AS (
+        UPDATE version v SET noncurrent = true FROM head h
+         WHERE v.version_id = h.version_id AND h.version_id NOT IN (SELECT version_id FROM removed)
+      ), deleted AS (
+        UPDATE version v SET deleted_seq = g.seq, noncurrent = false FROM removed g
          WHERE v.version_id = g.version_id
         RETURNING v.version_id AS id, g.at
       )
@@ -41,7 +41,7 @@ final class VersionReplayer {
 
   private static final String INSERT_VERSIONS =
       """
-      WITH born AS (
+      WITH inserted AS (
         INSERT INTO version (bucket_id, key, seq, version_id, size_bytes, etag, content_type,
                              headers, metadata, created, segments, part_sizes, marker,
                              null_version)
@@ -58,7 +58,7 @@ final class VersionReplayer {
       )
       INSERT INTO object (bucket_id, key, version_id, size_bytes, etag, created, marker,
                           null_version)
-      SELECT * FROM born
+      SELECT * FROM inserted
       ON CONFLICT (bucket_id, key) DO UPDATE SET version_id = excluded.version_id,
         size_bytes = excluded.size_bytes, etag = excluded.etag, created = excluded.created,
         marker = excluded.marker, null_version = excluded.null_version

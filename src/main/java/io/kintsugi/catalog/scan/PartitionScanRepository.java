@@ -37,13 +37,13 @@ public final class PartitionScanRepository {
   private static final String LIST_PARTITIONS =
       """
       WITH RECURSIVE walk AS (
-        (SELECT leaf FROM segment WHERE live AND NOT packed ORDER BY leaf LIMIT 1)
+        (SELECT partition_id FROM segment WHERE live AND NOT packed ORDER BY partition_id LIMIT 1)
         UNION ALL
-        SELECT (SELECT s.leaf FROM segment s
-                 WHERE s.live AND NOT s.packed AND s.leaf > walk.leaf ORDER BY s.leaf LIMIT 1)
-          FROM walk WHERE walk.leaf IS NOT NULL
+        SELECT (SELECT s.partition_id FROM segment s
+                 WHERE s.live AND NOT s.packed AND s.partition_id > walk.partition_id ORDER BY s.partition_id LIMIT 1)
+          FROM walk WHERE walk.partition_id IS NOT NULL
       )
-      SELECT leaf FROM walk WHERE leaf IS NOT NULL ORDER BY leaf
+      SELECT partition_id FROM walk WHERE partition_id IS NOT NULL ORDER BY partition_id
       """;
 
   /// Larger totals are estimated from planner statistics, so that a scan starts without a full
@@ -56,12 +56,12 @@ public final class PartitionScanRepository {
       """
       SELECT o.n, greatest(o.n, (SELECT reltuples FROM pg_class WHERE oid = 'object'::regclass)),
              v.n, greatest(v.n, (SELECT reltuples FROM pg_class
-                                  WHERE oid = 'version_past'::regclass)),
+                                  WHERE oid = 'version_noncurrent'::regclass)),
              s.n, greatest(s.n, (SELECT reltuples FROM pg_class WHERE oid = 'segment'::regclass)),
              s.bytes
         FROM (SELECT count(*) AS n FROM (SELECT FROM object WHERE NOT marker LIMIT $1) x) o,
              (SELECT count(*) AS n
-                FROM (SELECT FROM version WHERE past AND NOT marker LIMIT $1) x) v,
+                FROM (SELECT FROM version WHERE noncurrent AND NOT marker LIMIT $1) x) v,
              (SELECT count(*) AS n, coalesce(sum(shard_bytes * (k + m)), 0)::bigint AS bytes
                 FROM (SELECT shard_bytes, k, m FROM segment WHERE live LIMIT $1) x) s
       """;
@@ -83,8 +83,8 @@ public final class PartitionScanRepository {
 
   private static final String SHARDS =
       SELECT_SEGMENTS
-          + " FROM (SELECT * FROM segment WHERE live AND NOT packed AND leaf = $1 AND write_id > $2"
-          + " ORDER BY leaf, write_id LIMIT $3) s"
+          + " FROM (SELECT * FROM segment WHERE live AND NOT packed AND partition_id = $1 AND"
+          + " write_id > $2 ORDER BY partition_id, write_id LIMIT $3) s"
           + JOIN_LOCATIONS;
 
   private static final String SHARDS_BY_ID =
@@ -170,9 +170,9 @@ public final class PartitionScanRepository {
   public Future<EmptyResponse> recordVerified(RecordVerified request) {
     requireDepth(request.depth());
     return db.query(
-            "INSERT INTO coverage (leaf, origin_id, depth, at) SELECT $1, o, $3, $4 FROM"
-                + " unnest($2::text[]) o ORDER BY o ON CONFLICT (leaf, origin_id, depth) DO UPDATE"
-                + " SET at = greatest(coverage.at, excluded.at)",
+            "INSERT INTO coverage (partition_id, origin_id, depth, at) SELECT $1, o, $3, $4 FROM"
+                + " unnest($2::text[]) o ORDER BY o ON CONFLICT (partition_id, origin_id, depth) DO"
+                + " UPDATE SET at = greatest(coverage.at, excluded.at)",
             parsePartition(request.partition()),
             request.originIds().stream().distinct().toArray(String[]::new),
             request.depth(),

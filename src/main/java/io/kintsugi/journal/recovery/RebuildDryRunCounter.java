@@ -2,6 +2,7 @@ package io.kintsugi.journal.recovery;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.catalog.ChangeKind;
 import io.vertx.core.json.JsonObject;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -56,19 +57,19 @@ final class RebuildDryRunCounter {
   private void addChange(Change change) {
     changes++;
     var json = new JsonObject(change.bodyJson());
-    switch (change.kind()) {
-      case "bucket-created" -> buckets.add(json.getString("name"));
-      case "bucket-deleted" -> buckets.remove(json.getString("name"));
-      case "object-committed" -> objects.add(objectHash(json));
-      case "object-deleted", "marker-set" -> objects.remove(objectHash(json));
-      case "upload-created" -> uploads.add(json.getString("uploadId"));
-      case "upload-aborted" -> uploads.remove(json.getString("uploadId"));
-      case "upload-completed" -> {
+    switch (ChangeKind.of(change)) {
+      case BUCKET_CREATED -> buckets.add(json.getString("name"));
+      case BUCKET_DELETED -> buckets.remove(json.getString("name"));
+      case OBJECT_COMMITTED -> objects.add(objectHash(json));
+      case OBJECT_DELETED, DELETE_MARKER_ADDED -> objects.remove(objectHash(json));
+      case UPLOAD_CREATED -> uploads.add(json.getString("uploadId"));
+      case UPLOAD_ABORTED -> uploads.remove(json.getString("uploadId"));
+      case UPLOAD_COMPLETED -> {
         uploads.remove(json.getString("uploadId"));
         objects.add(objectHash(json));
       }
-      case "origin-saved" -> origins.add(json.getString("originId"));
-      case "policy-saved" -> policies.add(json.getString("name"));
+      case ORIGIN_SAVED -> origins.add(json.getString("originId"));
+      case POLICY_SAVED -> policies.add(json.getString("name"));
       default -> {}
     }
   }

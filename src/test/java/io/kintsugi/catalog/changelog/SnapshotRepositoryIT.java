@@ -25,9 +25,9 @@ class SnapshotRepositoryIT {
       var session = catalog.openSession();
       catalog.put(session, "aaa", "early");
       lock.execute(
-          "INSERT INTO remnant SELECT gen_random_uuid(), 0, gen_random_uuid(), 'o1', 'x',"
+          "INSERT INTO garbage_shard SELECT gen_random_uuid(), 0, gen_random_uuid(), 'o1', 'x',"
               + " repeat('p', 600), 1, now() FROM generate_series(1, %d)".formatted(ROWS));
-      long before = catalog.sql("SELECT seq FROM clock");
+      long before = catalog.sql("SELECT seq FROM change_sequence");
       // The tables after `policy` are copied only when this lock is released.
       holder.setAutoCommit(false);
       lock.execute("LOCK TABLE policy IN ACCESS EXCLUSIVE MODE");
@@ -39,7 +39,7 @@ class SnapshotRepositoryIT {
 
       assertThat(snapshot.seq()).isEqualTo(before);
       assertThat(snapshot.rows()).isEqualTo(catalog.sql("SELECT max(number) FROM snapshot_row"));
-      assertThat(countCopied(catalog, "remnant", "true")).isEqualTo(ROWS);
+      assertThat(countCopied(catalog, "garbage_shard", "true")).isEqualTo(ROWS);
       assertThat(countCopied(catalog, "object", "body ->> 'key' = 'early'")).isOne();
       assertThat(countCopied(catalog, "object", "body ->> 'key' = 'late'")).isZero();
     }

@@ -199,7 +199,7 @@ class HealBatchTransactionIT {
         .isEqualTo(1);
     assertThat(
             catalog.sql(
-                "SELECT count(*) FROM remnant WHERE replace(write_id::text, '-', '') = '"
+                "SELECT count(*) FROM garbage_shard WHERE replace(write_id::text, '-', '') = '"
                     + writeId
                     + "'"))
         .isEqualTo(1);
@@ -258,15 +258,16 @@ class HealBatchTransactionIT {
     catalog.sql("VACUUM ANALYZE heal_damage");
     catalog.sql(
         "INSERT INTO segment SELECT (jsonb_populate_record(s,"
-            + " jsonb_build_object('write_id', gen_random_uuid(), 'leaf', -7))).*"
+            + " jsonb_build_object('write_id', gen_random_uuid(), 'partition_id', -7))).*"
             + " FROM (SELECT s FROM segment s WHERE live AND packed LIMIT 1) x,"
             + " generate_series(1, 3000)");
     catalog.sql(
         "INSERT INTO location SELECT write_id, 0, gen_random_uuid(), 'o0', 'aa',"
-            + " 'packs/00000000000000aa-1', 0, 5009, 'landed' FROM segment WHERE leaf = -7");
+            + " 'packs/00000000000000aa-1', 0, 5009, 'landed' FROM segment WHERE partition_id ="
+            + " -7");
     catalog.sql(
         "INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)"
-            + " SELECT write_id, 'scan', 1, 'Background', 1 FROM segment WHERE leaf = -7");
+            + " SELECT write_id, 'scan', 1, 'Background', 1 FROM segment WHERE partition_id = -7");
     catalog.sql(
         "INSERT INTO heal_damage SELECT task_id, 0, attempt_id, 'o0', 'MISSING', false, 'gone', 0"
             + " FROM (SELECT * FROM heal_task WHERE state = 'open' ORDER BY task_id LIMIT 2500) t"
@@ -292,9 +293,9 @@ class HealBatchTransactionIT {
           .isLessThan(10);
     } finally {
       catalog.sql(
-          "DELETE FROM location USING segment s WHERE leaf = -7 AND s.write_id ="
+          "DELETE FROM location USING segment s WHERE partition_id = -7 AND s.write_id ="
               + " location.write_id");
-      catalog.sql("DELETE FROM segment WHERE leaf = -7");
+      catalog.sql("DELETE FROM segment WHERE partition_id = -7");
     }
   }
 
@@ -304,13 +305,13 @@ class HealBatchTransactionIT {
     var task = claim(1, 10).getFirst();
     var request = new CompleteHeals(session, List.of(healed(task)));
     catalog.sql(
-        "INSERT INTO unreferenced (origin_id, name, state)"
+        "INSERT INTO orphan_candidate (origin_id, name, state)"
             + " VALUES ('o0', 'packs/00000000000000ab-1', 'condemned')");
     try {
       assertThat(catalog.expectFailure(COMPLETE_HEALS, request).detail("what"))
           .isEqualTo("session");
     } finally {
-      catalog.sql("DELETE FROM unreferenced");
+      catalog.sql("DELETE FROM orphan_candidate");
     }
     assertThat(segment("k")).isEqualTo(task.segment());
   }

@@ -196,7 +196,7 @@ class VersionListQueryIT {
     catalog.put(session, "deep", "k");
     catalog.sql(
         "INSERT INTO version (version_id, bucket_id, key, seq, size_bytes, etag, headers, metadata,"
-            + " created, segments, part_sizes, null_version, past)"
+            + " created, segments, part_sizes, null_version, noncurrent)"
             + " SELECT gen_random_uuid(), bucket_id, key, -i, 1, 'e', '{}', '{}', now(), 1, '{}',"
             + " false, true FROM object JOIN bucket b USING (bucket_id),"
             + " generate_series(1, 50000) i WHERE b.name = 'deep'");
@@ -211,6 +211,6 @@ class VersionListQueryIT {
       version = page.nextVersion();
     } while (key != null);
     assertThat(versions).isEqualTo(50_001);
-    catalog.sql("DELETE FROM version WHERE past AND seq < 0");
+    catalog.sql("DELETE FROM version WHERE noncurrent AND seq < 0");
   }
 }

@@ -1,0 +1,61 @@
+-- Renames tables, columns and indexes to the terms used in the code. No data changes.
+-- SnapshotUpgrader applies the same renames to snapshots written before this migration.
+
+ALTER TABLE clock RENAME TO change_sequence;
+ALTER TABLE collected RENAME TO gc_stats;
+ALTER TABLE forced_health RENAME TO health_override;
+ALTER TABLE origin_absence RENAME TO origin_outage;
+ALTER TABLE origin_brake RENAME TO origin_safe_mode;
+ALTER TABLE origin_verdict RENAME TO origin_verify_stats;
+ALTER TABLE remnant RENAME TO garbage_shard;
+ALTER TABLE tree_deed RENAME TO tree_write_intent;
+ALTER TABLE unreferenced RENAME TO orphan_candidate;
+
+ALTER TABLE coverage RENAME leaf TO partition_id;
+ALTER TABLE file_root RENAME learnt TO detected_at;
+ALTER TABLE gc_stats RENAME names TO files;
+ALTER TABLE heal_damage RENAME during TO reported_in_attempt;
+ALTER TABLE heal_task RENAME asked TO requested;
+ALTER TABLE heal_task RENAME settled TO completed_attempt;
+ALTER TABLE health_override RENAME until_when TO expires_at;
+ALTER TABLE origin_drain RENAME towards TO target_origin_id;
+ALTER TABLE origin_drain RENAME began TO started_at;
+ALTER TABLE origin_outage RENAME declared TO marked_lost;
+ALTER TABLE origin_outage RENAME absent TO is_out;
+ALTER TABLE origin_safe_mode RENAME verdict TO last_sample;
+ALTER TABLE origin_verify_stats RENAME bad TO damaged;
+ALTER TABLE orphan_candidate RENAME condemned TO marked_at;
+ALTER TABLE segment RENAME leaf TO partition_id;
+ALTER TABLE segment RENAME died TO deleted_at;
+ALTER TABLE segment RENAME relaid TO restriped;
+ALTER TABLE tree_file RENAME rot_sha256 TO corrupt_sha256;
+ALTER TABLE tree_write_intent RENAME deed_id TO intent_id;
+ALTER TABLE tree_write_intent RENAME made TO created_at;
+ALTER TABLE tree_write_intent RENAME places TO pending_replicas;
+ALTER TABLE tree_write_intent RENAME noted TO journaled;
+ALTER TABLE tree_write_intent RENAME rest_until TO due;
+ALTER TABLE upload RENAME named TO part_list;
+ALTER TABLE version RENAME died_at TO deleted_seq;
+ALTER TABLE version RENAME past TO noncurrent;
+ALTER TABLE write_session RENAME life TO process_instance_id;
+ALTER TABLE write_session RENAME low_water TO low_watermark;
+
+ALTER INDEX clock_pkey RENAME TO change_sequence_pkey;
+ALTER INDEX collected_pkey RENAME TO gc_stats_pkey;
+ALTER INDEX forced_health_pkey RENAME TO health_override_pkey;
+ALTER INDEX origin_absence_pkey RENAME TO origin_outage_pkey;
+ALTER INDEX origin_brake_pkey RENAME TO origin_safe_mode_pkey;
+ALTER INDEX origin_verdict_pkey RENAME TO origin_verify_stats_pkey;
+ALTER INDEX remnant_pkey RENAME TO garbage_shard_pkey;
+ALTER INDEX tree_deed_pkey RENAME TO tree_write_intent_pkey;
+ALTER INDEX unreferenced_pkey RENAME TO orphan_candidate_pkey;
+ALTER INDEX heal_task_asked RENAME TO heal_task_requested;
+ALTER INDEX origin_verdict_origin RENAME TO origin_verify_stats_origin;
+ALTER INDEX remnant_origin RENAME TO garbage_shard_origin;
+ALTER INDEX remnant_pack RENAME TO garbage_shard_pack;
+ALTER INDEX segment_leaf RENAME TO segment_partition;
+ALTER INDEX tree_deed_due RENAME TO tree_write_intent_due;
+ALTER INDEX tree_file_rotten RENAME TO tree_file_corrupt;
+ALTER INDEX unreferenced_fate RENAME TO orphan_candidate_state;
+ALTER INDEX version_past RENAME TO version_noncurrent;
+ALTER INDEX version_past_null RENAME TO version_noncurrent_null;
