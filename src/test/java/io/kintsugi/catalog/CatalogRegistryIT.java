@@ -411,8 +411,7 @@ class CatalogRegistryIT {
   @DisplayName("An origin cannot be replaced if objects would become unreadable")
   void replacementIsRejectedIfDataWouldBeLost() {
     put("k");
-    catalog.sql(
-        "INSERT INTO origin_outage (origin_id, since) VALUES ('o1', now()), ('o2', now())");
+    catalog.sql("INSERT INTO origin_outage (origin_id, since) VALUES ('o1', now()), ('o2', now())");
     assertThat(catalog.call(SAVE_ORIGIN_ROW, replaceRequest("o1")).state())
         .isEqualTo(OriginLifecycle.NEW);
     var failure = catalog.expectFailure(SAVE_ORIGIN_ROW, replaceRequest("o2"));
