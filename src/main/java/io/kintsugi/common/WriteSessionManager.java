@@ -9,6 +9,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,12 +24,19 @@ public final class WriteSessionManager {
 
   private final RuntimeEnvironment env;
   private final String holder;
+  private final Consumer<WriteSession> onLost;
   private @Nullable WriteSession current;
   private @Nullable Future<WriteSession> opening;
 
   /// @param holder the name of the writing feature, for diagnostics
   public WriteSessionManager(RuntimeEnvironment env, String holder) {
+    this(env, holder, _ -> {});
+  }
+
+  /// @param onLost called, possibly more than once, when a session expires or is invalidated
+  public WriteSessionManager(RuntimeEnvironment env, String holder, Consumer<WriteSession> onLost) {
     this.env = env;
+    this.onLost = onLost;
     this.holder = env.node() + "/" + holder;
   }
 
@@ -108,6 +116,7 @@ public final class WriteSessionManager {
       current = null;
     }
     LOG.warn("Write session lost session={} reason=\"{}\"", session.sessionId(), reason);
+    onLost.accept(session);
   }
 
   /// Stops using the session for new writes, because a commit with an unknown outcome blocks its

@@ -1,7 +1,10 @@
 package io.kintsugi.heal;
 
+import io.kintsugi.common.WriteSession;
+import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
+import io.kintsugi.contract.HealContract.HealEnded;
 import io.kintsugi.contract.PolicyContract;
 import io.kintsugi.contract.PolicyContract.GetPolicies;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
@@ -10,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.RemapPriorities;
+import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.Priority;
@@ -28,18 +32,16 @@ import io.kintsugi.heal.pack.PackRepairBatch;
 import io.kintsugi.heal.pack.PackRepairPlan;
 import io.kintsugi.heal.queue.BatchClaimPolicy;
 import io.kintsugi.heal.queue.ClaimPrefetchPolicy;
-import io.kintsugi.heal.queue.HealClaim;
-import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
-import io.kintsugi.heal.queue.HealCommitBatcher;
-import io.kintsugi.heal.queue.HealEventPublisher;
-import io.kintsugi.heal.queue.HealLeaseRenewer;
 import io.kintsugi.heal.queue.HealResultReporter;
 import io.kintsugi.heal.queue.HealRetryTrigger;
-import io.kintsugi.heal.queue.HealWriteSession;
-import io.kintsugi.heal.repair.RepairContext;
+import io.kintsugi.heal.repair.HealClaim;
+import io.kintsugi.heal.repair.HealClaim.RepairOutcome;
+import io.kintsugi.heal.repair.HealCommitBatcher;
 import io.kintsugi.heal.repair.SegmentRepair;
+import io.kintsugi.heal.repair.ShardLocationCommitter;
 import io.kintsugi.heal.throttle.HealMemoryBudget;
 import io.kintsugi.heal.throttle.HealRateController;
+import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
@@ -64,6 +66,11 @@ final class HealScheduler {
   private static final Duration POLL_INTERVAL = Duration.ofSeconds(2);
   private static final Duration RETRY_DELAY = Duration.ofSeconds(1);
 
+  private static final long LEASE_MILLIS = 60_000;
+
+  /// Younger claims are not renewed; their lease leaves time for two more rounds.
+  private static final Duration MIN_RENEWAL_AGE = Duration.ofMillis(LEASE_MILLIS / 6);
+
   /// Smaller batches are no faster than single repairs.
   private static final int MIN_BATCH_SIZE = 4;
 
@@ -71,9 +78,11 @@ final class HealScheduler {
   private static final int MAX_CONCURRENT_BATCHES = 2;
 
   private final RuntimeEnvironment env;
-  private final HealWriteSession session;
+  private final KeyRing keys;
+  private final WriteSessionManager sessions;
   private final HealRateController rateController;
-  private final RepairContext context;
+  private final HealMemoryBudget memoryBudget;
+  private final HealCommitBatcher commitBatcher;
   private final HealRetryTrigger retryTrigger;
   private final OutageMonitor outages;
   private final RebalanceCoordinator rebalancer;
@@ -88,6 +97,7 @@ final class HealScheduler {
   private final Set<SegmentRepair> batchedRepairs = new HashSet<>();
 
   private int activeBatches;
+  private @Nullable WriteSession session;
   private @Nullable Policies policies;
   private @Nullable String lastError;
   private Instant lastCheck;
@@ -101,27 +111,18 @@ final class HealScheduler {
   private long shardsRepaired;
   private long bytesRepaired;
 
-  HealScheduler(RuntimeEnvironment env, KeyRing keys, String instanceId) {
+  HealScheduler(RuntimeEnvironment env, KeyRing keys) {
     this.env = env;
-    session = new HealWriteSession(env, instanceId, this::onSessionChanged);
+    this.keys = keys;
+    sessions = new WriteSessionManager(env, "heal", this::onSessionLost);
     resultReporter = new HealResultReporter(env, () -> closed);
     batchClaimPolicy = new BatchClaimPolicy(env);
     retryTrigger = new HealRetryTrigger(env, this::wake);
     rateController = new HealRateController(env, () -> !running.isEmpty());
     rebalancer = new RebalanceCoordinator(env, this::wake, () -> running.isEmpty() && !isStopped());
     outages = new OutageMonitor(env, this::wake, rebalancer::isRemoved);
-    var memoryBudget = new HealMemoryBudget(Runtime.getRuntime().maxMemory());
-    var commitBatcher = new HealCommitBatcher(env, this::activeSingleRepairs, this::claimTasks);
-    context =
-        new RepairContext(
-            env,
-            session,
-            keys,
-            rateController.rateLimiter(),
-            memoryBudget,
-            outages,
-            rebalancer,
-            commitBatcher);
+    memoryBudget = new HealMemoryBudget(Runtime.getRuntime().maxMemory());
+    commitBatcher = new HealCommitBatcher(env, this::activeSingleRepairs, this::claimTasks);
     lastCheck = env.clock().instant();
   }
 
@@ -130,8 +131,8 @@ final class HealScheduler {
     env.bus().subscribe(HealContract.DAMAGE_REPORTED, this::onDamageReported);
     env.bus().subscribe(OriginContract.ORIGIN_CHANGED, retryTrigger::onOriginChanged);
     env.every(POLL_INTERVAL, this::wake);
-    HealLeaseRenewer.start(env, running.values());
-    session.open();
+    env.every(Duration.ofMillis(LEASE_MILLIS / 3), this::renewClaims);
+    openSession();
     loadPolicies();
     retryTrigger.start();
     outages.start();
@@ -144,8 +145,8 @@ final class HealScheduler {
     retryTrigger.close();
     outages.close();
     rebalancer.close();
-    abortAll("the heal service is shutting down");
-    return session.close();
+    abortAll(HealOutcome.INTERRUPTED, "the heal service is shutting down");
+    return sessions.close();
   }
 
   /// Scans report damage in bulk, so their reports do not count as urgent. The next poll picks up
@@ -159,15 +160,33 @@ final class HealScheduler {
     }
   }
 
-  /// Aborts repairs claimed under a previous session. Closing that session released its claims, and
-  /// the catalog would reject its writes.
-  private void onSessionChanged() {
-    for (var repair : List.copyOf(running.values())) {
-      if (!repair.claim().owner().equals(session.id())) {
-        repair.abort(RepairOutcome.of(HealOutcome.CLAIM_LOST, "the write session was lost"));
-      }
+  /// Opens the write session that owns all claims and new shards, retrying until it succeeds.
+  private void openSession() {
+    if (closed) {
+      return;
     }
-    wake();
+    sessions
+        .acquire()
+        .onSuccess(opened -> {
+          session = opened;
+          lastError = null;
+          wake();
+        })
+        .onFailure(cause -> {
+          var error = KintsugiException.from(cause).text();
+          lastError = "cannot open a write session: " + error;
+          LOG.info("Failed to open write session, retrying error={}", error);
+          env.after(RETRY_DELAY, this::openSession);
+        });
+  }
+
+  /// The catalog releases the claims of a lost session and rejects its writes.
+  private void onSessionLost(WriteSession lost) {
+    if (lost.equals(session)) {
+      session = null;
+      abortAll(HealOutcome.CLAIM_LOST, "the write session was lost");
+      openSession();
+    }
   }
 
   @Nullable Policies policies() {
@@ -188,7 +207,6 @@ final class HealScheduler {
 
   SubsystemStatus subsystemStatus() {
     RunState status = running.isEmpty() ? RunState.IDLE : RunState.HEALING;
-    var lastError = this.lastError == null ? session.lastError() : this.lastError;
     if (isStopped()) {
       status = RunState.STOPPED;
     } else if (lastError != null && running.isEmpty()) {
@@ -228,7 +246,7 @@ final class HealScheduler {
       remapPriorities(changed.heal());
     }
     if (isStopped()) {
-      abortAll("healing was stopped");
+      abortAll(HealOutcome.INTERRUPTED, "healing was stopped");
     }
     outages.applyPolicy(changed.heal());
     wake();
@@ -257,8 +275,8 @@ final class HealScheduler {
         });
   }
 
-  private void abortAll(String reason) {
-    var outcome = RepairOutcome.of(HealOutcome.INTERRUPTED, reason);
+  private void abortAll(HealOutcome kind, String reason) {
+    var outcome = RepairOutcome.of(kind, reason);
     List.copyOf(running.values()).forEach(repair -> repair.abort(outcome));
   }
 
@@ -271,7 +289,7 @@ final class HealScheduler {
   private void claimTasks() {
     startBacklog();
     var currentPolicies = policies;
-    var owner = session.id();
+    var owner = session;
     if (closed || currentPolicies == null || owner == null || isStopped()) {
       return;
     }
@@ -292,12 +310,12 @@ final class HealScheduler {
     var maxBatchSize = canStartBatch ? batchClaimPolicy.maxBatchSize() : null;
     var request =
         new ClaimHeals(
-            owner,
+            owner.sessionId(),
             canStartBatch
                 ? freeSlots
                     + prefetchPolicy.prefetchCount(workerLimit(currentPolicies.heal()), env.nanos())
                 : 1,
-            HealLeaseRenewer.LEASE_MILLIS,
+            LEASE_MILLIS,
             !currentPolicies.heal().autoHealEnabled(),
             List.copyOf(running.keySet()),
             maxBatchSize,
@@ -322,20 +340,20 @@ final class HealScheduler {
         });
   }
 
-  private void onClaimFailed(KintsugiException failure, String owner) {
+  private void onClaimFailed(KintsugiException failure, WriteSession owner) {
     lastError = failure.text();
     if (failure.is(FailureCode.CONFLICT) && failure.is(FailureReason.SESSION)) {
-      session.onSessionLost(owner);
+      sessions.invalidate(owner, failure.text());
     }
   }
 
   private void onTasksClaimed(
-      ClaimedHeals claimed, String owner, HealPolicy policy, boolean batchRequested) {
+      ClaimedHeals claimed, WriteSession owner, HealPolicy policy, boolean batchRequested) {
     var batchable = new ArrayList<SegmentRepair>();
     var singleRepairs = new ArrayList<SegmentRepair>();
     for (var task : claimed.tasks()) {
       CrashPoint.HEAL_CLAIMED.hit();
-      var repair = new SegmentRepair(context, policy, new HealClaim(task, owner));
+      var repair = newRepair(policy, new HealClaim(task, owner));
       running.put(task.taskId(), repair);
       singleRepairs.add(repair);
       if (PackRepairPlan.isBatchable(repair.claim())) {
@@ -360,6 +378,14 @@ final class HealScheduler {
     }
   }
 
+  private SegmentRepair newRepair(HealPolicy policy, HealClaim claim) {
+    var rateLimiter =
+        claim.isEmergency() ? HealRateLimiter.UNLIMITED : rateController.rateLimiter();
+    var committer = new ShardLocationCommitter(env, sessions, commitBatcher, claim);
+    return new SegmentRepair(
+        env, rateLimiter, keys, memoryBudget, outages, rebalancer, committer, policy, claim);
+  }
+
   private void releaseIfNotStarted(SegmentRepair repair) {
     if (backlog.remove(repair)) {
       repair.abort(RepairOutcome.of(HealOutcome.INTERRUPTED, "no worker became available"));
@@ -377,10 +403,7 @@ final class HealScheduler {
   }
 
   private int activeSingleRepairs() {
-    return running.size()
-        - batchedRepairs.size()
-        - backlog.size()
-        - context.commitBatcher().pendingCount();
+    return running.size() - batchedRepairs.size() - backlog.size() - commitBatcher.pendingCount();
   }
 
   private void startBacklog() {
@@ -397,14 +420,22 @@ final class HealScheduler {
   private void startBatch(List<SegmentRepair> batchable, HealPolicy policy) {
     activeBatches++;
     batchedRepairs.addAll(batchable);
-    new PackRepairBatch(context, policy.healVerificationRequired(), batchable)
+    new PackRepairBatch(
+            env,
+            rateController.rateLimiter(),
+            keys,
+            sessions,
+            policy.healVerificationRequired(),
+            batchable)
         .run()
         .onSuccess(outcomes -> {
           activeBatches--;
           batchable.forEach(batchedRepairs::remove);
           batchable.stream().filter(repair -> !outcomes.containsKey(repair)).forEach(backlog::add);
           outcomes.forEach(this::onOutcomeRecorded);
-          HealEventPublisher.logBatch(outcomes.size());
+          if (!outcomes.isEmpty()) {
+            LOG.info("Heal batch ended outcome=healed segments={}", outcomes.size());
+          }
           claimTasks();
         });
   }
@@ -424,12 +455,44 @@ final class HealScheduler {
   private void onOutcomeRecorded(SegmentRepair repair, RepairOutcome outcome) {
     shardsRepaired += outcome.shardsRepaired();
     bytesRepaired += outcome.bytesWritten();
-    HealEventPublisher.publish(env, repair.claim().task(), outcome);
+    var task = repair.claim().task();
+    env.bus()
+        .publish(
+            HealContract.HEAL_ENDED,
+            new HealEnded(
+                task.taskId(),
+                task.bucket(),
+                task.key(),
+                task.segment().writeId(),
+                outcome.kind(),
+                outcome.result(),
+                outcome.reason(),
+                env.clock().instant()));
     removeRepair(repair);
   }
 
   private void removeRepair(SegmentRepair repair) {
     running.remove(repair.claim().task().taskId(), repair);
     claimTasks();
+  }
+
+  /// Renews the claims and aborts the repairs whose claim was lost.
+  private void renewClaims() {
+    for (var repair : List.copyOf(running.values())) {
+      if (repair.age().compareTo(MIN_RENEWAL_AGE) < 0) {
+        continue;
+      }
+      var task = repair.claim().task();
+      var request =
+          new RenewHeal(task.taskId(), task.attempt(), repair.claim().owner(), LEASE_MILLIS);
+      env.bus()
+          .request(CatalogHealContract.RENEW_HEAL, request)
+          .onFailure(cause -> {
+            var failure = KintsugiException.from(cause);
+            if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND)) {
+              repair.abort(RepairOutcome.of(HealOutcome.CLAIM_LOST, failure.text()));
+            }
+          });
+    }
   }
 }

@@ -28,8 +28,8 @@ public final class HealVerticle extends VerticleBase {
 
   private Future<Void> start(ClusterKey key) {
     var env = VertxEnvironment.of(vertx, config());
-    var instanceId = config().getString("life", Long.toHexString(env.random().nextLong()));
-    var newScheduler = new HealScheduler(env, KeyRing.of(key), instanceId);
+
+    var newScheduler = new HealScheduler(env, KeyRing.of(key));
     scheduler = newScheduler;
     new HealRequestHandler(env, newScheduler).register();
     newScheduler.start();

@@ -29,7 +29,7 @@ import io.kintsugi.journal.recovery.JournalInventoryLoader;
 import io.kintsugi.journal.write.ConcurrentWriterDetector;
 import io.kintsugi.journal.write.JournalAppender;
 import io.kintsugi.journal.write.JournalMaintenance;
-import io.kintsugi.journal.write.JournalReplicaTracker;
+import io.kintsugi.journal.write.JournalPlacementPolicy;
 import io.kintsugi.journal.write.JournalReplicator;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -138,7 +138,7 @@ final class JournalCoordinator {
     var origins =
         inventory.journals().stream().map(JournalInventory.OriginJournal::origin).toList();
     return inventory.uncheckedOrigins(
-        catalog.clusterId(), JournalReplicaTracker.targetCopies(catalog.maxParity(), origins));
+        catalog.clusterId(), JournalPlacementPolicy.targetCopies(catalog.maxParity(), origins));
   }
 
   Future<?> setFence(CatalogConsistencyResult result) {
@@ -154,7 +154,7 @@ final class JournalCoordinator {
     long floor = catalog.firstRetainedSeq() - 1;
     var origins =
         inventory.journals().stream().map(JournalInventory.OriginJournal::origin).toList();
-    int copies = JournalReplicaTracker.targetCopies(catalog.maxParity(), origins);
+    int copies = JournalPlacementPolicy.targetCopies(catalog.maxParity(), origins);
     long durableSeq =
         JournalCoverage.durableSeq(floor, inventory.filter(catalog.clusterId()), copies);
     maintenance.trackReplicas(inventory.filter(catalog.clusterId()));

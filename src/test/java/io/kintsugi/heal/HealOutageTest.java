@@ -89,7 +89,7 @@ class HealOutageTest {
       var real = VertxEnvironment.of(vertx, new JsonObject());
       var simulated = new SimulatedTime(real);
       time = simulated;
-      var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), "life-1");
+      var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY));
       scheduler = newScheduler;
       newScheduler.start();
       return real.bus().registered();
@@ -108,6 +108,7 @@ class HealOutageTest {
 
   @BeforeEach
   void deploy() throws Exception {
+    services.catalog.sessionLeaseMillis = Duration.ofDays(1).toMillis();
     await(vertx.deployVerticle(services));
     services.env().bus().subscribe(OutageContract.OUTAGES_CHANGED, reports::add);
     services

@@ -51,7 +51,7 @@ class HealSchedulerTimingTest {
       var real = VertxEnvironment.of(vertx, new JsonObject());
       var simulated = new SimulatedTime(real);
       time = simulated;
-      var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY), "life-1");
+      var newScheduler = new HealScheduler(simulated, KeyRing.of(StoredSegment.KEY));
       scheduler = newScheduler;
       newScheduler.start();
       return real.bus().registered();
@@ -70,6 +70,7 @@ class HealSchedulerTimingTest {
 
   @BeforeEach
   void deployFakes() throws Exception {
+    services.catalog.sessionLeaseMillis = Duration.ofDays(1).toMillis();
     await(vertx.deployVerticle(services));
   }
 

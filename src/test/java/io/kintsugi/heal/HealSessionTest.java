@@ -88,9 +88,9 @@ class HealSessionTest {
   void restartTakesOverOwnClaimsImmediately() throws Exception {
     var stored = storeDamaged(1);
     var task = Objects.requireNonNull(services.catalog.dueTasks.poll());
-    services.catalog.sessions.put("00000000000000aa", new OpenSession("node-1/heal", "life-1"));
+    services.catalog.sessions.put("00000000000000aa", new OpenSession("node-1/heal", "process-1"));
     services.catalog.activeClaims.put(task.taskId(), new ActiveClaim("00000000000000aa", task));
-    deploy("life-2");
+    deploy("process-2");
     assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(services.catalog.closedSessions).containsExactly("00000000000000aa");
     assertThat(services.catalog.segment(stored).locations().getFirst().attemptId())
@@ -101,10 +101,10 @@ class HealSessionTest {
   void leavesClaimsOfOtherNodes() throws Exception {
     storeDamaged(1);
     var task = Objects.requireNonNull(services.catalog.dueTasks.poll());
-    services.catalog.sessions.put("00000000000000aa", new OpenSession("node-2/heal", "life-1"));
+    services.catalog.sessions.put("00000000000000aa", new OpenSession("node-2/heal", "process-1"));
     services.catalog.activeClaims.put(task.taskId(), new ActiveClaim("00000000000000aa", task));
     var other = storeDamaged(2);
-    deploy("life-2");
+    deploy("process-2");
     assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALED);
     assertThat(services.catalog.closedSessions).isEmpty();
     assertThat(services.catalog.activeClaims).containsOnlyKeys(task.taskId());
@@ -122,7 +122,7 @@ class HealSessionTest {
           }
         };
     var stored = storeDamaged(1);
-    deploy("life-1");
+    deploy("process-1");
     var result = awaitResult();
     assertThat(result.outcome()).as("%s", result.reason()).isEqualTo(HealOutcome.HEALED);
     var lost = Objects.requireNonNull(refused.poll());
@@ -140,7 +140,7 @@ class HealSessionTest {
     var stored = storeDamaged(1);
     var disk = services.origins.disk("disk-b");
     disk.hangOnRead.add(stored.name(1));
-    deploy("life-1");
+    deploy("process-1");
     var claim = Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
     var claims = new CopyOnWriteArrayList<>(services.catalog.activeClaims.values());
     assertThat(claims).extracting(ActiveClaim::owner).containsExactly(claim.owner());
@@ -158,7 +158,7 @@ class HealSessionTest {
 
   @Test
   void opensNewSessionAfterLosingOne() throws Exception {
-    deploy("life-1");
+    deploy("process-1");
     var claim = Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
     services.catalog.closeSession(claim.owner());
     storeDamaged(1);
@@ -169,7 +169,7 @@ class HealSessionTest {
   @DisplayName("A2: the heal service reports Failed while it has no write session")
   void reportsFailedWithoutSession() throws Exception {
     services.catalog.diskFull = true;
-    deploy("life-1");
+    deploy("process-1");
     // The second request shows that the first rejection has been processed.
     for (int i = 0; i < 2; i++) {
       assertThat(services.catalog.sessionsRefused.poll(10, SECONDS)).isNotNull();
@@ -194,7 +194,7 @@ class HealSessionTest {
     services.origins.disk("disk-d").down = true;
     services.catalog.queueHeal(
         stored, HealMode.BACKGROUND, HealFixture.damages(stored, ShardStatus.MISSING, 0, 1), 5, 0);
-    deploy("life-1");
+    deploy("process-1");
     var result = awaitResult();
     assertThat(result.outcome()).isEqualTo(HealOutcome.RETRY);
     assertThat(result.attempt()).isEqualTo(5);
@@ -206,7 +206,7 @@ class HealSessionTest {
 
   @Test
   void resetsBackoffOnStartAndWhenOriginReturns() throws Exception {
-    deploy("life-1");
+    deploy("process-1");
     assertThat(services.catalog.backoffResets.poll(10, SECONDS)).isNotNull();
     var disk = services.origins.disk("disk-c");
     disk.down = true;
@@ -229,7 +229,7 @@ class HealSessionTest {
     services.policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100);
     var stored = storeDamaged(1);
     services.origins.disk("disk-b").hangOnRead.add(stored.name(1));
-    deploy("life-1");
+    deploy("process-1");
     Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
     services.policy.status = RunState.STOPPED;
     services.policy.publish(services.env());

@@ -79,7 +79,8 @@ import org.jspecify.annotations.Nullable;
 /// An in-memory fake of the catalog calls used by scans and heals.
 public final class InMemoryCatalog {
   private static final int PAGE_ROWS = 3;
-  private static final long LEASE_MILLIS = 3_000;
+
+  public volatile long sessionLeaseMillis = 3_000;
 
   public final Map<String, SegmentRow> rows = new ConcurrentSkipListMap<>();
   public final Map<String, ScanRow> scans = new ConcurrentHashMap<>();
@@ -222,14 +223,14 @@ public final class InMemoryCatalog {
           });
           var id = "%016x".formatted(env.random().nextLong() >>> 1);
           sessions.put(id, request);
-          return Future.succeededFuture(new Session(id, LEASE_MILLIS));
+          return Future.succeededFuture(new Session(id, sessionLeaseMillis));
         });
     bus.handle(
         CatalogContract.RENEW_SESSION,
         request ->
             closedSessions.contains(request.sessionId())
                 ? Future.failedFuture(sessionClosed())
-                : Future.succeededFuture(new Session(request.sessionId(), LEASE_MILLIS)));
+                : Future.succeededFuture(new Session(request.sessionId(), sessionLeaseMillis)));
     bus.handle(
         CatalogContract.CLOSE_SESSION,
         request -> {

@@ -7,17 +7,26 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueBackfills;
 import io.kintsugi.contract.catalog.CatalogOutageContract.EnqueueTrims;
 import io.kintsugi.contract.catalog.CatalogOutageContract.FindNeededOrigins;
 import io.kintsugi.contract.catalog.CatalogOutageContract.TrimsEnqueued;
+import io.kintsugi.contract.catalog.CatalogRestripeContract;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.List;
 import java.util.function.BooleanSupplier;
 import java.util.function.IntConsumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
-/// Pages through all segments and queues heal tasks for those that have a shard on an out origin or
-/// an excess copy of a shard.
+/// Pages through all segments and queues heal tasks for those with a shard on an out origin, an
+/// excess copy of a shard, or too narrow a layout.
 final class BackfillScheduler {
+  private static final Logger LOG = LoggerFactory.getLogger(BackfillScheduler.class);
   private static final int PAGE_SEGMENTS = 2_000;
+  private static final int RESTRIPE_PAGE_SEGMENTS = 5_000;
 
   private final RuntimeEnvironment env;
   private final BooleanSupplier cancelled;
@@ -90,6 +99,49 @@ final class BackfillScheduler {
           return page.nextAfter() == null || cancelled.getAsBoolean()
               ? Future.succeededFuture(next)
               : queueTrims(page.nextAfter(), next);
+        });
+  }
+
+  /// Queues segments that have fewer shards than their bucket requires and can now get more.
+  ///
+  /// @param usable matches origins that accept new shards
+  Future<Void> queueRestripes(List<OriginState> origins, Predicate<OriginState> usable) {
+    var candidates =
+        origins.stream()
+            .map(origin ->
+                new CandidateOrigin(
+                    origin.id(),
+                    origin.domain(),
+                    usable.test(origin),
+                    origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES))
+            .toList();
+    int domains =
+        (int)
+            candidates.stream()
+                .filter(CandidateOrigin::writable)
+                .map(CandidateOrigin::domain)
+                .distinct()
+                .count();
+    return queueRestripes(domains, candidates, null, 0)
+        .map(queued -> {
+          if (queued > 0) {
+            LOG.info("Queued restripes segments={}", queued);
+          }
+          return null;
+        });
+  }
+
+  private Future<Long> queueRestripes(
+      int domains, List<CandidateOrigin> candidates, @Nullable String after, long total) {
+    return env.bus()
+        .request(
+            CatalogRestripeContract.ENQUEUE_RESTRIPES,
+            new EnqueueRestripes(domains, after, RESTRIPE_PAGE_SEGMENTS, candidates))
+        .compose(page -> {
+          long queued = total + page.enqueued();
+          return page.nextAfter() == null || cancelled.getAsBoolean()
+              ? Future.succeededFuture(queued)
+              : queueRestripes(domains, candidates, page.nextAfter(), queued);
         });
   }
 }

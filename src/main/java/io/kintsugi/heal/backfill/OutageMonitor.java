@@ -63,7 +63,6 @@ public final class OutageMonitor {
   private final RuntimeEnvironment env;
   private final Runnable onTasksQueued;
   private final Predicate<String> removed;
-  private final RestripeScheduler restripeScheduler;
   private final BackfillScheduler backfillScheduler;
   private final BackfillBlockReason blockReason = new BackfillBlockReason();
   private Map<String, Availability> observed = Map.of();
@@ -96,7 +95,6 @@ public final class OutageMonitor {
     this.onTasksQueued = onTasksQueued;
     this.removed = removed;
     backfillScheduler = new BackfillScheduler(env, () -> closed);
-    restripeScheduler = new RestripeScheduler(env, () -> closed);
   }
 
   public void start() {
@@ -349,7 +347,7 @@ public final class OutageMonitor {
     boolean trimDue = isTrimDue(env.clock().instant(), inputs.outOrigins());
     return queueRebuilds(inputs)
         .compose(_ -> trimDue ? queueTrims() : Future.succeededFuture())
-        .compose(_ -> restripeScheduler.queueRestripes(origins, this::isUsable));
+        .compose(_ -> backfillScheduler.queueRestripes(origins, this::isUsable));
   }
 
   private Future<Void> queueRebuilds(SweepInputs inputs) {

@@ -3,6 +3,8 @@ package io.kintsugi.heal.pack;
 import static java.util.Objects.requireNonNull;
 
 import io.kintsugi.common.OriginRank;
+import io.kintsugi.common.WriteSession;
+import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealedSegment;
@@ -16,13 +18,14 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
+import io.kintsugi.format.KeyRing;
 import io.kintsugi.heal.pack.PackRepairVerifier.RecordRef;
-import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
+import io.kintsugi.heal.repair.HealClaim.RepairOutcome;
 import io.kintsugi.heal.repair.HealResultFactory;
-import io.kintsugi.heal.repair.RepairContext;
 import io.kintsugi.heal.repair.SegmentRepair;
 import io.kintsugi.heal.repair.ShardLocationCommitter;
 import io.kintsugi.heal.repair.ShardObservation;
+import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -51,7 +54,8 @@ public final class PackRepairBatch {
           .thenComparing(item -> item.sourcePackLocation().pack())
           .thenComparingLong(item -> item.sourcePackLocation().offset());
 
-  private final RepairContext context;
+  private final WriteSessionManager sessions;
+  private final WriteSession session;
   private final RuntimeEnvironment env;
   private final boolean readBack;
   private final List<SegmentRepair> repairs;
@@ -60,13 +64,21 @@ public final class PackRepairBatch {
   private final PackRepairTransfer transfer;
   private Map<String, OriginState> origins = Map.of();
 
-  public PackRepairBatch(RepairContext context, boolean readBack, List<SegmentRepair> repairs) {
-    this.context = context;
-    env = context.env();
+  /// @param repairs one or more repairs that were claimed under the same session
+  public PackRepairBatch(
+      RuntimeEnvironment env,
+      HealRateLimiter rateLimiter,
+      KeyRing keys,
+      WriteSessionManager sessions,
+      boolean readBack,
+      List<SegmentRepair> repairs) {
+    this.sessions = sessions;
+    session = repairs.getFirst().claim().session();
+    this.env = env;
     this.readBack = readBack;
     this.repairs = List.copyOf(repairs);
-    verifier = new PackRepairVerifier(context);
-    transfer = new PackRepairTransfer(context);
+    verifier = new PackRepairVerifier(env, rateLimiter);
+    transfer = new PackRepairTransfer(env, rateLimiter, keys);
   }
 
   /// Returns the repairs that succeeded and were committed. Never fails.
@@ -95,6 +107,7 @@ public final class PackRepairBatch {
       }
     }
     var verified = new ArrayList<PackRepairItem>();
+    var reservation = session.reserve();
     return confirmDamage(items)
         .compose(this::checkRemainingCopies)
         .compose(remaining -> copyChunks(splitIntoChunks(remaining).iterator(), verified))
@@ -102,7 +115,7 @@ public final class PackRepairBatch {
           CrashPoint.HEAL_PROVEN.hit();
           return commit(verified, startNanos);
         })
-        .onComplete(_ -> releaseAttempts(items));
+        .onComplete(_ -> reservation.release());
   }
 
   /// Sorts by source position so that each pack is read sequentially.
@@ -143,12 +156,6 @@ public final class PackRepairBatch {
           verified.addAll(intact);
           return copyChunks(chunks, verified);
         });
-  }
-
-  private void releaseAttempts(List<PackRepairItem> items) {
-    for (var item : items) {
-      item.written.forEach(target -> context.session().release(target.attemptId()));
-    }
   }
 
   /// Keeps the items whose reported copies are confirmed damaged and whose origins are writable.
@@ -257,13 +264,11 @@ public final class PackRepairBatch {
     var healed = new ArrayList<HealedSegment>();
     var results = new HashMap<PackRepairItem, RepairOutcome>();
     var timings = new HealResultFactory.Timings(env.nanos() - startNanos, 1, readBack ? 1 : 0);
-    String owner = null;
     for (var item : items) {
       var claim = item.repair.claim();
       if (item.repair.isAborted()) {
         continue;
       }
-      owner = claim.owner();
       byTask.put(claim.task().taskId(), item);
       var layout = item.segment.layout();
       var result =
@@ -283,12 +288,11 @@ public final class PackRepairBatch {
               moves,
               result));
     }
-    if (owner == null) {
+    if (healed.isEmpty()) {
       return Future.succeededFuture();
     }
-    var session = owner;
     return ShardLocationCommitter.requestWithRetry(
-            env, CatalogHealContract.COMPLETE_HEALS, new CompleteHeals(session, healed))
+            env, CatalogHealContract.COMPLETE_HEALS, new CompleteHeals(session.sessionId(), healed))
         .<Void>map(response -> {
           CrashPoint.HEAL_MOVED.hit();
           for (long id : response.taskIds()) {
@@ -301,7 +305,7 @@ public final class PackRepairBatch {
         })
         .onFailure(cause -> {
           if (KintsugiException.from(cause).is(FailureReason.SESSION)) {
-            context.session().onSessionLost(session);
+            sessions.invalidate(session, KintsugiException.from(cause).text());
           }
         });
   }

@@ -14,7 +14,8 @@ import io.kintsugi.contract.origin.OriginContract.WriteRecords;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.InlineBytes;
-import io.kintsugi.heal.repair.RepairContext;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -29,14 +30,16 @@ import org.slf4j.LoggerFactory;
 final class PackRepairTransfer {
   private static final Logger LOG = LoggerFactory.getLogger(PackRepairTransfer.class);
 
-  private final RepairContext context;
+  private final HealRateLimiter rateLimiter;
+  private final KeyRing keys;
   private final RuntimeEnvironment env;
 
   private record PendingRecord(PackRepairItem item, ShardLocation target, InlineBytes bytes) {}
 
-  PackRepairTransfer(RepairContext context) {
-    this.context = context;
-    env = context.env();
+  PackRepairTransfer(RuntimeEnvironment env, HealRateLimiter rateLimiter, KeyRing keys) {
+    this.rateLimiter = rateLimiter;
+    this.keys = keys;
+    this.env = env;
   }
 
   /// Reads the sources and returns the items whose copies could be rebuilt.
@@ -61,8 +64,7 @@ final class PackRepairTransfer {
     long totalBytes =
         packLocations.stream().mapToLong(packLocation -> packLocation.sizeBytes()).sum();
     var request = new ReadRecords(items.getFirst().source.incarnation(), packLocations);
-    return context
-        .rateLimiter()
+    return rateLimiter
         .acquire(origin, totalBytes)
         .compose(_ -> env.bus().request(OriginContract.READ_RECORDS.at(origin), request))
         .otherwise(cause -> {
@@ -91,7 +93,7 @@ final class PackRepairTransfer {
           record == null
               ? null
               : PackRepairPlan.rebuild(
-                  item.segment, item.source.index(), record, item.damagedIndexes, context.keys());
+                  item.segment, item.source.index(), record, item.damagedIndexes, keys);
       if (copies != null
           && (!verifyChecksums || PackRepairPlan.checksumsMatch(item.segment, copies))) {
         item.rebuiltRecords = copies;
@@ -110,7 +112,7 @@ final class PackRepairTransfer {
       }
       for (var location : item.damagedLocations()) {
         var origin = requireNonNull(origins.get(location.originId()));
-        var attempt = context.session().nextAttemptId(item.repair.claim().owner());
+        var attempt = item.repair.claim().session().nextWriteId().toString();
         var target =
             new ShardLocation(
                 location.index(), attempt, origin.id(), String.valueOf(origin.incarnation()), true);
@@ -139,8 +141,7 @@ final class PackRepairTransfer {
       totalBytes += pending.bytes().sizeBytes();
     }
     var request = new WriteRecords(pendingRecords.getFirst().target().incarnation(), records);
-    return context
-        .rateLimiter()
+    return rateLimiter
         .acquire(origin, totalBytes)
         .compose(_ -> env.bus().request(OriginContract.WRITE_RECORDS.at(origin), request))
         .otherwise(cause -> {
@@ -163,7 +164,6 @@ final class PackRepairTransfer {
   private void onRecordWritten(PendingRecord pending, @Nullable RecordWritten record) {
     var target = pending.target();
     if (record == null || record.failureCode() != null || record.packLocation() == null) {
-      context.session().release(target.attemptId());
       return;
     }
     pending

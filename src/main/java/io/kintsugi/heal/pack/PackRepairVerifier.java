@@ -13,10 +13,11 @@ import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyRecords;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.heal.repair.RepairContext;
 import io.kintsugi.heal.repair.ShardObservation;
+import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -27,10 +28,12 @@ import java.util.Map;
 
 /// Verifies the packed records of many segments with one request per pack.
 final class PackRepairVerifier {
-  private final RepairContext context;
+  private final RuntimeEnvironment env;
+  private final HealRateLimiter rateLimiter;
 
-  PackRepairVerifier(RepairContext context) {
-    this.context = context;
+  PackRepairVerifier(RuntimeEnvironment env, HealRateLimiter rateLimiter) {
+    this.env = env;
+    this.rateLimiter = rateLimiter;
   }
 
   record RecordRef(Segment segment, ShardLocation location) {
@@ -78,12 +81,11 @@ final class PackRepairVerifier {
     var permit =
         depth == VerifyDepth.QUICK
             ? Future.<Void>succeededFuture()
-            : context.rateLimiter().acquire(pack.originId(), bytes);
+            : rateLimiter.acquire(pack.originId(), bytes);
     var records = packRecords.stream().map(PackRepairVerifier::toExpectedRecord).toList();
     var request = new VerifyRecords(pack.name(), pack.incarnation(), depth, 0, records);
     return permit
-        .compose(_ ->
-            context.env().bus().request(OriginContract.VERIFY_RECORDS.at(pack.originId()), request))
+        .compose(_ -> env.bus().request(OriginContract.VERIFY_RECORDS.at(pack.originId()), request))
         .map(response -> {
           recordFindings(packRecords, response, depth, observations);
           return null;

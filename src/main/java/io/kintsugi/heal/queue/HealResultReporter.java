@@ -2,11 +2,13 @@ package io.kintsugi.heal.queue;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
+import io.kintsugi.heal.repair.HealClaim;
+import io.kintsugi.heal.repair.HealClaim.RepairOutcome;
 import io.kintsugi.heal.repair.SegmentRepair;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -36,7 +38,7 @@ public final class HealResultReporter {
   public Future<Boolean> report(SegmentRepair repair, RepairOutcome outcome) {
     var claim = repair.claim();
     if (repair.isRecorded()) {
-      HealEventPublisher.log(claim.task(), outcome);
+      log(claim.task(), outcome);
       return Future.succeededFuture(true);
     }
     if (outcome.kind() == HealOutcome.CLAIM_LOST) {
@@ -63,7 +65,7 @@ public final class HealResultReporter {
     return env.bus()
         .request(CatalogHealContract.COMPLETE_HEAL, request)
         .map(_ -> {
-          HealEventPublisher.log(task, outcome);
+          log(task, outcome);
           return true;
         })
         .recover(cause -> {
@@ -85,5 +87,18 @@ public final class HealResultReporter {
               .log("Failed to store heal outcome error={}", failure.text());
           return Future.succeededFuture(false);
         });
+  }
+
+  private static void log(HealTask task, RepairOutcome outcome) {
+    LOG.atInfo()
+        .addKeyValue("task", task.taskId())
+        .addKeyValue("bucket", task.bucket())
+        .addKeyValue("object", task.key())
+        .log(
+            "Heal ended writeId={} outcome={} shards={} reason={}",
+            task.segment().writeId(),
+            outcome.kind(),
+            outcome.shardsRepaired(),
+            outcome.reason());
   }
 }

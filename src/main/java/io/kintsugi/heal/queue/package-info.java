@@ -1,4 +1,4 @@
-/// Client side of the durable heal queue: claims, leases, retry schedules and outcome reporting.
+/// Client side of the durable heal queue: claim sizing, backoff resets and outcome reporting.
 @NullMarked
 package io.kintsugi.heal.queue;
 

@@ -1,42 +1,50 @@
 package io.kintsugi.heal.repair;
 
 import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
-import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
-import io.kintsugi.heal.queue.HealClaim;
+import io.kintsugi.heal.backfill.OutageMonitor;
+import io.kintsugi.heal.backfill.RebalanceCoordinator;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Supplier;
 
 /// Removes a segment's excess shard copies from the catalog. Garbage collection deletes the files
 /// later.
 final class ExcessReplicaRemover {
-  private final RepairContext context;
+  private final OutageMonitor outages;
+  private final RebalanceCoordinator rebalancer;
   private final HealClaim claim;
   private final SegmentShardSet shards;
   private final ShardLocationCommitter committer;
 
   ExcessReplicaRemover(
-      RepairContext context,
+      OutageMonitor outages,
+      RebalanceCoordinator rebalancer,
       HealClaim claim,
       SegmentShardSet shards,
       ShardLocationCommitter committer) {
-    this.context = context;
+    this.outages = outages;
+    this.rebalancer = rebalancer;
     this.claim = claim;
     this.shards = shards;
     this.committer = committer;
   }
 
-  /// Drops the excess copies and returns the damaged ones that could not be dropped yet.
-  Future<List<ShardObservation>> dropExcess() {
+  /// Drops the excess copies, then continues with `next`. A damaged copy that cannot be dropped yet
+  /// keeps the task open, because success would clear its damage report.
+  Future<RepairStep> trimThen(Supplier<Future<RepairStep>> next) {
     var trims = selectTrims(claim.isTrim());
-    return trims.isEmpty()
-        ? Future.succeededFuture(damagedCopies())
-        : drop(trims).map(_ -> damagedCopies());
+    Future<Boolean> trimmed = trims.isEmpty() ? Future.succeededFuture(true) : drop(trims);
+    return trimmed.compose(_ ->
+        damagedCopies().isEmpty()
+            ? next.get()
+            : Future.succeededFuture(
+                new RepairStep.Retry("a damaged excess copy cannot be dropped yet")));
   }
 
   /// Drops duplicated shards so that a missing shard can use their failure domain. Returns whether
   /// placement should be retried.
-  Future<Boolean> freeFailureDomain(VerifyDepth depth) {
+  Future<Boolean> freeFailureDomain() {
     var duplicated =
         shards.observations().stream()
             .map(ShardObservation::index)
@@ -44,7 +52,7 @@ final class ExcessReplicaRemover {
                 shards.copies(index).stream().filter(ShardObservation::isHealthy).count() > 1)
             .toList();
     return shards
-        .verifyAll(duplicated, depth)
+        .verifyFully(duplicated)
         .compose(_ -> {
           var trims = duplicated.isEmpty() ? List.<ShardTrim>of() : selectTrims(true);
           return trims.isEmpty() ? Future.succeededFuture(false) : drop(trims);
@@ -59,8 +67,8 @@ final class ExcessReplicaRemover {
               claim.task().segment().writeId(),
               shards.copies(shard.index()),
               includeIntact,
-              context.outages()::isStable,
-              context.rebalancer()::isDraining));
+              outages::isStable,
+              rebalancer::isDraining));
     }
     return trims;
   }

@@ -5,10 +5,12 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ShardWritten;
 import io.kintsugi.contract.origin.OriginContract.WriteShard;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.format.ShardHeader;
+import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -20,9 +22,13 @@ final class FileShardTarget extends ShardTarget {
   private final Future<ShardWritten> response;
   private boolean headerWritten;
 
-  FileShardTarget(RepairContext context, ShardLocation location, String name, ShardHeader header) {
-    super(context.rateLimiter(), location, header);
-    var env = context.env();
+  FileShardTarget(
+      RuntimeEnvironment env,
+      HealRateLimiter rateLimiter,
+      ShardLocation location,
+      String name,
+      ShardHeader header) {
+    super(rateLimiter, location, header);
     sink = env.streams().offer();
     var request = new WriteShard(name, location.incarnation(), header.fileBytes(), sink.offer());
     response =

@@ -1,13 +1,16 @@
 package io.kintsugi.heal.repair;
 
 import io.kintsugi.contract.model.Segment;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.ErasureGeometry;
+import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardFooter;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
+import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
@@ -18,7 +21,9 @@ import java.util.Set;
 /// Finds an intact copy of the footer that all shards of a segment share. The footer must match the
 /// hash in the catalog and carry a valid MAC of the cluster key.
 public final class FooterLocator {
-  private final RepairContext context;
+  private final RuntimeEnvironment env;
+  private final HealRateLimiter rateLimiter;
+  private final KeyRing keys;
   private final Segment segment;
   private final SegmentShardSet shards;
   private final Set<Integer> suspects = new HashSet<>();
@@ -37,8 +42,15 @@ public final class FooterLocator {
   /// The footer matches the committed hash, but its manifest is unusable.
   record Rejected(String reason) implements Result {}
 
-  FooterLocator(RepairContext context, Segment segment, SegmentShardSet shards) {
-    this.context = context;
+  FooterLocator(
+      RuntimeEnvironment env,
+      HealRateLimiter rateLimiter,
+      KeyRing keys,
+      Segment segment,
+      SegmentShardSet shards) {
+    this.env = env;
+    this.rateLimiter = rateLimiter;
+    this.keys = keys;
     this.segment = segment;
     this.shards = shards;
   }
@@ -71,7 +83,8 @@ public final class FooterLocator {
     var location = shards.get(index).location();
     var reader =
         SourceShardReader.open(
-            context,
+            env,
+            rateLimiter,
             location,
             shards.shardName(location),
             header(segment, index).layout().footerOffset(),
@@ -93,7 +106,7 @@ public final class FooterLocator {
   }
 
   private Result validate(byte[] footer) {
-    return switch (ShardFooter.decode(footer, context.keys())) {
+    return switch (ShardFooter.decode(footer, keys)) {
       case ShardFooter.Decoded.Ok(var manifest) ->
           manifest.shardSha256().equals(segment.shardSha256())
                   && manifest.matches(header(segment, 0))

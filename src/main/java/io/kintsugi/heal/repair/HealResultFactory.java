@@ -7,6 +7,7 @@ import io.kintsugi.core.Pure;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import org.jspecify.annotations.Nullable;
 
 /// Builds the result of a successful repair, including the validations shown to API clients.
 @Pure
@@ -42,12 +43,35 @@ public final class HealResultFactory {
           new Validation(
               "ReadBack", true, "Read back and verified", toMillis(timings.readBackNanos())));
     }
-    var strategy = RepairStrategyClassifier.classify(layout, repaired);
+    var strategy = strategyName(layout, repaired);
     return new HealResult(
         true, repaired.size(), total, toMillis(timings.totalNanos()), strategy, validations);
   }
 
   private static long toMillis(long nanos) {
     return Duration.ofNanos(nanos).toMillis();
+  }
+
+  /// Names a repair after its source: lost parity is rebuilt from data, a `DataShardRepair`.
+  /// Returns null if nothing was repaired. Header or footer damage counts only if no blocks were
+  /// lost.
+  static @Nullable String strategyName(
+      ErasureLayout layout, Collection<ShardObservation> repaired) {
+    if (repaired.isEmpty()) {
+      return null;
+    }
+    var lost = repaired.stream().filter(shard -> !shard.manifestOnly()).toList();
+    if (lost.isEmpty()) {
+      return "ManifestRepair";
+    }
+    if (layout.k() == 1) {
+      return "ReplicaRepair";
+    }
+    boolean dataLost = lost.stream().anyMatch(shard -> shard.index() < layout.k());
+    boolean parityLost = lost.stream().anyMatch(shard -> shard.index() >= layout.k());
+    if (dataLost && parityLost) {
+      return "HybridRepair";
+    }
+    return parityLost ? "DataShardRepair" : "ParityShardRepair";
   }
 }

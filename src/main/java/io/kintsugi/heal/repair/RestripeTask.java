@@ -3,54 +3,60 @@ package io.kintsugi.heal.repair;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.RestripeResult;
 import io.kintsugi.contract.ObjectContract.RestripeSegment;
-import io.kintsugi.contract.model.HealOutcome;
-import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.heal.queue.HealClaim;
-import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
+import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
-import java.util.function.Supplier;
-import java.util.stream.Collectors;
 
-/// Requests that the object service rewrite an intact segment with its bucket's full erasure
-/// layout, subject to the heal rate limit of each source origin.
+/// The restripe step of a [SegmentRepair]: requests that the object service rewrite an intact
+/// segment with its bucket's full erasure layout.
 final class RestripeTask {
-  private final RepairContext context;
   private final RuntimeEnvironment env;
-  private final HealClaim claim;
-  private final Segment segment;
+  private final HealRateLimiter rateLimiter;
+  private final HealTask task;
+  private final SegmentShardSet shards;
+  private boolean hashesVerified;
 
-  /// @param segment the segment, restricted to the locations that may be read
-  RestripeTask(RepairContext context, HealClaim claim, Segment segment) {
-    this.context = context;
-    env = context.env();
-    this.claim = claim;
-    this.segment = segment;
+  RestripeTask(
+      RuntimeEnvironment env, HealRateLimiter rateLimiter, HealTask task, SegmentShardSet shards) {
+    this.env = env;
+    this.rateLimiter = rateLimiter;
+    this.task = task;
+    this.shards = shards;
   }
 
-  /// @param onSuccess supplies the outcome if the restripe succeeds or is unnecessary
-  Future<RepairOutcome> run(Supplier<Future<RepairOutcome>> onSuccess) {
-    var task = claim.task();
+  Future<RepairStep> next() {
+    if (!hashesVerified) {
+      // Restriping computes new checksums, which would hide existing corruption permanently.
+      hashesVerified = true;
+      var all = shards.observations().stream().map(ShardObservation::index).toList();
+      return shards.verifyHashes(all).map(_ -> new RepairStep.Replan());
+    }
     var version = task.versionId();
     if (version == null) {
-      return onSuccess.get();
+      return Future.succeededFuture(new RepairStep.Succeed(null));
     }
+    var sources =
+        shards.allCopies().stream()
+            .filter(ShardObservation::isHealthy)
+            .map(ShardObservation::location)
+            .toList();
+    var segment = task.segment().withLocations(sources);
     var permits =
-        segment.locations().stream()
+        sources.stream()
             .map(ShardLocation::originId)
             .distinct()
-            .map(origin -> context.rateLimiter().acquire(origin, segment.shardBytes()))
-            .collect(Collectors.toList());
+            .map(origin -> rateLimiter.acquire(origin, segment.shardBytes()))
+            .toList();
     var request =
         new RestripeSegment(
             task.bucket(), task.key(), version, segment, task.taskId(), task.attempt());
     return Future.all(permits)
         .compose(_ -> env.bus().request(ObjectContract.RESTRIPE_SEGMENT, request))
-        .compose(response ->
+        .map(response ->
             response.outcome().equals(RestripeResult.GONE)
-                ? Future.succeededFuture(
-                    RepairOutcome.of(HealOutcome.GONE, "the object was overwritten or deleted"))
-                : onSuccess.get());
+                ? new RepairStep.SegmentDeleted()
+                : new RepairStep.Succeed(null));
   }
 }

@@ -3,6 +3,7 @@ package io.kintsugi.heal.repair;
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -18,7 +19,6 @@ import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.heal.backfill.OutageMonitor;
 import io.kintsugi.heal.backfill.RebalanceCoordinator;
-import io.kintsugi.heal.queue.HealClaim;
 import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -49,13 +49,19 @@ final class SegmentShardSet {
   private final Set<String> outAttemptIds = new HashSet<>();
 
   private @Nullable Integer minCopies;
+  private VerifyDepth fullDepth = VerifyDepth.DEEP;
 
-  SegmentShardSet(RepairContext context, Segment segment) {
-    env = context.env();
-    rateLimiter = context.rateLimiter();
+  SegmentShardSet(
+      RuntimeEnvironment env,
+      HealRateLimiter rateLimiter,
+      OutageMonitor outages,
+      RebalanceCoordinator rebalancer,
+      Segment segment) {
+    this.env = env;
+    this.rateLimiter = rateLimiter;
     this.segment = segment;
-    outages = context.outages();
-    rebalancer = context.rebalancer();
+    this.outages = outages;
+    this.rebalancer = rebalancer;
     segment
         .locations()
         .forEach(location ->
@@ -123,14 +129,17 @@ final class SegmentShardSet {
     }
   }
 
-  Segment withHealthyLocations() {
-    var rows =
-        copies.values().stream()
-            .flatMap(List::stream)
-            .filter(ShardObservation::isHealthy)
-            .map(ShardObservation::location)
-            .toList();
-    return segment.withLocations(rows);
+  List<ShardObservation> allCopies() {
+    return copies.values().stream().flatMap(List::stream).toList();
+  }
+
+  Collection<OriginState> origins() {
+    return origins.values();
+  }
+
+  /// Returns the copy count that the last placement required, or null if unknown.
+  @Nullable Integer minCopies() {
+    return minCopies;
   }
 
   String shardName(ShardLocation location) {
@@ -189,7 +198,7 @@ final class SegmentShardSet {
 
   /// A trim verifies all copies of each duplicated shard.
   private boolean needsDeepCheck(HealTask task, Set<Integer> reported, int index) {
-    if (HealClaim.isOnDemand(task)) {
+    if (task.mode() == HealMode.ON_DEMAND) {
       return true;
     }
     return switch (task.cause()) {
@@ -199,10 +208,17 @@ final class SegmentShardSet {
     };
   }
 
-  Future<Void> verifyAll(Collection<Integer> indexes, VerifyDepth depth) {
-    var checks = new ArrayList<Future<Void>>();
-    indexes.forEach(index -> checks.add(verifyIndex(index, depth)));
-    return Future.all(checks).mapEmpty();
+  /// Verifies every block of these shards.
+  Future<Void> verifyFully(Collection<Integer> indexes) {
+    return Future.all(indexes.stream().map(index -> verifyIndex(index, fullDepth)).toList())
+        .mapEmpty();
+  }
+
+  /// Also compares the shards with their manifest hashes, as do all later full verifications, so
+  /// that a shallower check cannot override the finding.
+  Future<Void> verifyHashes(Collection<Integer> indexes) {
+    fullDepth = VerifyDepth.FORENSIC;
+    return verifyFully(indexes);
   }
 
   private Future<Void> refreshOrigins() {
@@ -315,42 +331,6 @@ final class SegmentShardSet {
           }
           return placeElsewhere(unplaced, failedOrigins, constraints, destinations);
         });
-  }
-
-  List<Integer> drainingIndexes() {
-    return observations.values().stream()
-        .filter(shard -> shard.isHealthy() && rebalancer.isDraining(shard.location().originId()))
-        .map(ShardObservation::index)
-        .toList();
-  }
-
-  /// Returns the copies on draining or removed origins, whatever their state.
-  List<ShardObservation> departingCopies() {
-    return copies.values().stream().flatMap(List::stream).filter(this::isDeparting).toList();
-  }
-
-  ReplicaReleasePlan planReplicaRelease() {
-    var remaining =
-        copies.values().stream().flatMap(List::stream).filter(copy -> !isDeparting(copy)).toList();
-    return ReplicaReleasePlan.decide(departingCopies(), remaining, minCopies, outages::isStable);
-  }
-
-  private boolean isDeparting(ShardObservation copy) {
-    var origin = copy.location().originId();
-    return rebalancer.isDraining(origin) || rebalancer.isRemoved(origin);
-  }
-
-  boolean hasUnreadableDrainingShard() {
-    return observations.values().stream()
-        .anyMatch(
-            shard -> !shard.isHealthy() && rebalancer.isDraining(shard.location().originId()));
-  }
-
-  /// Returns the best rebalancing move as index and destination, or an empty map.
-  Map<Integer, OriginState> reserveRebalanceMove() {
-    var move =
-        rebalancer.reserveMove(observations.values(), origins.values(), segment.shardBytes());
-    return move == null ? Map.of() : Map.of(move.index(), move.to());
   }
 
   /// ABSENT copies do not occupy a failure domain.

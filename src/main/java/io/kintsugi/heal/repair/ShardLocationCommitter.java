@@ -1,5 +1,6 @@
 package io.kintsugi.heal.repair;
 
+import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
@@ -17,8 +18,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.heal.queue.HealClaim;
-import io.kintsugi.heal.queue.HealClaim.RepairOutcome;
+import io.kintsugi.heal.repair.HealClaim.RepairOutcome;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.List;
@@ -33,15 +33,21 @@ public final class ShardLocationCommitter {
   private static final List<Duration> RETRY_DELAYS =
       List.of(Duration.ofMillis(200), Duration.ofMillis(200));
 
-  private final RepairContext context;
+  private final WriteSessionManager sessions;
+  private final HealCommitBatcher commitBatcher;
   private final RuntimeEnvironment env;
   private final HealClaim claim;
   private final Segment segment;
   private boolean taskCompleted;
 
-  ShardLocationCommitter(RepairContext context, HealClaim claim) {
-    this.context = context;
-    env = context.env();
+  public ShardLocationCommitter(
+      RuntimeEnvironment env,
+      WriteSessionManager sessions,
+      HealCommitBatcher commitBatcher,
+      HealClaim claim) {
+    this.sessions = sessions;
+    this.commitBatcher = commitBatcher;
+    this.env = env;
     this.claim = claim;
     segment = claim.task().segment();
   }
@@ -58,7 +64,7 @@ public final class ShardLocationCommitter {
     boolean finishesRepair =
         claim.isRoutineRepair()
             && RepairPlan.isCompleteAfter(segment, shards.observations(), moves);
-    if (!finishesRepair || !context.commitBatcher().shouldBatch()) {
+    if (!finishesRepair || !commitBatcher.shouldBatch()) {
       return fallback.get();
     }
     var repaired = moves.stream().map(move -> shards.get(move.location().index())).toList();
@@ -68,8 +74,7 @@ public final class ShardLocationCommitter {
     var outcome =
         new RepairOutcome(
             HealOutcome.HEALED, result, null, 0, false, repaired.size() * segment.shardBytes());
-    return context
-        .commitBatcher()
+    return commitBatcher
         .commit(claim, moves, result)
         .compose(recorded -> {
           taskCompleted = recorded;
@@ -88,7 +93,7 @@ public final class ShardLocationCommitter {
       return Future.failedFuture(failure);
     }
     if (failure.is(FailureReason.SESSION)) {
-      context.session().onSessionLost(claim.owner());
+      sessions.invalidate(claim.session(), failure.text());
     }
     return Future.succeededFuture(RepairOutcome.of(HealOutcome.CLAIM_LOST, failure.text()));
   }

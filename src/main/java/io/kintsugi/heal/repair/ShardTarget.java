@@ -1,8 +1,10 @@
 package io.kintsugi.heal.repair;
 
+import io.kintsugi.common.WriteSession;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
@@ -28,31 +30,29 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
     digest = new ShardDigest(header);
   }
 
-  static ShardTarget open(
-      RepairContext context, ShardLocation location, String name, ShardHeader header) {
-    boolean small = header.k() == 1 && header.segmentBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
-    return small
-        ? new PackShardTarget(context, location, name, header)
-        : new FileShardTarget(context, location, name, header);
-  }
-
   /// @param destinations origins by shard index
   static List<ShardTarget> openAll(
-      RepairContext context,
+      RuntimeEnvironment env,
+      HealRateLimiter rateLimiter,
       SegmentShardSet shards,
       ShardHeader header,
       Map<Integer, OriginState> destinations,
-      String owner) {
+      WriteSession session) {
+    boolean small = header.k() == 1 && header.segmentBytes() <= ErasureGeometry.SMALL_SEGMENT_BYTES;
     var targets = new ArrayList<ShardTarget>();
     destinations.forEach((index, origin) -> {
       var location =
           new ShardLocation(
               index,
-              context.session().nextAttemptId(owner),
+              session.nextWriteId().toString(),
               origin.id(),
               String.valueOf(origin.incarnation()),
               true);
-      targets.add(open(context, location, shards.shardName(location), header.withIndex(index)));
+      var name = shards.shardName(location);
+      targets.add(
+          small
+              ? new PackShardTarget(env, rateLimiter, location, name, header.withIndex(index))
+              : new FileShardTarget(env, rateLimiter, location, name, header.withIndex(index)));
     });
     return targets;
   }

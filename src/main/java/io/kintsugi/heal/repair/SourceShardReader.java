@@ -46,16 +46,15 @@ final class SourceShardReader {
   /// Requests a byte range. The first window is charged up front because the origin starts reading
   /// ahead immediately.
   static SourceShardReader open(
-      RepairContext context,
+      RuntimeEnvironment env,
+      HealRateLimiter rateLimiter,
       ShardLocation location,
       String name,
       long offset,
       long lengthBytes,
       int windowBytes) {
-    var env = context.env();
     var reader =
-        new SourceShardReader(
-            env.streams().listen(windowBytes), context.rateLimiter(), location.originId());
+        new SourceShardReader(env.streams().listen(windowBytes), rateLimiter, location.originId());
     reader.attachHandlers();
     reader.prepaidBytes = Math.min(windowBytes, lengthBytes);
     var ticket = reader.source.ticket();
@@ -69,8 +68,7 @@ final class SourceShardReader {
             location.packed(),
             true,
             false);
-    context
-        .rateLimiter()
+    rateLimiter
         .acquire(location.originId(), reader.prepaidBytes)
         .onSuccess(_ -> reader.sendRequest(env, request));
     return reader;
@@ -78,7 +76,8 @@ final class SourceShardReader {
 
   /// Opens a reader for the blocks of each shard, by index. Returns none for an empty segment.
   static Map<Integer, SourceShardReader> openAll(
-      RepairContext context,
+      RuntimeEnvironment env,
+      HealRateLimiter rateLimiter,
       SegmentShardSet shards,
       ShardHeader header,
       List<Integer> indexes,
@@ -89,7 +88,8 @@ final class SourceShardReader {
       readers.put(
           index,
           open(
-              context,
+              env,
+              rateLimiter,
               location,
               shards.shardName(location),
               header.layout().blockOffset(0),

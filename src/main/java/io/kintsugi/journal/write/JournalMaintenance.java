@@ -80,7 +80,7 @@ public final class JournalMaintenance {
   private Future<Void> runIfNeeded(List<OriginState> origins) {
     var usable =
         origins.stream()
-            .filter(JournalReplicaTracker::isUsable)
+            .filter(JournalPlacementPolicy::isUsable)
             .map(OriginIncarnation::of)
             .toList();
     if (!usable.containsAll(replicaOrigins)) {
@@ -89,7 +89,7 @@ public final class JournalMaintenance {
     boolean snapshotDue = replicator.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes);
     // Maintenance cannot help while too few failure domains are writable.
     return (snapshotDue || replicator.isUnderReplicated())
-            && JournalReplicaTracker.usableDomains(origins) >= replicator.targetCopies()
+            && JournalPlacementPolicy.usableDomains(origins) >= replicator.targetCopies()
         ? maintain(origins, snapshotDue)
         : Future.succeededFuture();
   }
@@ -103,7 +103,7 @@ public final class JournalMaintenance {
           var all = inventory.result().filter(catalog.clusterId());
           var journals =
               all.stream()
-                  .filter(journal -> JournalReplicaTracker.isUsable(journal.origin()))
+                  .filter(journal -> JournalPlacementPolicy.isUsable(journal.origin()))
                   .toList();
           trackReplicas(journals);
           restoreReplication(catalog, journals);
@@ -134,7 +134,7 @@ public final class JournalMaintenance {
   private Future<Void> writeSnapshot(
       JournalState catalog, List<OriginState> origins, long retainedSeq) {
     var chosen =
-        JournalReplicaTracker.choose(
+        JournalPlacementPolicy.choose(
             origins, List.of(), Set.of(), Set.of(), replicator.targetCopies());
     return new SnapshotWriter(
             env, keys.current(), catalog.clusterId(), replicator.newFile(true), chosen)

@@ -283,7 +283,7 @@ public final class JournalReplicator {
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list -> {
           int before = targetCopies;
-          targetCopies = JournalReplicaTracker.targetCopies(maxParity, list.origins());
+          targetCopies = JournalPlacementPolicy.targetCopies(maxParity, list.origins());
           // Additional replicas lack the earlier changes.
           underReplicated |= targetCopies > before;
           dropUnusableAppenders(list.origins());
@@ -301,7 +301,7 @@ public final class JournalReplicator {
           origins.stream()
               .anyMatch(origin ->
                   origin.id().equals(appender.originId())
-                      && JournalReplicaTracker.isUsable(origin)
+                      && JournalPlacementPolicy.isUsable(origin)
                       && appender.incarnation().equals(origin.incarnation()));
       if (usable) {
         kept.add(appender);
@@ -327,7 +327,7 @@ public final class JournalReplicator {
   private Future<?> replicate(ReplicatedWrite write) {
     var currentOrigins = appenders.stream().map(JournalAppender::originId).toList();
     int missing = targetCopies - appenders.size();
-    JournalReplicaTracker.choose(
+    JournalPlacementPolicy.choose(
             write.origins(), currentOrigins, write.failed(), penalizedUntil.keySet(), missing)
         .forEach(origin -> appenders.add(new JournalAppender(env, origin, () -> newFile(false))));
     var targets =

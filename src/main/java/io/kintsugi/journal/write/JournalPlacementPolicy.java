@@ -13,14 +13,14 @@ import java.util.Set;
 
 /// Decides how many copies of the journal to keep and which origins receive them.
 @Pure
-public final class JournalReplicaTracker {
+public final class JournalPlacementPolicy {
   /// Pools of this size default to a parity of two.
   private static final int MIN_ORIGINS_FOR_DOUBLE_PARITY = 4;
 
   /// S3 cannot append, so every journal record would need its own object.
   private static final OriginKind NON_APPENDABLE_KIND = OriginKind.S3;
 
-  private JournalReplicaTracker() {}
+  private JournalPlacementPolicy() {}
 
   /// Returns one more than the highest bucket parity and at least two, limited by the number of
   /// failure domains.
@@ -54,7 +54,7 @@ public final class JournalReplicaTracker {
         .forEach(origin -> domains.add(origin.domain()));
     var chosen = new ArrayList<OriginState>();
     origins.stream()
-        .filter(JournalReplicaTracker::isUsable)
+        .filter(JournalPlacementPolicy::isUsable)
         .filter(origin -> !failed.contains(origin.id()))
         .sorted(
             Comparator.<OriginState, Boolean>comparing(
@@ -76,7 +76,7 @@ public final class JournalReplicaTracker {
   static int usableDomains(List<OriginState> origins) {
     return (int)
         origins.stream()
-            .filter(JournalReplicaTracker::isUsable)
+            .filter(JournalPlacementPolicy::isUsable)
             .map(OriginState::domain)
             .distinct()
             .count();

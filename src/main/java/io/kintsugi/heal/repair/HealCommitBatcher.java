@@ -1,4 +1,4 @@
-package io.kintsugi.heal.queue;
+package io.kintsugi.heal.repair;
 
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeals;
@@ -9,7 +9,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.LingerTimer;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.heal.repair.ShardLocationCommitter;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;

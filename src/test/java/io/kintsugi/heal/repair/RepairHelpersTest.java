@@ -6,7 +6,6 @@ import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.heal.HealFixture;
-import io.kintsugi.heal.queue.HealBackoff;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
 import java.util.HashMap;
@@ -18,7 +17,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests repair strategy names (A6), the retry schedule and stripe reconstruction.
-class RepairStrategyClassifierTest {
+class RepairHelpersTest {
   private static ShardObservation lost(int index) {
     return ShardObservation.of(
         new ShardLocation(index, "a", "disk", "1", true), ShardStatus.MISSING, true, "");
@@ -37,25 +36,25 @@ class RepairStrategyClassifierTest {
   @Test
   void namesRepairAfterItsSources() {
     var layout = new ErasureLayout(4, 2);
-    assertThat(RepairStrategyClassifier.classify(layout, List.of())).isNull();
-    assertThat(RepairStrategyClassifier.classify(layout, List.of(lost(5))))
+    assertThat(HealResultFactory.strategyName(layout, List.of())).isNull();
+    assertThat(HealResultFactory.strategyName(layout, List.of(lost(5))))
         .isEqualTo("DataShardRepair");
-    assertThat(RepairStrategyClassifier.classify(layout, List.of(lost(0), lost(3))))
+    assertThat(HealResultFactory.strategyName(layout, List.of(lost(0), lost(3))))
         .isEqualTo("ParityShardRepair");
-    assertThat(RepairStrategyClassifier.classify(layout, List.of(lost(3), lost(4))))
+    assertThat(HealResultFactory.strategyName(layout, List.of(lost(3), lost(4))))
         .isEqualTo("HybridRepair");
-    assertThat(RepairStrategyClassifier.classify(layout, List.of(manifest(0), manifest(5))))
+    assertThat(HealResultFactory.strategyName(layout, List.of(manifest(0), manifest(5))))
         .isEqualTo("ManifestRepair");
-    assertThat(RepairStrategyClassifier.classify(layout, List.of(manifest(0), lost(5))))
+    assertThat(HealResultFactory.strategyName(layout, List.of(manifest(0), lost(5))))
         .isEqualTo("DataShardRepair");
   }
 
   @Test
   void replicatedLayoutUsesReplicaRepair() {
     var layout = new ErasureLayout(1, 2);
-    assertThat(RepairStrategyClassifier.classify(layout, List.of(lost(0), lost(2))))
+    assertThat(HealResultFactory.strategyName(layout, List.of(lost(0), lost(2))))
         .isEqualTo("ReplicaRepair");
-    assertThat(RepairStrategyClassifier.classify(layout, List.of(manifest(1))))
+    assertThat(HealResultFactory.strategyName(layout, List.of(manifest(1))))
         .isEqualTo("ManifestRepair");
   }
 

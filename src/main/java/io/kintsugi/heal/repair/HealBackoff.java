@@ -1,4 +1,4 @@
-package io.kintsugi.heal.queue;
+package io.kintsugi.heal.repair;
 
 import io.kintsugi.core.Pure;
 import io.kintsugi.core.RetryPolicy;

@@ -1,5 +1,6 @@
-package io.kintsugi.heal.queue;
+package io.kintsugi.heal.repair;
 
+import io.kintsugi.common.WriteSession;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.model.HealCause;
@@ -7,13 +8,11 @@ import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.PlacementStrategy;
-import io.kintsugi.core.Pure;
-import io.kintsugi.heal.repair.ShardObservation;
 import org.jspecify.annotations.Nullable;
 
-/// A heal task together with the id of the write session that claimed it.
-@Pure
-public record HealClaim(HealTask task, String owner) {
+/// A heal task together with the write session that claimed it.
+
+public record HealClaim(HealTask task, WriteSession session) {
   /// The outcome of one repair attempt.
   ///
   /// @param verified whether every block of every shard was verified
@@ -25,10 +24,6 @@ public record HealClaim(HealTask task, String owner) {
       boolean verified,
       long bytesWritten) {
 
-    public static RepairOutcome retry(String reason, long retryMillis, long bytesWritten) {
-      return new RepairOutcome(HealOutcome.RETRY, null, reason, retryMillis, false, bytesWritten);
-    }
-
     public static RepairOutcome of(HealOutcome kind, String reason) {
       return new RepairOutcome(kind, null, reason, 0, false, 0);
     }
@@ -38,18 +33,17 @@ public record HealClaim(HealTask task, String owner) {
     }
   }
 
+  public String owner() {
+    return session.sessionId();
+  }
+
   /// Returns whether the task repairs reported damage in the background, with no caller waiting.
   public boolean isRoutineRepair() {
-    return task.cause().isDamage() && !isEmergency() && !isOnDemand(task);
+    return task.cause().isDamage() && !isEmergency() && task.mode() != HealMode.ON_DEMAND;
   }
 
   public boolean isEmergency() {
     return task.mode() == HealMode.EMERGENCY;
-  }
-
-  /// On-demand tasks verify all shards, not only the reported ones.
-  public static boolean isOnDemand(HealTask task) {
-    return task.mode() == HealMode.ON_DEMAND;
   }
 
   /// Returns whether every origin should hold a full copy of the segment.

@@ -1,4 +1,4 @@
-package io.kintsugi.heal.queue;
+package io.kintsugi.heal.repair;
 
 import static java.util.concurrent.TimeUnit.SECONDS;
 import static org.assertj.core.api.Assertions.assertThat;
