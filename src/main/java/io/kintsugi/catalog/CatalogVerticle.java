@@ -10,7 +10,6 @@ import io.kintsugi.catalog.changelog.ChangeLogRepository;
 import io.kintsugi.catalog.changelog.SnapshotRepository;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SerialTaskQueue;
 import io.kintsugi.catalog.federation.FileMetadataRepository;
 import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.federation.TreeVerificationRepository;
@@ -64,6 +63,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.sql.PgConnectionConfig;
@@ -208,7 +208,9 @@ public final class CatalogVerticle extends VerticleBase {
     var fence = new CatalogFence(db, env, rollbackDetector, journalEnabled);
     var changeLog = new ChangeLogRepository(db, env, fence, rollbackDetector, journalEnabled);
     var dispatcher = new CatalogDispatcher(env, fence, changeLog, Mode.IGNORE_FENCE);
-    var commitQueue = new SerialTaskQueue();
+    // Commits share a queue with session renewal and closing, which their overlapping shared row
+    // locks would otherwise starve.
+    var commitQueue = new KeyedSerialExecutor();
     registerBuckets(dispatcher, db, config);
     registerObjects(dispatcher, db, countDb);
     registerSessions(

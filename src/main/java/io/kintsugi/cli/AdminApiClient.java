@@ -69,10 +69,6 @@ public final class AdminApiClient {
     }
   }
 
-  static String pretty(JsonNode tree) {
-    return tree.toPrettyString();
-  }
-
   /// Percent-encodes a path segment or query value.
   public static String escape(String text) {
     return URLEncoder.encode(text, StandardCharsets.UTF_8).replace("+", "%20").replace("*", "%2A");
@@ -96,11 +92,6 @@ public final class AdminApiClient {
 
   public JsonNode put(String path, JsonNode body, @Nullable String ifMatch) {
     return data(send("PUT", path, body, ifMatch));
-  }
-
-  /// Returns the raw body of a GET response.
-  String text(String path) {
-    return send("GET", path, null, null);
   }
 
   private static JsonNode data(String response) {

@@ -22,6 +22,7 @@ import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Model.CommandSpec;
@@ -79,7 +80,7 @@ public final class KintsugiCli implements Callable<Integer> {
       description = "Prints the node's response as JSON.")
   private boolean json;
 
-  @CommandLine.Spec private @org.jspecify.annotations.Nullable CommandSpec spec;
+  @CommandLine.Spec private @Nullable CommandSpec spec;
 
   KintsugiCli(PrintStream out, PrintStream err) {
     this.out = out;
@@ -113,11 +114,6 @@ public final class KintsugiCli implements Callable<Integer> {
     return failure.getMessage() == null ? failure.toString() : failure.getMessage();
   }
 
-  /// Returns the root command of a subcommand.
-  public static KintsugiCli of(CommandSpec spec) {
-    return (KintsugiCli) spec.root().userObject();
-  }
-
   public PrintStream out() {
     return out;
   }
@@ -137,7 +133,7 @@ public final class KintsugiCli implements Callable<Integer> {
   /// Prints `data` if `--json` is set, otherwise runs `textPrinter`. Returns [#EXIT_OK].
   public int print(JsonNode data, Runnable textPrinter) {
     if (json) {
-      out.println(AdminApiClient.pretty(data));
+      out.println(data.toPrettyString());
     } else {
       textPrinter.run();
     }

@@ -1,6 +1,7 @@
 package io.kintsugi.contract;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonValue;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
@@ -9,6 +10,7 @@ import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API for defining and reading federated buckets (trees).
@@ -60,9 +62,9 @@ public final class TreeContract {
 
   /// The definition of a federated bucket.
   ///
-  /// @param conflicts which replica is served when replicas differ: `priority` (the preferred
-  ///   source), `newest`, or `keep_both` (the preferred source, plus the others as `<key> (from
-  ///   <origin>)`)
+  /// source), `newest`, or `keep_both` (the preferred source, plus the others as `<key> (from
+  /// <origin>)`)
+  ///
   /// @param version incremented on every change of the definition
   /// @param writes whether clients may write and delete files
   /// @param replicationFactor replicas that must be durable before a write is acknowledged
@@ -70,7 +72,7 @@ public final class TreeContract {
   public record Tree(
       String name,
       List<Source> sources,
-      String conflicts,
+      ConflictPolicy conflicts,
       Instant created,
       long version,
       boolean writes,
@@ -78,24 +80,6 @@ public final class TreeContract {
       @JsonProperty("care") @Nullable MaintenancePolicy maintenance) {
     public Tree {
       sources = List.copyOf(sources);
-    }
-
-    /// Uses the default maintenance policy.
-    public Tree(
-        String name,
-        List<Source> sources,
-        String conflicts,
-        Instant created,
-        long version,
-        boolean writes,
-        int replicationFactor) {
-      this(name, sources, conflicts, created, version, writes, replicationFactor, null);
-    }
-
-    /// Describes a read-only tree with the default maintenance policy.
-    public Tree(
-        String name, List<Source> sources, String conflicts, Instant created, long version) {
-      this(name, sources, conflicts, created, version, false, Math.min(2, sources.size()), null);
     }
 
     public MaintenancePolicy effectiveMaintenance() {
@@ -112,7 +96,7 @@ public final class TreeContract {
   public record PutTree(
       String name,
       List<Source> sources,
-      String conflicts,
+      ConflictPolicy conflicts,
       @Nullable Long ifVersion,
       boolean writes,
       @Nullable Integer replicationFactor,
@@ -121,19 +105,9 @@ public final class TreeContract {
       sources = List.copyOf(sources);
     }
 
-    /// Uses the default maintenance policy.
-    public PutTree(
-        String name,
-        List<Source> sources,
-        String conflicts,
-        @Nullable Long ifVersion,
-        boolean writes,
-        @Nullable Integer replicationFactor) {
-      this(name, sources, conflicts, ifVersion, writes, replicationFactor, null);
-    }
-
     /// Describes a read-only tree with the default maintenance policy.
-    public PutTree(String name, List<Source> sources, String conflicts, @Nullable Long ifVersion) {
+    public PutTree(
+        String name, List<Source> sources, ConflictPolicy conflicts, @Nullable Long ifVersion) {
       this(name, sources, conflicts, ifVersion, false, null, null);
     }
   }
@@ -209,24 +183,18 @@ public final class TreeContract {
 
   /// One replica of a key.
   ///
-  /// @param relation how it compares to the primary replica: `chosen` (it is the primary), `same`
-  ///   (equal hashes), `unverified` (equal sizes, but a hash is missing), `differs`, or [#CORRUPT]
-  ///   (the content changed while size and modification time did not; never served)
+  /// (equal hashes), `unverified` (equal sizes, but a hash is missing), `differs`, or [#CORRUPT]
+  /// (the content changed while size and modification time did not; never served)
+  ///
   /// @param sha256 hexadecimal, or null if unknown
   /// @param verified when the content was last hashed
   public record Copy(
       String originId,
       String path,
       Fingerprint stamp,
-      String relation,
+      ReplicaRelation relation,
       @Nullable String sha256,
-      @Nullable Instant verified) {
-    public static final String CHOSEN = "chosen";
-    public static final String SAME = "same";
-    public static final String UNVERIFIED = "unverified";
-    public static final String DIFFERS = "differs";
-    public static final String CORRUPT = "corrupt";
-  }
+      @Nullable Instant verified) {}
 
   public record FindEntry(String bucket, String key) {}
 
@@ -282,6 +250,41 @@ public final class TreeContract {
         boolean complete,
         List<UnreachableOrigin> unreachable) {
       this(entry, offset, lengthBytes, servedFrom, complete, unreachable, null);
+    }
+  }
+
+  /// Selects the content to serve when the replicas of a key differ.
+  public enum ConflictPolicy {
+    /// The replica on the preferred source.
+    PRIORITY,
+    /// The most recently modified replica.
+    NEWEST,
+    /// Like [#PRIORITY], and also lists the other contents as `<key> (from <origin>)`.
+    KEEP_BOTH;
+
+    @JsonValue
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  /// How a replica compares to the primary replica of its key.
+  public enum ReplicaRelation {
+    /// It is the primary.
+    CHOSEN,
+    /// The hashes are equal.
+    SAME,
+    /// The sizes are equal, but a hash is missing.
+    UNVERIFIED,
+    DIFFERS,
+    /// The content changed while size and modification time did not. Never served.
+    CORRUPT;
+
+    @JsonValue
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT);
     }
   }
 

@@ -1,6 +1,7 @@
 package io.kintsugi.contract;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonValue;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
@@ -8,6 +9,7 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API for background maintenance of federated buckets: periodic verification, healing of
@@ -36,14 +38,11 @@ public final class TreeMaintenanceContract {
 
   /// The background maintenance settings of a tree.
   ///
-  /// @param mirror `off` (only report corruption), `heal` (also repair it from another replica), or
-  ///   `equal` (also synchronize missing and differing replicas with the primary)
+  /// `equal` (also synchronize missing and differing replicas with the primary)
+  ///
   /// @param verifyEveryMillis time from the end of one verification to the next, or [#NEVER]
   /// @param bytesPerSecond per-origin rate limit for reading and copying; 0 means unlimited
-  public record MaintenancePolicy(String mirror, long verifyEveryMillis, long bytesPerSecond) {
-    public static final String OFF = "off";
-    public static final String HEAL = "heal";
-    public static final String EQUAL = "equal";
+  public record MaintenancePolicy(MirrorMode mirror, long verifyEveryMillis, long bytesPerSecond) {
     public static final long NEVER = 0;
 
     private static final long DEFAULT_VERIFY_INTERVAL_MILLIS = 30L * 86_400_000;
@@ -53,11 +52,13 @@ public final class TreeMaintenanceContract {
     /// writable.
     public static MaintenancePolicy defaults(boolean writes) {
       return new MaintenancePolicy(
-          writes ? HEAL : OFF, DEFAULT_VERIFY_INTERVAL_MILLIS, DEFAULT_BYTES_PER_SECOND);
+          writes ? MirrorMode.HEAL : MirrorMode.OFF,
+          DEFAULT_VERIFY_INTERVAL_MILLIS,
+          DEFAULT_BYTES_PER_SECOND);
     }
 
     public boolean healsCorruption() {
-      return !mirror.equals(OFF);
+      return mirror != MirrorMode.OFF;
     }
   }
 
@@ -67,8 +68,8 @@ public final class TreeMaintenanceContract {
 
   /// Event: a replica was written from another replica.
   ///
-  /// @param action [#HEALED] (it was corrupt), [#COPIED] (it was missing) or [#UPDATED] (it
-  ///   differed)
+  /// differed)
+  ///
   /// @param sentBytes bytes written to the target origin
   /// @param movedBytes all bytes transferred to and from both origins
   /// @param backupPath where the previous content is preserved on the origin, or null
@@ -77,16 +78,12 @@ public final class TreeMaintenanceContract {
       String key,
       String originId,
       String path,
-      String action,
+      ReplicaRepairKind action,
       String fromOriginId,
       long sizeBytes,
       long sentBytes,
       long movedBytes,
-      @Nullable String backupPath) {
-    public static final String HEALED = "mended";
-    public static final String COPIED = "copied";
-    public static final String UPDATED = "updated";
-  }
+      @Nullable String backupPath) {}
 
   public record VerifyTree(String bucket) {}
 
@@ -164,9 +161,8 @@ public final class TreeMaintenanceContract {
 
   /// A corrupt replica and the state of its repair.
   ///
-  /// @param sha256 the expected hash, in hexadecimal
-  /// @param state [#FOUND], [#HEALING], [#WAITING] (for an origin or a pending write),
-  ///   [#UNRECOVERABLE] (no intact replica exists) or [#FAILED]
+  /// @param sha256 the expected hash, in hexadecimal [#UNRECOVERABLE] (no intact replica exists) or
+  ///   [#FAILED]
   /// @param reason a human-readable explanation of the state, or null
   public record CorruptReplica(
       String originId,
@@ -174,14 +170,8 @@ public final class TreeMaintenanceContract {
       Fingerprint stamp,
       String sha256,
       String corruptSha256,
-      String state,
-      @Nullable String reason) {
-    public static final String FOUND = "found";
-    public static final String HEALING = "healing";
-    public static final String WAITING = "waiting";
-    public static final String UNRECOVERABLE = "unrecoverable";
-    public static final String FAILED = "failed";
-  }
+      ReplicaHealState state,
+      @Nullable String reason) {}
 
   /// The progress of one mirror pass.
   ///
@@ -203,6 +193,48 @@ public final class TreeMaintenanceContract {
       long movedBytes,
       long failed,
       @Nullable String reason) {}
+
+  /// The repairs that background maintenance may make.
+  public enum MirrorMode {
+    /// Only report corruption.
+    OFF,
+    /// Repair corrupt replicas from intact ones.
+    HEAL,
+    /// Also synchronize missing and differing replicas with the primary.
+    EQUAL;
+
+    @JsonValue
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  /// The progress of healing a corrupt replica.
+  public enum ReplicaHealState {
+    FOUND,
+    HEALING,
+    /// Blocked by an unreachable origin or a pending write.
+    WAITING,
+    /// No intact replica exists.
+    UNRECOVERABLE,
+    FAILED,
+    /// The file has disappeared. It is not reported, but stays tracked in case it returns.
+    GONE;
+
+    @JsonValue
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+  }
+
+  /// Whether a repaired replica was corrupt, missing or different, respectively.
+  public enum ReplicaRepairKind {
+    HEALED,
+    COPIED,
+    UPDATED
+  }
 
   private TreeMaintenanceContract() {}
 }

@@ -39,11 +39,8 @@ public final class TreeWriteContract {
 
   /// Event: a key changed.
   ///
-  /// @param change `written`, `deleted`, or [#REPLICATED] when the change has reached the last
-  ///   origin
-  public record EntryChanged(String bucket, String key, String change) {
-    public static final String REPLICATED = "settled";
-  }
+  /// origin
+  public record EntryChanged(String bucket, String key, EntryChange change) {}
 
   /// Request to write a file.
   ///
@@ -88,6 +85,14 @@ public final class TreeWriteContract {
       @Nullable String errorCode,
       @Nullable String errorMessage,
       @Nullable FailureReason errorReason) {}
+
+  /// The kind of an [EntryChanged] event.
+  public enum EntryChange {
+    WRITTEN,
+    DELETED,
+    /// An earlier write or delete has reached the last origin.
+    REPLICATED
+  }
 
   private TreeWriteContract() {}
 }

@@ -4,10 +4,11 @@ import io.kintsugi.common.OfflineCacheClient;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.core.KeyedSerialExecutor;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
-import io.kintsugi.federation.lookup.TreeLister;
 import io.kintsugi.federation.lookup.TreeMetadataCache;
 import io.kintsugi.federation.lookup.TreeMetadataService;
 import io.kintsugi.federation.maintenance.BackgroundFileHasher;
@@ -16,12 +17,10 @@ import io.kintsugi.federation.maintenance.FileSyncClient;
 import io.kintsugi.federation.maintenance.ReplicaHealer;
 import io.kintsugi.federation.maintenance.ReplicaSynchronizer;
 import io.kintsugi.federation.maintenance.ReplicaVerifier;
-import io.kintsugi.federation.maintenance.TreeMaintenanceContext;
 import io.kintsugi.federation.maintenance.TreeVerifier;
 import io.kintsugi.federation.read.TreeFileReader;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreeRegistry;
-import io.kintsugi.federation.write.PerKeyTaskQueue;
 import io.kintsugi.federation.write.TreeFileDeleter;
 import io.kintsugi.federation.write.TreeFileWriter;
 import io.kintsugi.federation.write.TreeWriteMetrics;
@@ -36,8 +35,8 @@ import java.time.Duration;
 ///
 /// Configuration:
 /// - `hashBytesPerSecond`: per-origin limit for background hashing (50 MB/s; 0 means unlimited)
-/// - `careTickMillis`: interval between checks for due verification and mirroring (5 s)
-/// - `silenceMillis`: how long a read may stall before it fails over to another replica (3 s)
+/// - `maintenanceTickMillis`: interval between checks for due verification and mirroring (5 s)
+/// - `stallTimeoutMillis`: how long a read may stall before it fails over (3 s)
 /// - `metadataBytes`: size of the metadata cache that is used when no origin responds (100 MB)
 public final class FederationVerticle extends VerticleBase {
   private static final long HASH_BYTES_PER_SECOND = 50_000_000;
@@ -59,27 +58,23 @@ public final class FederationVerticle extends VerticleBase {
     var intents = new WriteIntentClient(env, registry);
     var locator = new FileLocator(env, origins, metadataLoader, hasher, intents);
     var offlineCache = new OfflineCacheClient(env);
-    var stallTimeout = Duration.ofMillis(config().getLong("silenceMillis", STALL_TIMEOUT_MILLIS));
+    var stallTimeout =
+        Duration.ofMillis(config().getLong("stallTimeoutMillis", STALL_TIMEOUT_MILLIS));
     var reader = new TreeFileReader(env, origins, locator, offlineCache, stallTimeout);
     var metadataCache =
         new TreeMetadataCache(env.clock(), config().getLong("metadataBytes", METADATA_BYTES));
-    var metadataService =
-        new TreeMetadataService(
-            (tree, request) ->
-                new TreeLister(env, origins, locator, metadataLoader, hasher, tree, request)
-                    .listPage(),
-            locator,
-            reader,
-            offlineCache,
-            metadataCache);
-    var maintenance =
-        new TreeMaintenanceContext(
-            env, registry, origins, locator, replicaVerifier, new FileSyncClient(env));
-    var keyQueue = new PerKeyTaskQueue();
-    var synchronizer = new ReplicaSynchronizer(maintenance, metadataLoader, hasher, keyQueue);
-    var verifier = new TreeVerifier(maintenance, metadataLoader);
-    var healer = new ReplicaHealer(maintenance, corruptReplicas);
-    new TreeMaintenanceHandler(maintenance, verifier, healer, corruptReplicas, synchronizer)
+    var metadataService = new TreeMetadataService(locator, reader, offlineCache, metadataCache);
+
+    var syncClient = new FileSyncClient(env);
+    // Serializes changes per "tree/key" on this node. The catalog serializes them across nodes.
+    var keyQueue = new KeyedSerialExecutor();
+    var synchronizer =
+        new ReplicaSynchronizer(env, registry, locator, replicaVerifier, syncClient, keyQueue);
+    var verifier = new TreeVerifier(env, registry, origins, replicaVerifier, metadataLoader);
+    var healer =
+        new ReplicaHealer(
+            env, registry, origins, locator, replicaVerifier, syncClient, corruptReplicas);
+    new TreeMaintenanceHandler(env, registry, verifier, healer, corruptReplicas, synchronizer)
         .register();
     var bus = env.bus();
     bus.handle(TreeContract.PUT_TREE, registry::put);
@@ -104,11 +99,11 @@ public final class FederationVerticle extends VerticleBase {
     bus.subscribe(
         TreeWriteContract.ENTRY_CHANGED,
         event -> metadataCache.invalidateKey(event.bucket(), event.key()));
-    registerWriteHandlers(maintenance, intents, keyQueue, metadataCache);
+    registerWriteHandlers(env, registry, origins, locator, intents, keyQueue, metadataCache);
     return Future.all(origins.start(), registry.start())
         .compose(_ -> bus.registered())
         .onSuccess(_ -> {
-          long tickMillis = config().getLong("careTickMillis", MAINTENANCE_TICK_MILLIS);
+          long tickMillis = config().getLong("maintenanceTickMillis", MAINTENANCE_TICK_MILLIS);
           verifier.start(tickMillis);
           healer.start();
           corruptReplicas.start(tickMillis);
@@ -117,16 +112,16 @@ public final class FederationVerticle extends VerticleBase {
   }
 
   private static void registerWriteHandlers(
-      TreeMaintenanceContext maintenance,
+      RuntimeEnvironment env,
+      TreeRegistry registry,
+      FileOriginStateCache origins,
+      FileLocator locator,
       WriteIntentClient intents,
-      PerKeyTaskQueue keyQueue,
+      KeyedSerialExecutor keyQueue,
       TreeMetadataCache metadataCache) {
-    var env = maintenance.env();
-    var registry = maintenance.registry();
-    var locator = maintenance.locator();
+
     var metrics = new TreeWriteMetrics(env);
-    var writer =
-        new TreeFileWriter(env, maintenance.origins(), locator, intents, keyQueue, metrics);
+    var writer = new TreeFileWriter(env, origins, locator, intents, keyQueue, metrics);
     var deleter = new TreeFileDeleter(env, locator, intents, keyQueue, metrics);
     var bus = env.bus();
     // Invalidate on failure too, because a failed change may have been partly applied.
@@ -154,8 +149,6 @@ public final class FederationVerticle extends VerticleBase {
             registry
                 .find(request.tree())
                 .compose(_ -> bus.request(CatalogWriteIntentContract.LIST_WRITE_INTENTS, request)));
-    new WriteIntentReplayer(
-            env, registry, maintenance.origins(), locator, intents, keyQueue, metrics)
-        .start();
+    new WriteIntentReplayer(env, registry, origins, locator, intents, keyQueue, metrics).start();
   }
 }

@@ -6,11 +6,12 @@ import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenanceStatus;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.maintenance.CorruptReplicaRegistry;
 import io.kintsugi.federation.maintenance.ReplicaHealer;
 import io.kintsugi.federation.maintenance.ReplicaSynchronizer;
-import io.kintsugi.federation.maintenance.TreeMaintenanceContext;
 import io.kintsugi.federation.maintenance.TreeVerifier;
+import io.kintsugi.federation.registry.TreeRegistry;
 import io.vertx.core.Future;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -20,19 +21,22 @@ import org.jspecify.annotations.Nullable;
 final class TreeMaintenanceHandler {
   private static final int MAX_EXAMPLES = 3;
 
-  private final TreeMaintenanceContext context;
+  private final RuntimeEnvironment env;
+  private final TreeRegistry registry;
   private final TreeVerifier verifier;
   private final ReplicaHealer healer;
   private final CorruptReplicaRegistry corruptReplicas;
   private final ReplicaSynchronizer synchronizer;
 
   TreeMaintenanceHandler(
-      TreeMaintenanceContext context,
+      RuntimeEnvironment env,
+      TreeRegistry registry,
       TreeVerifier verifier,
       ReplicaHealer healer,
       CorruptReplicaRegistry corruptReplicas,
       ReplicaSynchronizer synchronizer) {
-    this.context = context;
+    this.env = env;
+    this.registry = registry;
     this.verifier = verifier;
     this.healer = healer;
     this.corruptReplicas = corruptReplicas;
@@ -40,12 +44,11 @@ final class TreeMaintenanceHandler {
   }
 
   void register() {
-    var bus = context.env().bus();
+    var bus = env.bus();
     bus.handle(
         TreeMaintenanceContract.VERIFY_TREE,
         request ->
-            context
-                .registry()
+            registry
                 .find(request.bucket())
                 .compose(tree ->
                     verifier
@@ -57,7 +60,7 @@ final class TreeMaintenanceHandler {
                         })));
     bus.handle(
         TreeMaintenanceContract.GET_MAINTENANCE_STATUS,
-        request -> context.registry().find(request.bucket()).map(this::maintenanceStatus));
+        request -> registry.find(request.bucket()).map(this::maintenanceStatus));
     bus.handle(TreeMaintenanceContract.STATUS, _ -> Future.succeededFuture(status()));
   }
 
@@ -72,7 +75,7 @@ final class TreeMaintenanceHandler {
   private List<CorruptReplica> corruptReplicasOf(Tree tree) {
     return corruptReplicas.listPresent().stream()
         .filter(corrupt ->
-            context.treeKeysOf(corrupt.originId(), corrupt.path()).stream()
+            registry.treeKeysOf(corrupt.originId(), corrupt.path()).stream()
                 .anyMatch(location -> location.tree().name().equals(tree.name())))
         .toList();
   }
@@ -83,14 +86,14 @@ final class TreeMaintenanceHandler {
             ? RunState.HEALING
             : verifier.isBusy() ? RunState.SCANNING : RunState.IDLE;
     return new SubsystemStatus(
-        "federation", activity, context.env().clock().instant(), corruptionSummary());
+        "federation", activity, env.clock().instant(), corruptionSummary());
   }
 
   /// Summarizes the corrupt replicas that belong to any tree, or returns null if there are none.
   private @Nullable String corruptionSummary() {
     var visible =
         corruptReplicas.listPresent().stream()
-            .filter(corrupt -> !context.treeKeysOf(corrupt.originId(), corrupt.path()).isEmpty())
+            .filter(corrupt -> !registry.treeKeysOf(corrupt.originId(), corrupt.path()).isEmpty())
             .toList();
     if (visible.isEmpty()) {
       return null;

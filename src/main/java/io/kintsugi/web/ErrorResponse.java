@@ -7,6 +7,7 @@ import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 
 /// A REST error response. It never exposes stack traces, bus addresses or the messages of
 /// unexpected exceptions.
@@ -16,6 +17,7 @@ public record ErrorResponse(
     String message,
     JsonObject details,
     Map<String, String> headers) {
+  private static final Pattern BUS_ADDRESS = Pattern.compile("\\b\\w+\\.call\\.[\\w.@-]+");
   private static final int PRECONDITION_FAILED = 412;
   private static final Map<String, String> RETRY_SOON = Map.of("Retry-After", "1");
 
@@ -92,11 +94,11 @@ public record ErrorResponse(
     return failure.is(FailureReason.RAFT) ? RestErrorCode.RAFT_ERROR : RestErrorCode.UNAVAILABLE;
   }
 
-  /// Hides the bus address of a missing handler, which is meaningless to clients.
+  /// Redacts bus addresses, which a message may quote from the failures that caused it.
   private static String publicMessage(KintsugiException failure) {
-    return failure.text().contains(".call.")
-        ? "A component of this node is not responding. See /status/health."
-        : failure.text();
+    return BUS_ADDRESS
+        .matcher(failure.text())
+        .replaceAll("an internal service (see /status/health)");
   }
 
   private static JsonObject detailsOf(KintsugiException failure) {

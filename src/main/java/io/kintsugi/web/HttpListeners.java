@@ -97,8 +97,9 @@ public final class HttpListeners {
     var subject = port < 0 ? "every free port tried" : "port " + port;
     return Future.failedFuture(
         KintsugiException.of(
-            FailureCode.UNAVAILABLE,
-            subject + " is in use by another process; choose another with " + portOption));
+                FailureCode.UNAVAILABLE,
+                subject + " is in use by another process; choose another with " + portOption)
+            .withCause(cause));
   }
 
   private static Future<Void> close(List<HttpServer> servers) {

@@ -43,7 +43,8 @@ public final class JsonBodyParser {
     } catch (JsonProcessingException e) {
       throw syntaxError(e);
     } catch (IOException e) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not UTF-8 encoded JSON");
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not UTF-8 encoded JSON")
+          .withCause(e);
     }
     if (tree instanceof ObjectNode object) {
       return object;

@@ -1,3 +1,4 @@
+/// HTTP support shared by the gateways: listeners, access checks, request validation and errors.
 @NullMarked
 package io.kintsugi.web;
 

@@ -2,6 +2,7 @@ package io.kintsugi.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
@@ -51,11 +52,11 @@ class CatalogTreeIT {
     assertThat(catalog.expectFailure(call, request).code()).isEqualTo(code);
   }
 
-  private static PutTree request(String conflicts, Long ifVersion) {
+  private static PutTree request(ConflictPolicy conflicts, Long ifVersion) {
     return new PutTree("b-1", List.of(new Source("nas", "a", 1)), conflicts, ifVersion);
   }
 
-  private static PutTree request(String conflicts) {
+  private static PutTree request(ConflictPolicy conflicts) {
     return new PutTree("b-1", List.of(new Source("nas", "a", 1)), conflicts, null);
   }
 
@@ -65,12 +66,14 @@ class CatalogTreeIT {
 
   @Test
   void treeIsCreatedUpdatedAndDropped() {
-    var created = save(request("priority"));
+    var created = save(request(ConflictPolicy.PRIORITY));
     assertThat(created.version()).isEqualTo(1);
-    assertThat(save(request("priority"))).as("retry").isEqualTo(created);
+    assertThat(save(request(ConflictPolicy.PRIORITY))).as("retry").isEqualTo(created);
     assertFails(
-        FailureCode.PRECONDITION_FAILED, CatalogTreeContract.SAVE_TREE, request("newest", 7L));
-    var changed = save(request("newest", 1L));
+        FailureCode.PRECONDITION_FAILED,
+        CatalogTreeContract.SAVE_TREE,
+        request(ConflictPolicy.NEWEST, 7L));
+    var changed = save(request(ConflictPolicy.NEWEST, 1L));
     assertThat(changed.version()).isEqualTo(2);
     assertThat(catalog.call(CatalogTreeContract.LOAD_TREES, new LoadTrees()).trees())
         .containsExactly(changed);
@@ -82,19 +85,20 @@ class CatalogTreeIT {
 
   @Test
   void treesAndBucketsShareNamespace() {
-    save(request("priority"));
+    save(request(ConflictPolicy.PRIORITY));
     assertFails(
         FailureCode.CONFLICT,
         CatalogContract.CREATE_BUCKET,
         new CreateBucket("b-1", null, null, null));
     catalog.call(CatalogTreeContract.DROP_TREE, new DropTree("b-1"));
     catalog.call(CatalogContract.CREATE_BUCKET, new CreateBucket("b-1", null, null, null));
-    assertFails(FailureCode.CONFLICT, CatalogTreeContract.SAVE_TREE, request("priority"));
+    assertFails(
+        FailureCode.CONFLICT, CatalogTreeContract.SAVE_TREE, request(ConflictPolicy.PRIORITY));
   }
 
   @Test
   void originUsedByTreeIsRemovedOnlyByForce() {
-    save(request("priority"));
+    save(request(ConflictPolicy.PRIORITY));
     assertFails(
         FailureCode.CONFLICT, CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("nas", false));
     catalog.call(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin("nas", true));

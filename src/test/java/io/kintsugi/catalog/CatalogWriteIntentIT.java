@@ -2,6 +2,7 @@ package io.kintsugi.catalog;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
@@ -13,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.OpenWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
@@ -43,7 +45,8 @@ class CatalogWriteIntentIT {
     var sources = List.of(new Source("nas", "a", 1), new Source("box", "", 2));
     var tree =
         catalog.call(
-            CatalogTreeContract.SAVE_TREE, new PutTree("b-1", sources, "priority", null, true, 2));
+            CatalogTreeContract.SAVE_TREE,
+            new PutTree("b-1", sources, ConflictPolicy.PRIORITY, null, true, 2, null));
     assertThat(tree.writes()).isTrue();
     assertThat(tree.replicationFactor()).isEqualTo(2);
   }
@@ -65,13 +68,13 @@ class CatalogWriteIntentIT {
     return Integer.toString(n).repeat(32);
   }
 
-  private WriteIntent open(int n, String kind, boolean open, PendingReplica... replicas) {
+  private WriteIntent open(int n, IntentKind kind, boolean open, PendingReplica... replicas) {
     return catalog.call(
         CatalogWriteIntentContract.OPEN_WRITE_INTENT, request(n, kind, open, replicas));
   }
 
   private static OpenWriteIntent request(
-      int n, String kind, boolean open, PendingReplica... replicas) {
+      int n, IntentKind kind, boolean open, PendingReplica... replicas) {
     return new OpenWriteIntent(
         id(n), "b-1", "k", kind, CHECKSUM, 7, open, List.of(replicas), "node-1", "now");
   }
@@ -104,9 +107,9 @@ class CatalogWriteIntentIT {
     catalog.call(
         CatalogTreeContract.SAVE_FILE_RECORD,
         new SaveFileRecord("box", "k", OLD_FINGERPRINT, CHECKSUM));
-    var intent = open(1, WriteIntent.DELETED, false, observed(false), unobserved(null));
+    var intent = open(1, IntentKind.DELETED, false, observed(false), unobserved(null));
     assertThat(intent.pendingReplicas()).contains(unobserved(OLD_FINGERPRINT));
-    assertThat(open(1, WriteIntent.DELETED, false, observed(false), unobserved(null)))
+    assertThat(open(1, IntentKind.DELETED, false, observed(false), unobserved(null)))
         .as("retry")
         .isEqualTo(intent);
     retain(intent, unobserved(OLD_FINGERPRINT));
@@ -139,7 +142,7 @@ class CatalogWriteIntentIT {
   @Test
   @DisplayName("Intents left open by a node's earlier process can be claimed immediately")
   void restartReleasesOpenIntents() {
-    open(1, WriteIntent.WRITTEN, true, observed(true));
+    open(1, IntentKind.WRITTEN, true, observed(true));
     catalog.call(
         CatalogWriteIntentContract.RELEASE_WRITE_INTENTS, new ReleaseWriteIntents("node-1", "now"));
     catalog.call(
@@ -159,7 +162,7 @@ class CatalogWriteIntentIT {
     catalog.call(
         CatalogTreeContract.SAVE_FILE_RECORD,
         new SaveFileRecord("nas", "a/k", OLD_FINGERPRINT, "2".repeat(64)));
-    var intent = open(1, WriteIntent.WRITTEN, true, observed(true));
+    var intent = open(1, IntentKind.WRITTEN, true, observed(true));
     assertThat(
             catalog
                 .call(CatalogTreeContract.FIND_FILE_RECORDS, new FindFileRecords(List.of(file)))
@@ -189,16 +192,16 @@ class CatalogWriteIntentIT {
   @Test
   @DisplayName("A concurrent write is rejected, and an undo restores the previous intent")
   void undoRestoresPreviousIntent() {
-    var deleted = open(1, WriteIntent.DELETED, false, unobserved(null));
+    var deleted = open(1, IntentKind.DELETED, false, unobserved(null));
     retain(deleted, unobserved(null));
-    var writing = open(2, WriteIntent.WRITTEN, true, observed(true), unobserved(null));
+    var writing = open(2, IntentKind.WRITTEN, true, observed(true), unobserved(null));
     assertThat(writing.previousReplicas()).containsExactly(unobserved(null));
     assertThat(writing.previousCreatedAt()).isEqualTo(deleted.createdAt());
     assertThat(
             catalog
                 .expectFailure(
                     CatalogWriteIntentContract.OPEN_WRITE_INTENT,
-                    request(3, WriteIntent.WRITTEN, true, observed(true)))
+                    request(3, IntentKind.WRITTEN, true, observed(true)))
                 .code())
         .isEqualTo(FailureCode.CONFLICT);
     catalog.call(
@@ -208,7 +211,7 @@ class CatalogWriteIntentIT {
         .singleElement()
         .satisfies(intent -> {
           assertThat(intent.id()).isEqualTo(deleted.id());
-          assertThat(intent.kind()).isEqualTo(WriteIntent.DELETED);
+          assertThat(intent.kind()).isEqualTo(IntentKind.DELETED);
           assertThat(intent.createdAt()).isEqualTo(deleted.createdAt());
           assertThat(intent.open()).isFalse();
         });
@@ -216,14 +219,14 @@ class CatalogWriteIntentIT {
 
   @Test
   void droppingTreeDeletesItsIntents() {
-    retain(open(1, WriteIntent.DELETED, false, unobserved(null)), unobserved(null));
+    retain(open(1, IntentKind.DELETED, false, unobserved(null)), unobserved(null));
     catalog.call(CatalogTreeContract.DROP_TREE, new DropTree("b-1"));
     assertThat(findIntents()).isEmpty();
     assertThat(
             catalog
                 .expectFailure(
                     CatalogWriteIntentContract.OPEN_WRITE_INTENT,
-                    request(3, WriteIntent.DELETED, false, unobserved(null)))
+                    request(3, IntentKind.DELETED, false, unobserved(null)))
                 .code())
         .isEqualTo(FailureCode.NOT_FOUND);
   }

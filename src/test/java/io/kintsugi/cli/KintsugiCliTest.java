@@ -22,6 +22,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
+import picocli.CommandLine;
 
 /// Tests the CLI's help, error messages and exit codes (F8).
 class KintsugiCliTest {
@@ -46,6 +47,29 @@ class KintsugiCliTest {
     assertThat(result.out())
         .contains("dev", "status", "scan", "heal", "policy", "buckets", "origins", "durability")
         .contains("mount", "unmount", "logging", "demo", "data is lost");
+  }
+
+  @Test
+  void referenceListsEveryCommandAndOption() throws Exception {
+    var reference = Files.readAllLines(Path.of("docs/reference/cli.md"));
+    var root = new CommandLine(new KintsugiCli(System.out, System.err));
+    root.getSubcommands().forEach((name, command) -> assertDocumented(reference, name, command));
+  }
+
+  private static void assertDocumented(List<String> reference, String name, CommandLine command) {
+    var expected = new ArrayList<>(List.of("| `", "`" + name));
+    for (var option : command.getCommandSpec().options()) {
+      if (!option.inherited() && !option.usageHelp() && !option.versionHelp()) {
+        expected.add(option.longestName());
+      }
+    }
+    assertThat(reference)
+        .as("row with %s", expected)
+        .anyMatch(row -> expected.stream().allMatch(row::contains));
+    command
+        .getSubcommands()
+        .forEach(
+            (child, subcommand) -> assertDocumented(reference, name + " " + child, subcommand));
   }
 
   @Test
@@ -198,10 +222,9 @@ class KintsugiCliTest {
 
   @Test
   void durabilityPrintsWarnings() throws Exception {
-    var durability =
-        "{\"buckets\":[{\"bucket\":\"photos\",\"warning\":\"no answer from disk-7\"}]}";
+    var durability = "{\"buckets\":[{\"bucket\":\"photos\",\"warning\":\"Cannot reach disk-7\"}]}";
     assertThat(runWithData(durability, "durability").out())
-        .contains("UNKNOWN in photos: no answer from disk-7");
+        .contains("UNKNOWN in photos: Cannot reach disk-7");
   }
 
   @Test

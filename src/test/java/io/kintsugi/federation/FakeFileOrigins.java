@@ -311,7 +311,7 @@ public final class FakeFileOrigins {
     return origin.missingDirectories.contains(within)
         ? Future.failedFuture(
             KintsugiException.of(
-                FailureCode.UNAVAILABLE, "no folder " + within, "what", "no-folder"))
+                FailureCode.UNAVAILABLE, "no directory " + within, "what", "no-folder"))
         : respond(origin, response);
   }
 

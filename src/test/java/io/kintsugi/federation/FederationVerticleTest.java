@@ -8,6 +8,7 @@ import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.CacheContract;
 import io.kintsugi.contract.CacheContract.GetCache;
 import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.DeleteTree;
 import io.kintsugi.contract.TreeContract.Entry;
@@ -19,6 +20,7 @@ import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.OpenedEntry;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.ReadEntry;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -82,13 +84,15 @@ class FederationVerticleTest {
     });
   }
 
-  private void createTree(String conflicts, Source... sources) {
+  private void createTree(ConflictPolicy conflicts, Source... sources) {
     vertx
         .deployVerticle(
             new FederationVerticle(),
             new DeploymentOptions()
                 .setConfig(
-                    new JsonObject().put("hashBytesPerSecond", 0L).put("silenceMillis", 2_000L)))
+                    new JsonObject()
+                        .put("hashBytesPerSecond", 0L)
+                        .put("stallTimeoutMillis", 2_000L)))
         .await();
     request(TreeContract.PUT_TREE, new PutTree("b-1", List.of(sources), conflicts, null));
   }
@@ -175,7 +179,7 @@ class FederationVerticleTest {
     a.put("only-a", "1");
     b.put("x.flac", "same");
     b.put("only-b", "22");
-    createTree("priority", new Source("a", "music", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "music", 10), new Source("b", "", 20));
     files.recordHash("a", "music/x.flac");
     files.recordHash("b", "x.flac");
     var page = list("", null, null, 1000);
@@ -183,7 +187,9 @@ class FederationVerticleTest {
     assertThat(page.complete()).isTrue();
     var entry = page.entries().getLast();
     assertThat(entry.copies()).extracting(Copy::originId).containsExactly("a", "b");
-    assertThat(entry.copies()).extracting(Copy::relation).containsExactly("chosen", "same");
+    assertThat(entry.copies())
+        .extracting(Copy::relation)
+        .containsExactly(ReplicaRelation.CHOSEN, ReplicaRelation.SAME);
     assertThat(find("x.flac").entry()).isEqualTo(entry);
     assertThat(get("x.flac")).asString().isEqualTo("same");
   }
@@ -195,7 +201,7 @@ class FederationVerticleTest {
     var b = addOrigin("b");
     a.put("k", "from a");
     b.put("k", "of b");
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).asString().isEqualTo("from a");
     a.files.clear();
     assertThat(get("k")).asString().isEqualTo("of b");
@@ -210,7 +216,7 @@ class FederationVerticleTest {
     addOrigin("a").put("k", "1");
     var b = addOrigin("b");
     b.put("l", "1");
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     b.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "the disk is gone");
     var page = list("", null, null, 10);
     assertThat(keys(page)).containsExactly("k");
@@ -225,14 +231,15 @@ class FederationVerticleTest {
   void distinguishesNotFoundFromUnavailable() {
     var a = addOrigin("a");
     var b = addOrigin("b");
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertFails(FailureCode.NOT_FOUND, () -> find("k"));
     assertFails(FailureCode.NOT_FOUND, () -> find("../k"));
-    b.failure = KintsugiException.of(FailureCode.TIMEOUT, "no answer");
-    assertFails(FailureCode.UNAVAILABLE, () -> find("k"), "b: no answer");
-    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "b: no answer");
+    b.failure = KintsugiException.of(FailureCode.TIMEOUT, "timed out");
+    assertFails(FailureCode.UNAVAILABLE, () -> find("k"), "b: timed out");
+    assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "b: timed out");
     a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "hangs");
-    assertFails(FailureCode.UNAVAILABLE, () -> list("", null, null, 10), "a: hangs", "b: no");
+    assertFails(
+        FailureCode.UNAVAILABLE, () -> list("", null, null, 10), "a: hangs", "b: timed out");
     assertFails(FailureCode.NOT_FOUND, () -> request(TreeContract.GET_TREE, new GetTree("b-2")));
   }
 
@@ -243,7 +250,7 @@ class FederationVerticleTest {
     b.put("k", "1");
     b.health = HealthStatus.UNHEALTHY;
     b.failures = 3;
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     var page = list("", null, null, 10);
     assertThat(page.unreachable()).containsExactly(new UnreachableOrigin("b", "unplugged"));
     assertThat(files.listings).hasSize(1);
@@ -259,7 +266,7 @@ class FederationVerticleTest {
     var a = files.origin("a");
     a.put("only", "1");
     a.health = HealthStatus.UNHEALTHY;
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertThat(list("", null, null, 10).complete()).isTrue();
     assertThat(get("k", null, null).opened().servedFrom()).isEqualTo("b");
     assertThat(get("only", null, null).opened().servedFrom()).isEqualTo("a");
@@ -282,7 +289,7 @@ class FederationVerticleTest {
         all.add(key);
       }
     }
-    createTree("priority", sources.toArray(Source[]::new));
+    createTree(ConflictPolicy.PRIORITY, sources.toArray(Source[]::new));
     for (var prefix : List.of("", "dir1", "dir1/", "dir2/1", "nothing")) {
       for (var delimiter : Arrays.asList(null, "/", "-")) {
         var expected = new TreeSet<>(Utf8Order.COMPARATOR);
@@ -326,7 +333,7 @@ class FederationVerticleTest {
     a.put("k !", "between");
     a.put("k (from b)", "a real file");
     a.put("z", "last");
-    createTree("keep_both", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.KEEP_BOTH, new Source("a", "", 10), new Source("b", "", 20));
     if (max == 1000) {
       assertThat(listAllPages("", null, max))
           .containsExactly("k", "k !", "k (from b)", "k (from b) (from b)", "z");
@@ -345,7 +352,7 @@ class FederationVerticleTest {
   void newestPolicyServesLatestReplica() {
     addOrigin("a").put("k", new byte[] {1}, FakeFileOrigins.AT);
     addOrigin("b").put("k", new byte[] {2, 2}, LATER);
-    createTree("newest", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.NEWEST, new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).containsExactly(2, 2);
   }
 
@@ -359,7 +366,10 @@ class FederationVerticleTest {
     files.origin("b").latencyMillis = 50;
     files.origin("a").health = HealthStatus.DEGRADED;
     createTree(
-        "priority", new Source("a", "", 5), new Source("b", "", 10), new Source("c", "", 10));
+        ConflictPolicy.PRIORITY,
+        new Source("a", "", 5),
+        new Source("b", "", 10),
+        new Source("c", "", 10));
     assertThat(get("k", null, null).opened().servedFrom()).isEqualTo("c");
     assertThat(files.reads).containsExactly("c 0");
   }
@@ -373,7 +383,7 @@ class FederationVerticleTest {
     files.recordHash("a", "k");
     files.recordHash("b", "k");
     files.origin("a").failAfterBytes = 300_000;
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).isEqualTo(bytes);
     assertThat(files.reads).hasSize(2).first().isEqualTo("a 0");
     assertThat(files.reads.getLast()).startsWith("b ").isNotEqualTo("b 0");
@@ -397,7 +407,7 @@ class FederationVerticleTest {
     files.origin("c").failAfterBytes = Math.min(failAfterBytes, 200_000);
     files.origin("a").failAfterBytes = failAfterBytes;
     createTree(
-        "priority",
+        ConflictPolicy.PRIORITY,
         new Source("a", "", 10),
         new Source("b", "", 20),
         new Source("c", "", 30),
@@ -419,7 +429,7 @@ class FederationVerticleTest {
     files.origin("a").put("k", bytes, FakeFileOrigins.AT);
     files.origin("b").put("k", other, FakeFileOrigins.AT);
     files.origin("a").failAfterBytes = 300_000;
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "connection reset");
     assertThat(files.reads).containsExactly("a 0", "b 0");
   }
@@ -432,7 +442,7 @@ class FederationVerticleTest {
     a.put("k", bytes, FakeFileOrigins.AT);
     addOrigin("b").put("k", random(3, 900_000), LATER);
     a.failAfterBytes = 300_000;
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertFails(FailureCode.UNAVAILABLE, () -> get("k"), "connection reset");
     assertThat(files.reads).containsExactly("a 0");
   }
@@ -447,7 +457,7 @@ class FederationVerticleTest {
     files.origin("a").failAfterBytes = 100_000;
     files.origin("a").readFailure =
         KintsugiException.of(FailureCode.CONFLICT, "it was changed", "what", "file-changed");
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertFails(FailureCode.CONFLICT, () -> get("k"), "changed");
   }
 
@@ -459,7 +469,7 @@ class FederationVerticleTest {
       files.recordHash(id, "k");
     }
     files.origin("a").readsToStall.set(9);
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     var result = get("k", null, null);
     assertThat(result.bytes()).asString().isEqualTo("same");
     assertThat(result.opened().servedFrom()).isEqualTo("b");
@@ -476,7 +486,7 @@ class FederationVerticleTest {
       files.recordHash(id, "k");
       files.origin(id).readsToStall.set(1);
     }
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     var result = get("k", null, null);
     assertThat(result.bytes()).asString().isEqualTo("same");
     assertThat(result.opened().servedFrom()).isEqualTo("a");
@@ -494,7 +504,7 @@ class FederationVerticleTest {
     files.origin("a").bytesBeforeStall = 100_000;
     files.origin("a").readsToStall.set(1);
     files.origin("b").failAfterBytes = 200_000;
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).isEqualTo(bytes);
     assertThat(files.reads).containsExactly("a 0", "b 100000", "a 300000");
   }
@@ -504,10 +514,11 @@ class FederationVerticleTest {
   void hashesDuplicatesInBackground() {
     addOrigin("a").put("k", new byte[] {1, 2}, FakeFileOrigins.AT);
     addOrigin("b").put("k", new byte[] {1, 2}, LATER);
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
-    assertThat(find("k").entry().copies().getLast().relation()).isEqualTo("unverified");
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
+    assertThat(find("k").entry().copies().getLast().relation())
+        .isEqualTo(ReplicaRelation.UNVERIFIED);
     awaitCondition(() -> files.records.size() == 2);
-    assertThat(find("k").entry().copies().getLast().relation()).isEqualTo("same");
+    assertThat(find("k").entry().copies().getLast().relation()).isEqualTo(ReplicaRelation.SAME);
   }
 
   @Test
@@ -523,7 +534,7 @@ class FederationVerticleTest {
         name,
         new io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord(
             "a", "k", stamp, right, FakeFileOrigins.AT, "f".repeat(64)));
-    createTree("priority", new Source("a", "", 10), new Source("b", "", 20));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).asString().isEqualTo("rat");
     files.origin("b").files.clear();
     assertFails(FailureCode.CORRUPT, () -> get("k"));
@@ -534,7 +545,7 @@ class FederationVerticleTest {
     var a = addOrigin("a");
     a.put("empty", "");
     a.put("k", "0123456789");
-    createTree("priority", new Source("a", "", 10));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
     assertThat(get("empty")).isEmpty();
     assertThat(get("k", 3L, 5L).bytes()).asString().isEqualTo("345");
     assertThat(get("k", 8L, null).bytes()).asString().isEqualTo("89");
@@ -544,13 +555,13 @@ class FederationVerticleTest {
   @Test
   void rejectsInvalidTreeAndDeletesTree() {
     addOrigin("a").put("k", "1");
-    createTree("priority", new Source("a", "", 10));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
     assertFails(
         FailureCode.VALIDATION_ERROR,
         () ->
             request(
                 TreeContract.PUT_TREE,
-                new PutTree("b-2", List.of(new Source("x", "", 1)), "priority", null)),
+                new PutTree("b-2", List.of(new Source("x", "", 1)), ConflictPolicy.PRIORITY, null)),
         "role files, not x");
     request(TreeContract.DELETE_TREE, new DeleteTree("b-1"));
     assertFails(FailureCode.NOT_FOUND, () -> list("", null, null, 1), "b-1");
@@ -571,17 +582,17 @@ class FederationVerticleTest {
     var a = addOrigin("a");
     a.put("dir/k", bytes, FakeFileOrigins.AT);
     a.put("l", "never read");
-    createTree("priority", new Source("a", "", 10));
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10));
     assertThat(get("dir/k")).isEqualTo(bytes);
     assertThat(list("", "/", null, 10).asOf()).isNull();
     awaitCondition(() -> request(CacheContract.GET_CACHE, new GetCache()).copies() == 1);
 
-    a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "it sleeps");
+    a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "offline");
     var page = list("", "/", null, 10);
     assertThat(keys(page)).containsExactly("l");
     assertThat(page.commonPrefixes()).containsExactly("dir/");
     assertThat(page.complete()).isFalse();
-    assertThat(page.unreachable()).containsExactly(new UnreachableOrigin("a", "it sleeps"));
+    assertThat(page.unreachable()).containsExactly(new UnreachableOrigin("a", "offline"));
     assertThat(page.asOf()).isNotNull();
     assertThat(find("l").asOf()).isNotNull();
     var result = get("dir/k", null, null);
@@ -589,15 +600,15 @@ class FederationVerticleTest {
     assertThat(result.opened().servedFrom()).isEqualTo(OpenedEntry.CACHE);
     assertThat(result.opened().asOf()).isNotNull();
     assertThat(get("dir/k", 100L, 199L).bytes()).isEqualTo(Arrays.copyOfRange(bytes, 100, 200));
-    assertFails(FailureCode.UNAVAILABLE, () -> get("l"), "it sleeps");
-    assertFails(FailureCode.UNAVAILABLE, () -> find("never seen"), "it sleeps");
+    assertFails(FailureCode.UNAVAILABLE, () -> get("l"), "offline");
+    assertFails(FailureCode.UNAVAILABLE, () -> find("never seen"), "offline");
 
     a.failure = null;
     assertThat(list("", "/", null, 10).asOf()).isNull();
     assertThat(get("dir/k", null, null).opened().servedFrom()).isEqualTo("a");
     a.files.clear();
     assertFails(FailureCode.NOT_FOUND, () -> find("dir/k"));
-    a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "it sleeps");
-    assertFails(FailureCode.UNAVAILABLE, () -> get("dir/k"), "it sleeps");
+    a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "offline");
+    assertFails(FailureCode.UNAVAILABLE, () -> get("dir/k"), "offline");
   }
 }

@@ -3,14 +3,17 @@ package io.kintsugi.federation;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.FindEntry;
 import io.kintsugi.contract.TreeContract.PutTree;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.TreeMaintenanceContract.GetMaintenanceStatus;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenanceStatus;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.contract.TreeMaintenanceContract.VerifyTree;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -35,11 +38,11 @@ import org.junit.jupiter.api.BeforeEach;
 /// Base class for tests that run the federation verticle against fake origins and a fake catalog.
 public abstract class TreeMaintenanceFixture {
   public static final MaintenancePolicy HEAL =
-      new MaintenancePolicy(MaintenancePolicy.HEAL, MaintenancePolicy.NEVER, 0);
+      new MaintenancePolicy(MirrorMode.HEAL, MaintenancePolicy.NEVER, 0);
   public static final MaintenancePolicy EQUAL =
-      new MaintenancePolicy(MaintenancePolicy.EQUAL, MaintenancePolicy.NEVER, 0);
+      new MaintenancePolicy(MirrorMode.EQUAL, MaintenancePolicy.NEVER, 0);
   public static final MaintenancePolicy OFF =
-      new MaintenancePolicy(MaintenancePolicy.OFF, MaintenancePolicy.NEVER, 0);
+      new MaintenancePolicy(MirrorMode.OFF, MaintenancePolicy.NEVER, 0);
   final Vertx vertx = Vertx.vertx();
   public final FakeServices fakes = new FakeServices();
   public FakeFileOrigins files;
@@ -95,11 +98,13 @@ public abstract class TreeMaintenanceFixture {
                 new FederationVerticle(),
                 new DeploymentOptions()
                     .setConfig(
-                        new JsonObject().put("hashBytesPerSecond", 0L).put("careTickMillis", 20L)))
+                        new JsonObject()
+                            .put("hashBytesPerSecond", 0L)
+                            .put("maintenanceTickMillis", 20L)))
             .await();
   }
 
-  public void putTree(String conflicts, MaintenancePolicy policy, Source... sources) {
+  public void putTree(ConflictPolicy conflicts, MaintenancePolicy policy, Source... sources) {
     request(
         TreeContract.PUT_TREE,
         new PutTree("b-1", List.of(sources), conflicts, null, false, null, policy));
@@ -107,7 +112,7 @@ public abstract class TreeMaintenanceFixture {
 
   public void createTree(MaintenancePolicy policy, Source... sources) {
     deploy();
-    putTree("priority", policy, sources);
+    putTree(ConflictPolicy.PRIORITY, policy, sources);
   }
 
   public <Q extends Record, A extends Record> A request(RpcMethod<Q, A> call, Q request) {
@@ -142,12 +147,12 @@ public abstract class TreeMaintenanceFixture {
     return file == null ? "" : file.content().toString(UTF_8);
   }
 
-  public String relation(String key, String origin) {
+  public ReplicaRelation relation(String key, String origin) {
     return request(TreeContract.FIND_ENTRY, new FindEntry("b-1", key)).entry().copies().stream()
         .filter(copy -> copy.originId().equals(origin))
         .map(Copy::relation)
         .findFirst()
-        .orElse("none");
+        .orElseThrow();
   }
 
   @Nullable String healthError() {

@@ -4,11 +4,14 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.TreeContract.Copy;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepairKind;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
 import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
@@ -99,7 +102,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     verify();
     assertThat(maintenance.corruptionEvents).hasSize(1);
     assertThat(maintenance.syncRequests).isEmpty();
-    assertThat(relation("k", "a")).isEqualTo(Copy.CORRUPT);
+    assertThat(relation("k", "a")).isEqualTo(ReplicaRelation.CORRUPT);
     assertThat(healthError()).contains("1 corrupt", "a:k");
     files.origin("a").put("k", "right");
     verify();
@@ -120,7 +123,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     awaitCondition(
         () -> !maintenance.repairEvents.isEmpty() && status().corruptReplicas().isEmpty());
     assertThat(text("a", "k")).isEqualTo("right");
-    assertThat(relation("k", "a")).isNotEqualTo(Copy.CORRUPT);
+    assertThat(relation("k", "a")).isNotEqualTo(ReplicaRelation.CORRUPT);
     var request = maintenance.syncRequests.getFirst();
     assertThat(request.trust()).isEqualTo(IndexTrust.SOURCE_ONLY);
     assertThat(request.sourceFingerprint())
@@ -131,7 +134,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     assertThat(maintenance.repairEvents)
         .singleElement()
         .satisfies(event -> {
-          assertThat(event.action()).isEqualTo(ReplicaRepaired.HEALED);
+          assertThat(event.action()).isEqualTo(ReplicaRepairKind.HEALED);
           assertThat(event.fromOriginId()).isEqualTo("b");
           assertThat(event.backupPath()).isEqualTo("kept");
         });
@@ -187,7 +190,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     verify();
     awaitCondition(() -> corruptionStates(status()).equals(List.of("a failed")));
     assertThat(maintenance.repairEvents).isEmpty();
-    assertThat(relation("k", "a")).isEqualTo(Copy.CORRUPT);
+    assertThat(relation("k", "a")).isEqualTo(ReplicaRelation.CORRUPT);
     maintenance.wrongContent = null;
     verify();
     awaitCondition(() -> text("a", "k").equals("right") && status().corruptReplicas().isEmpty());
@@ -216,7 +219,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     }
     assertThat(maintenance.repairEvents)
         .extracting(ReplicaRepaired::action)
-        .containsOnly("copied", "updated");
+        .containsOnly(ReplicaRepairKind.COPIED, ReplicaRepairKind.UPDATED);
     assertThat(backedUpPaths()).containsExactlyInAnyOrder("old", "wrong");
     var pass = Objects.requireNonNull(status().mirroring());
     assertThat(pass.failed()).isZero();
@@ -257,21 +260,19 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
   void validatesMaintenancePolicy() {
     addOrigin("a");
     deploy();
-    assertRejected("keep_both", EQUAL, "keep_both");
+    assertRejected(ConflictPolicy.KEEP_BOTH, EQUAL, "keep_both");
+
+    assertRejected(ConflictPolicy.PRIORITY, new MaintenancePolicy(MirrorMode.OFF, 1000, 0), "hour");
     assertRejected(
-        "priority",
-        new MaintenancePolicy("always", MaintenancePolicy.NEVER, 0),
-        "off, heal or equal");
-    assertRejected("priority", new MaintenancePolicy(MaintenancePolicy.OFF, 1000, 0), "hour");
-    assertRejected(
-        "priority",
-        new MaintenancePolicy(MaintenancePolicy.OFF, MaintenancePolicy.NEVER, -1),
+        ConflictPolicy.PRIORITY,
+        new MaintenancePolicy(MirrorMode.OFF, MaintenancePolicy.NEVER, -1),
         "negative");
-    putTree("priority", EQUAL, new Source("a", "", 10));
+    putTree(ConflictPolicy.PRIORITY, EQUAL, new Source("a", "", 10));
     vertx.undeploy(deploymentId).await();
   }
 
-  private void assertRejected(String conflicts, MaintenancePolicy request, String expectedText) {
+  private void assertRejected(
+      ConflictPolicy conflicts, MaintenancePolicy request, String expectedText) {
     assertThatThrownBy(() -> putTree(conflicts, request, new Source("a", "", 10)))
         .isInstanceOfSatisfying(
             KintsugiException.class,
@@ -284,7 +285,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
   @Test
   void verificationStartsWhenDue() {
     addOrigin("a").put("k", "text");
-    createTree(new MaintenancePolicy(MaintenancePolicy.OFF, 3_600_000, 0), new Source("a", "", 10));
+    createTree(new MaintenancePolicy(MirrorMode.OFF, 3_600_000, 0), new Source("a", "", 10));
     awaitCondition(() -> {
       var current = status().verification();
       return current != null && current.ended() != null;

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.FindEntry;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.PutTree;
@@ -14,10 +15,11 @@ import io.kintsugi.contract.TreeWriteContract;
 import io.kintsugi.contract.TreeWriteContract.DeleteEntries;
 import io.kintsugi.contract.TreeWriteContract.DeleteEntry;
 import io.kintsugi.contract.TreeWriteContract.DeletedEntry;
+import io.kintsugi.contract.TreeWriteContract.EntryChange;
 import io.kintsugi.contract.TreeWriteContract.EntryChanged;
 import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginFileReadContract;
@@ -49,7 +51,7 @@ import org.junit.jupiter.api.Timeout;
 class TreeWriteTest {
   private final KintsugiException outage =
       KintsugiException.of(FailureCode.UNAVAILABLE, "unplugged");
-  private final KintsugiException timeout = KintsugiException.of(FailureCode.TIMEOUT, "no answer");
+  private final KintsugiException timeout = KintsugiException.of(FailureCode.TIMEOUT, "timed out");
   private final KintsugiException full =
       KintsugiException.of(FailureCode.STORAGE_ERROR, "no space left");
 
@@ -82,10 +84,11 @@ class TreeWriteTest {
     return new PutTree(
         name,
         List.of(new Source("a", "", 10), new Source("b", "in", 20), new Source("c", "", 30)),
-        "priority",
+        ConflictPolicy.PRIORITY,
         null,
         writes,
-        2);
+        2,
+        null);
   }
 
   @AfterEach
@@ -214,7 +217,7 @@ class TreeWriteTest {
     });
   }
 
-  private void awaitChange(String change) throws InterruptedException {
+  private void awaitChange(EntryChange change) throws InterruptedException {
     EntryChanged event;
     do {
       event = changes.poll(30, TimeUnit.SECONDS);
@@ -239,7 +242,7 @@ class TreeWriteTest {
     assertThat(stored.entry().etag()).isEqualTo(FakeFileOrigins.sha256(bytes).substring(0, 40));
     assertThat(visibleReplicas("x/film")).containsExactly("a chosen", "b same");
     assertThat(writes.intents).isEmpty();
-    awaitChange("written");
+    awaitChange(EntryChange.WRITTEN);
   }
 
   @Test
@@ -288,7 +291,7 @@ class TreeWriteTest {
         .containsExactly("a chosen", "b same");
     assertThat(contentAt("c", "k")).isEqualTo("old");
     assertThat(writes.intents.get("k"))
-        .satisfies(intent -> assertThat(intent.kind()).isEqualTo(WriteIntent.WRITTEN));
+        .satisfies(intent -> assertThat(intent.kind()).isEqualTo(IntentKind.WRITTEN));
   }
 
   @Test
@@ -357,7 +360,7 @@ class TreeWriteTest {
         .containsExactly("c");
     assertThat(writes.intents).containsKey("k");
     plugIn("c");
-    awaitChange(EntryChanged.REPLICATED);
+    awaitChange(EntryChange.REPLICATED);
     assertThat(contentAt("c", "k")).isEqualTo("new");
     assertThat(writes.intents).isEmpty();
     assertThat(visibleReplicas("k")).containsExactly("a chosen", "b same", "c same");
@@ -373,7 +376,7 @@ class TreeWriteTest {
     files.origin("a").put("k", "odd".getBytes(UTF_8), FakeFileOrigins.AT.plusSeconds(100_000));
     files.records.clear();
     plugIn("c");
-    awaitChange(EntryChanged.REPLICATED);
+    awaitChange(EntryChange.REPLICATED);
     var replayed = Objects.requireNonNull(files.origin("c").files.get("k"));
     assertThat(replayed.content().toString(UTF_8)).isEqualTo("new");
     assertThat(replayed.modified()).isEqualTo(written);
@@ -399,7 +402,7 @@ class TreeWriteTest {
     assertThat(listKeys()).isEmpty();
     unplug("c");
     plugIn("c");
-    awaitChange(EntryChanged.REPLICATED);
+    awaitChange(EntryChange.REPLICATED);
     assertThat(contentAt("c", "k")).isNull();
     // With no intents left, the tree is readable without the catalog.
     request(TreeContract.PUT_TREE, tree("t", false));
@@ -413,14 +416,19 @@ class TreeWriteTest {
     var inner = List.of(new Source("b", "in/deeper", 1));
     assertFails(
         FailureCode.CONFLICT,
-        () -> request(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null, true, 1)),
+        () ->
+            request(
+                TreeContract.PUT_TREE,
+                new PutTree("u", inner, ConflictPolicy.PRIORITY, null, true, 1, null)),
         "Tree t already modifies the files in b:in/deeper",
         "tree-overlap",
         "hint");
-    request(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null));
+    request(TreeContract.PUT_TREE, new PutTree("u", inner, ConflictPolicy.PRIORITY, null));
     request(TreeContract.PUT_TREE, tree("t", true));
     request(TreeContract.PUT_TREE, tree("t", false));
-    request(TreeContract.PUT_TREE, new PutTree("u", inner, "priority", null, true, 1));
+    request(
+        TreeContract.PUT_TREE,
+        new PutTree("u", inner, ConflictPolicy.PRIORITY, null, true, 1, null));
     assertFails(
         FailureCode.CONFLICT, () -> request(TreeContract.PUT_TREE, tree("t", true)), "Tree u");
   }
@@ -432,10 +440,13 @@ class TreeWriteTest {
     var nested = List.of(new Source("b", "in", 1), new Source("b/in/deep", "", 2));
     assertFails(
         FailureCode.VALIDATION_ERROR,
-        () -> request(TreeContract.PUT_TREE, new PutTree("u", nested, "priority", null, true, 2)),
+        () ->
+            request(
+                TreeContract.PUT_TREE,
+                new PutTree("u", nested, ConflictPolicy.PRIORITY, null, true, 2, null)),
         "sources[1]",
         "is nested in another source");
-    request(TreeContract.PUT_TREE, new PutTree("u", nested, "priority", null));
+    request(TreeContract.PUT_TREE, new PutTree("u", nested, ConflictPolicy.PRIORITY, null));
   }
 
   @Test
@@ -455,7 +466,7 @@ class TreeWriteTest {
     files.origin("c").health = HealthStatus.DEGRADED;
     assertThat(listKeys()).as("before the recovery event").isEmpty();
     plugIn("c");
-    awaitChange(EntryChanged.REPLICATED);
+    awaitChange(EntryChange.REPLICATED);
     assertThat(contentAt("c", "k")).isNull();
     assertThat(writes.intents).isEmpty();
   }
@@ -469,7 +480,7 @@ class TreeWriteTest {
     delete("k");
     files.origin("c").put("k", "theirs".getBytes(UTF_8), FakeFileOrigins.AT.plusSeconds(100_000));
     plugIn("c");
-    awaitChange(EntryChanged.REPLICATED);
+    awaitChange(EntryChange.REPLICATED);
     assertThat(contentAt("c", "k")).isEqualTo("theirs");
     assertThat(visibleReplicas("k")).containsExactly("c chosen");
   }
@@ -515,7 +526,8 @@ class TreeWriteTest {
     files.origin("a").put("k", "old");
     request(
         TreeContract.PUT_TREE,
-        new PutTree("t", List.of(new Source("a", "", 10)), "priority", null, false, 1));
+        new PutTree(
+            "t", List.of(new Source("a", "", 10)), ConflictPolicy.PRIORITY, null, false, 1, null));
     assertFails(FailureCode.FORBIDDEN, () -> put("k", "new"), "read-only");
     assertFails(FailureCode.FORBIDDEN, () -> delete("k"), "read-only");
     assertThat(contentAt("a", "k")).isEqualTo("old");
@@ -528,7 +540,14 @@ class TreeWriteTest {
         () ->
             request(
                 TreeContract.PUT_TREE,
-                new PutTree("t", List.of(new Source("a", "", 1)), "priority", null, true, 2)),
+                new PutTree(
+                    "t",
+                    List.of(new Source("a", "", 1)),
+                    ConflictPolicy.PRIORITY,
+                    null,
+                    true,
+                    2,
+                    null)),
         "replication_factor");
   }
 }

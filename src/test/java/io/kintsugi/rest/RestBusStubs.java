@@ -32,10 +32,12 @@ import io.kintsugi.contract.ScanContract.ScanList;
 import io.kintsugi.contract.ScanContract.ScanStarted;
 import io.kintsugi.contract.ScanContract.ScanStatus;
 import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FoundEntry;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.Trees;
@@ -59,6 +61,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
@@ -134,7 +137,15 @@ public final class RestBusStubs {
           new SpaceUsage(250, 50, 4),
           DRAIN);
   static final Tree TREE =
-      new Tree("photos", List.of(new Source("nas", "photos", 10)), "priority", AT, 2);
+      new Tree(
+          "photos",
+          List.of(new Source("nas", "photos", 10)),
+          ConflictPolicy.PRIORITY,
+          AT,
+          2,
+          false,
+          1,
+          null);
   private static final Instant LATER = Instant.parse("2024-01-15T11:46:00Z");
 
   private final MessageBus bus;
@@ -504,10 +515,10 @@ public final class RestBusStubs {
     var stamp = new Fingerprint(9, AT, "1-2");
     var copies =
         List.of(
-            new Copy("nas", "photos/a.jpg", stamp, Copy.CHOSEN, "ab".repeat(32), AT),
-            new Copy("box", "a.jpg", stamp, Copy.UNVERIFIED, null, null));
+            new Copy("nas", "photos/a.jpg", stamp, ReplicaRelation.CHOSEN, "ab".repeat(32), AT),
+            new Copy("box", "a.jpg", stamp, ReplicaRelation.UNVERIFIED, null, null));
     var entry = new Entry("a.jpg", stamp, "9-1-2", "nas", null, copies);
-    var unreachable = List.of(new UnreachableOrigin("box", "no answer"));
+    var unreachable = List.of(new UnreachableOrigin("box", "timed out"));
     stub(
         TreeContract.LIST_ENTRIES,
         _ -> new EntryPage(List.of(entry), List.of("b/"), "b/", false, unreachable));
@@ -523,7 +534,7 @@ public final class RestBusStubs {
                         "0".repeat(32),
                         "photos",
                         "a.jpg",
-                        "deleted",
+                        IntentKind.DELETED,
                         null,
                         0,
                         AT,

@@ -3,6 +3,7 @@ package io.kintsugi.rest;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenanceStatus;
 import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaHealState;
 import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
@@ -42,7 +43,7 @@ final class TreeMaintenanceSamples {
                   new Fingerprint(5, AT, null),
                   "1".repeat(64),
                   "2".repeat(64),
-                  CorruptReplica.UNRECOVERABLE,
+                  ReplicaHealState.UNRECOVERABLE,
                   "No other replica has the expected content")),
           new MirrorProgress(AT, AT, 9, 2, 1000, 100, 1200, 1, "nas: full"));
 

@@ -61,7 +61,7 @@ class ErrorResponseTest {
     "STORAGE_ERROR, 507, STORAGE_ERROR"
   })
   void mapsEveryFailureCode(FailureCode failure, int status, RestErrorCode code) {
-    var response = ErrorResponse.of(KintsugiException.of(failure, "said"));
+    var response = ErrorResponse.of(KintsugiException.of(failure, "message"));
     assertThat(response.status()).isEqualTo(status);
     assertThat(response.code()).isEqualTo(code);
   }
@@ -69,7 +69,7 @@ class ErrorResponseTest {
   @ParameterizedTest
   @EnumSource(FailureCode.class)
   void allErrorBodiesHaveSameFields(FailureCode code) {
-    var body = ErrorResponse.of(KintsugiException.of(code, "said", "what", "thing")).toJson(NOW);
+    var body = ErrorResponse.of(KintsugiException.of(code, "message", "what", "thing")).toJson(NOW);
     assertThat(body.fieldNames())
         .containsExactly("success", "error", "code", "message", "details", "timestamp");
     assertThat(body.getBoolean("success")).isFalse();
@@ -103,7 +103,8 @@ class ErrorResponseTest {
     var unreachable =
         ErrorResponse.of(
             KintsugiException.of(
-                FailureCode.UNAVAILABLE, "nobody answers catalog.call.get-bucket.v1"));
+                FailureCode.UNAVAILABLE,
+                "No handler is registered for catalog.call.get-bucket.v1"));
     assertThat(unreachable.message()).doesNotContain("catalog.call");
   }
 

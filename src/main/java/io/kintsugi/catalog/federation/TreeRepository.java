@@ -5,6 +5,7 @@ import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
@@ -43,7 +44,7 @@ public final class TreeRepository {
   /// @param maintenance null if not configured
   private record StoredDefinition(
       List<Source> sources,
-      String conflicts,
+      ConflictPolicy conflicts,
       boolean writes,
       @Nullable Integer replicationFactor,
       @JsonProperty("care") @Nullable MaintenancePolicy maintenance) {

@@ -8,6 +8,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.OpenWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
@@ -28,6 +29,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Stores writes and deletes in federated buckets that have not reached every origin.
@@ -179,7 +181,7 @@ public final class WriteIntentRepository {
                 request.tree(),
                 request.key(),
                 SqlIds.uuid(request.id()),
-                request.kind(),
+                request.kind().toString(),
                 request.sha256(),
                 request.sizeBytes(),
                 request.open(),
@@ -349,7 +351,7 @@ public final class WriteIntentRepository {
         intent.tree(),
         intent.key(),
         SqlIds.uuid(intent.id()),
-        intent.kind(),
+        intent.kind().toString(),
         intent.sha256(),
         intent.sizeBytes(),
         intent.createdAt().atOffset(ZoneOffset.UTC),
@@ -418,7 +420,7 @@ public final class WriteIntentRepository {
         SqlIds.hex(row.getUUID(0)),
         row.getString(1),
         row.getString(2),
-        row.getString(3),
+        IntentKind.valueOf(row.getString(3).toUpperCase(Locale.ROOT)),
         row.getString(4),
         row.getLong(5),
         row.getOffsetDateTime(6).toInstant(),

@@ -2,10 +2,10 @@ package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SerialTaskQueue;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -46,7 +46,7 @@ public final class CommitBatcher {
   }
 
   private final Database db;
-  private final SerialTaskQueue commitQueue;
+  private final KeyedSerialExecutor commitQueue;
   private final RuntimeEnvironment env;
   private final ArrayDeque<PendingCommit> pending = new ArrayDeque<>();
   private boolean scheduled;
@@ -56,7 +56,7 @@ public final class CommitBatcher {
 
   private RuntimeEnvironment.@Nullable Timer lingerTimer;
 
-  public CommitBatcher(Database db, SerialTaskQueue commitQueue, RuntimeEnvironment env) {
+  public CommitBatcher(Database db, KeyedSerialExecutor commitQueue, RuntimeEnvironment env) {
     this.db = db;
     this.commitQueue = commitQueue;
     this.env = env;

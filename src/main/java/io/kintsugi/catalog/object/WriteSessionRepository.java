@@ -4,7 +4,6 @@ import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.AdvisoryLocks;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SerialTaskQueue;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.heal.HealClaimRepository;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
@@ -14,6 +13,7 @@ import io.kintsugi.contract.catalog.CatalogContract.Session;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -58,7 +58,7 @@ public final class WriteSessionRepository {
       String sessionId, @JsonProperty("lowWater") long lowWatermark, boolean closed) {}
 
   private final Database db;
-  private final SerialTaskQueue commitQueue;
+  private final KeyedSerialExecutor commitQueue;
   private final RuntimeEnvironment env;
   private final long leaseMillis;
 
@@ -66,7 +66,7 @@ public final class WriteSessionRepository {
   private final Map<String, Long> loggedWatermarks = new HashMap<>();
 
   public WriteSessionRepository(
-      Database db, SerialTaskQueue commitQueue, RuntimeEnvironment env, long leaseMillis) {
+      Database db, KeyedSerialExecutor commitQueue, RuntimeEnvironment env, long leaseMillis) {
     this.db = db;
     this.commitQueue = commitQueue;
     this.env = env;

@@ -3,26 +3,21 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi buckets`: lists, creates and configures buckets.
 @Command(
     name = "buckets",
     mixinStandardHelpOptions = true,
     description = "Lists, creates and configures buckets.")
-public final class BucketsCommand implements Callable<Integer> {
-  @Spec private @Nullable CommandSpec spec;
-
+public final class BucketsCommand extends Subcommand implements Callable<Integer> {
   @Parameters(arity = "0..1", paramLabel = "BUCKET", description = "The bucket to show or change.")
   private @Nullable String name;
 
@@ -45,29 +40,29 @@ public final class BucketsCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    var root = KintsugiCli.of(Objects.requireNonNull(spec));
     var changes = changes();
     if (name == null && !changes.isEmpty()) {
       throw new CliException("USAGE", "specify the bucket to change");
     }
     var path = "/api/v1/buckets" + (name == null ? "" : "/" + AdminApiClient.escape(name));
-    var data = changes.isEmpty() ? root.api().get(path) : root.api().put(path, changes, null);
-    return root.print(
-        data,
-        () -> {
-          var table =
-              new TextTable("BUCKET", "LAYOUT", "CLASS", "STRATEGY", "VERSIONING", "WARNING");
-          for (var bucket : name == null ? data.path("buckets") : List.of(data)) {
-            table.row(
-                bucket.path("name").asText(),
-                formatLayout(bucket.path("layout")),
-                bucket.path("class").asText("-"),
-                bucket.path("strategy").asText("-"),
-                bucket.hasNonNull("versioning") ? bucket.path("versioning").asText() : "-",
-                bucket.hasNonNull("warning") ? bucket.path("warning").asText() : "-");
-          }
-          table.print(root.out(), "");
-        });
+    var data = changes.isEmpty() ? api().get(path) : api().put(path, changes, null);
+    return root()
+        .print(
+            data,
+            () -> {
+              var table =
+                  new TextTable("BUCKET", "LAYOUT", "CLASS", "STRATEGY", "VERSIONING", "WARNING");
+              for (var bucket : name == null ? data.path("buckets") : List.of(data)) {
+                table.row(
+                    bucket.path("name").asText(),
+                    formatLayout(bucket.path("layout")),
+                    bucket.path("class").asText("-"),
+                    bucket.path("strategy").asText("-"),
+                    bucket.hasNonNull("versioning") ? bucket.path("versioning").asText() : "-",
+                    bucket.hasNonNull("warning") ? bucket.path("warning").asText() : "-");
+              }
+              table.print(out(), "");
+            });
   }
 
   private JsonNode changes() {

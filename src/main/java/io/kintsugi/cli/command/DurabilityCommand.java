@@ -1,30 +1,23 @@
 package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
 import java.io.PrintStream;
-import java.util.Objects;
 import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi durability`: shows how many more shard losses each bucket can tolerate.
 @Command(
     name = "durability",
     mixinStandardHelpOptions = true,
     description = "Shows how many more shard losses each bucket tolerates.")
-public final class DurabilityCommand implements Callable<Integer> {
-  @Spec private @Nullable CommandSpec spec;
-
+public final class DurabilityCommand extends Subcommand implements Callable<Integer> {
   @Override
   public Integer call() {
-    var root = KintsugiCli.of(Objects.requireNonNull(spec));
-    var data = root.api().get("/api/v1/durability");
-    return root.print(data, () -> print(root.out(), data, ""));
+    var data = api().get("/api/v1/durability");
+    return root().print(data, () -> print(out(), data, ""));
   }
 
   public static void print(PrintStream out, JsonNode durability, String indent) {

@@ -2,28 +2,20 @@ package io.kintsugi.cli.command;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi gc`: inspects and triggers garbage collection.
 @Command(
     name = "gc",
     mixinStandardHelpOptions = true,
     description = "Shows and runs garbage collection.")
-public final class GcCommand implements Callable<Integer> {
-  @Spec private @Nullable CommandSpec spec;
-
-  private KintsugiCli root() {
-    return KintsugiCli.of(Objects.requireNonNull(spec));
-  }
+public final class GcCommand extends Subcommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
@@ -32,8 +24,7 @@ public final class GcCommand implements Callable<Integer> {
 
   @Command(mixinStandardHelpOptions = true, description = "Shows pending garbage (the default).")
   int status() {
-    var root = root();
-    return show(root, root.api().get("/api/v1/gc"));
+    return show(api().get("/api/v1/gc"));
   }
 
   @Command(
@@ -47,27 +38,27 @@ public final class GcCommand implements Callable<Integer> {
                   "Lifts the safety limit on the number of orphans for this origin. All other"
                       + " checks still apply.")
           @Nullable String confirmedOrigin) {
-    var root = root();
     var body = AdminApiClient.object();
     if (confirmedOrigin != null) {
       body.put("confirm_orphans", confirmedOrigin);
     }
-    return show(root, root.api().post("/api/v1/gc/run", body));
+    return show(api().post("/api/v1/gc/run", body));
   }
 
-  private static int show(KintsugiCli root, JsonNode data) {
-    return root.print(
-        data,
-        () -> {
-          root.out()
-              .printf(
-                  "%s, last pass %s, %d dead segments, grace period %d s%n",
-                  data.path("running").asBoolean() ? "running" : "idle",
-                  data.hasNonNull("last_pass") ? data.path("last_pass").asText() : "never",
-                  data.path("dead_segments").asLong(),
-                  data.path("grace_ms").asLong() / 1000);
-          table(data.path("origins")).print(root.out(), "");
-        });
+  private int show(JsonNode data) {
+    return root()
+        .print(
+            data,
+            () -> {
+              out()
+                  .printf(
+                      "%s, last pass %s, %d dead segments, grace period %d s%n",
+                      data.path("running").asBoolean() ? "running" : "idle",
+                      data.hasNonNull("last_pass") ? data.path("last_pass").asText() : "never",
+                      data.path("dead_segments").asLong(),
+                      data.path("grace_ms").asLong() / 1000);
+              table(data.path("origins")).print(out(), "");
+            });
   }
 
   private static TextTable table(Iterable<JsonNode> origins) {

@@ -3,15 +3,13 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import java.io.PrintStream;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi heal`: submits, inspects and cancels heal requests.
 @Command(
@@ -19,12 +17,7 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
     description = "Submits, shows and cancels heal requests.")
-public final class HealCommand {
-  @Spec private @Nullable CommandSpec spec;
-
-  private KintsugiCli root() {
-    return KintsugiCli.of(Objects.requireNonNull(spec));
-  }
+public final class HealCommand extends Subcommand {
 
   private TaskCommandSupport tasks() {
     return new TaskCommandSupport(root(), "heal", HealCommand::print, HealCommand::exitCode);
@@ -63,8 +56,7 @@ public final class HealCommand {
     if (retries != null) {
       body.put("max_retries", retries);
     }
-    var root = root();
-    var data = root.api().post("/admin/heal/request", body);
+    var data = api().post("/admin/heal/request", body);
     var id = data.path("heal_request_id").asText();
     return tasks()
         .onStarted(
@@ -72,7 +64,7 @@ public final class HealCommand {
             data,
             watch,
             () ->
-                root.out()
+                out()
                     .printf(
                         "%s %s, priority %s, position %s%n",
                         id,
@@ -91,24 +83,24 @@ public final class HealCommand {
   @Command(mixinStandardHelpOptions = true, description = "Lists requests, newest first.")
   int list(
       @Option(names = "--status", description = "Filters by status.") @Nullable String status) {
-    var root = root();
     var data =
-        root.api()
+        api()
             .get(
                 "/admin/heal" + (status == null ? "" : "?status=" + AdminApiClient.escape(status)));
-    return root.print(
-        data,
-        () -> {
-          var table = new TextTable("HEAL", "STATUS", "PRIORITY", "OBJECT");
-          for (var heal : data.path("heals")) {
-            table.row(
-                heal.path("heal_request_id").asText(),
-                heal.path("status").asText(),
-                heal.path("priority").asText("-"),
-                heal.path("bucket").asText() + "/" + heal.path("object").asText());
-          }
-          table.print(root.out(), "");
-        });
+    return root()
+        .print(
+            data,
+            () -> {
+              var table = new TextTable("HEAL", "STATUS", "PRIORITY", "OBJECT");
+              for (var heal : data.path("heals")) {
+                table.row(
+                    heal.path("heal_request_id").asText(),
+                    heal.path("status").asText(),
+                    heal.path("priority").asText("-"),
+                    heal.path("bucket").asText() + "/" + heal.path("object").asText());
+              }
+              table.print(out(), "");
+            });
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Cancels a request.")

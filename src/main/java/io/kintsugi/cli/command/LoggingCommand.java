@@ -1,25 +1,20 @@
 package io.kintsugi.cli.command;
 
 import io.kintsugi.cli.AdminApiClient;
-import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi logging`: shows and changes log levels at runtime.
 @Command(
     name = "logging",
     mixinStandardHelpOptions = true,
     description = "Shows and sets the log level of each feature.")
-public final class LoggingCommand implements Callable<Integer> {
-  @Spec private @Nullable CommandSpec spec;
-
+public final class LoggingCommand extends Subcommand implements Callable<Integer> {
   @Option(
       names = "--set",
       paramLabel = "FEATURE=LEVEL",
@@ -28,22 +23,22 @@ public final class LoggingCommand implements Callable<Integer> {
 
   @Override
   public Integer call() {
-    var root = KintsugiCli.of(Objects.requireNonNull(spec));
-    var api = root.api();
+    var api = api();
     var body = AdminApiClient.object();
     if (changes != null) {
       var levels = body.putObject("levels");
       changes.forEach(levels::put);
     }
     var data = changes == null ? api.get("/admin/logging") : api.put("/admin/logging", body, null);
-    return root.print(
-        data,
-        () -> {
-          var table = new TextTable("FEATURE", "LEVEL");
-          for (var level : data.path("levels").properties()) {
-            table.row(level.getKey(), level.getValue().asText());
-          }
-          table.print(root.out(), "");
-        });
+    return root()
+        .print(
+            data,
+            () -> {
+              var table = new TextTable("FEATURE", "LEVEL");
+              for (var level : data.path("levels").properties()) {
+                table.row(level.getKey(), level.getValue().asText());
+              }
+              table.print(out(), "");
+            });
   }
 }

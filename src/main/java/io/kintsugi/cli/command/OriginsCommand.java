@@ -5,34 +5,29 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
-import io.kintsugi.cli.output.DrainProgressPoller;
+import io.kintsugi.cli.Subcommand;
+import io.kintsugi.cli.output.ProgressBar;
+import io.kintsugi.cli.output.TaskPoller;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
+import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi origins`: inspects and manages storage origins.
 @Command(
     name = "origins",
     mixinStandardHelpOptions = true,
     description = "Shows and manages storage origins.")
-public final class OriginsCommand implements Callable<Integer> {
+public final class OriginsCommand extends Subcommand implements Callable<Integer> {
   private static final String PATH = "/api/v1/origins";
-
-  @Spec private @Nullable CommandSpec spec;
-
-  private KintsugiCli root() {
-    return KintsugiCli.of(Objects.requireNonNull(spec));
-  }
 
   @Override
   public Integer call() {
@@ -41,19 +36,18 @@ public final class OriginsCommand implements Callable<Integer> {
 
   @Command(mixinStandardHelpOptions = true, description = "Lists origins (the default).")
   int list() {
-    var root = root();
-    var data = root.api().get("/api/v1/origins");
-    return root.print(data, () -> table(data.path("origins")).print(root.out(), ""));
+    var data = api().get("/api/v1/origins");
+    return root().print(data, () -> table(data.path("origins")).print(out(), ""));
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Probes an origin now.")
   int check(@Parameters(paramLabel = "ORIGIN") String id) {
-    return postAction(id, "check");
+    return printOrigin(post(id, "check"));
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Shows an origin's health details.")
   int health(@Parameters(paramLabel = "ORIGIN") String id) {
-    return printFields(root().api().get(PATH + "/" + AdminApiClient.escape(id) + "/health"));
+    return printFields(api().get(originPath(id) + "/health"));
   }
 
   @Command(
@@ -71,14 +65,14 @@ public final class OriginsCommand implements Callable<Integer> {
     if (duration != null) {
       body.put("for", duration);
     }
-    return printFields(root().api().post(PATH + "/" + AdminApiClient.escape(id) + "/health", body));
+    return printFields(api().post(originPath(id) + "/health", body));
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Initializes a blank replacement disk and rebuilds its shards.")
   int replace(@Parameters(paramLabel = "ORIGIN") String id) {
-    return postAction(id, "replace");
+    return printOrigin(post(id, "replace"));
   }
 
   @Command(
@@ -86,15 +80,14 @@ public final class OriginsCommand implements Callable<Integer> {
       mixinStandardHelpOptions = true,
       description = "Takes an origin out of safe mode.")
   int leaveSafeMode(@Parameters(paramLabel = "ORIGIN") String id) {
-    return postAction(id, "leave-safe-mode");
+    return printOrigin(post(id, "leave-safe-mode"));
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Lists origins that are down and anything blocking their rebuild.")
   int outages() {
-    var root = root();
-    return printOutages(root, root.api().get("/api/v1/outages"));
+    return printOutages(api().get("/api/v1/outages"));
   }
 
   @Command(
@@ -103,7 +96,7 @@ public final class OriginsCommand implements Callable<Integer> {
       description =
           "Marks an unreachable origin as lost and rebuilds its shards elsewhere immediately.")
   int markLost(@Parameters(paramLabel = "ORIGIN") String id) {
-    return postOutageAction(id, "mark-lost");
+    return printOutages(post(id, "mark-lost"));
   }
 
   @Command(
@@ -111,7 +104,7 @@ public final class OriginsCommand implements Callable<Integer> {
       mixinStandardHelpOptions = true,
       description = "Reverts 'mark-lost'.")
   int unmarkLost(@Parameters(paramLabel = "ORIGIN") String id) {
-    return postOutageAction(id, "unmark-lost");
+    return printOutages(post(id, "unmark-lost"));
   }
 
   @Command(
@@ -130,7 +123,7 @@ public final class OriginsCommand implements Callable<Integer> {
           @Nullable Map<String, Path> credentials) {
     var body = body(fields, credentials);
     body.put("id", id).put("origin_type", kind);
-    return printOrigin(root().api().post(PATH, body));
+    return printOrigin(api().post(PATH, body));
   }
 
   @Command(
@@ -142,8 +135,7 @@ public final class OriginsCommand implements Callable<Integer> {
       @Parameters(index = "1..*", paramLabel = "FIELD=VALUE") @Nullable Map<String, String> fields,
       @Option(names = "--credential-file", paramLabel = "NAME=FILE")
           @Nullable Map<String, Path> credentials) {
-    return printOrigin(
-        root().api().patch(PATH + "/" + AdminApiClient.escape(id), body(fields, credentials)));
+    return printOrigin(api().patch(originPath(id), body(fields, credentials)));
   }
 
   @Command(
@@ -154,18 +146,17 @@ public final class OriginsCommand implements Callable<Integer> {
       @Option(names = "--action", description = "start (default), pause, resume, cancel or show.")
           @Nullable String action,
       @Option(names = "--watch", description = "Waits until the drain ends.") boolean watch) {
-    var path = PATH + "/" + AdminApiClient.escape(id) + "/drain";
-    var root = root();
+    var path = originPath(id) + "/drain";
     var data =
         "show".equals(action)
-            ? root.api().get(path)
-            : root.api()
+            ? api().get(path)
+            : api()
                 .post(
                     path, AdminApiClient.object().put("action", action == null ? "start" : action));
     if (!watch) {
       return printFields(data);
     }
-    var end = DrainProgressPoller.await(root, path);
+    var end = awaitDrain(path);
     printFields(end);
     return end.path("state").asText().equals("drained")
         ? KintsugiCli.EXIT_OK
@@ -178,12 +169,9 @@ public final class OriginsCommand implements Callable<Integer> {
   int rebalance(
       @Parameters(paramLabel = "ORIGIN", arity = "0..1") @Nullable String id,
       @Option(names = "--cancel", description = "Cancels the rebalance.") boolean cancel) {
-    var path =
-        id == null
-            ? "/api/v1/pool/rebalance"
-            : PATH + "/" + AdminApiClient.escape(id) + "/rebalance";
+    var path = id == null ? "/api/v1/pool/rebalance" : originPath(id) + "/rebalance";
     var body = AdminApiClient.object().put("action", cancel ? "cancel" : "start");
-    return printFields(root().api().post(path, body));
+    return printFields(api().post(path, body));
   }
 
   @Command(
@@ -195,21 +183,15 @@ public final class OriginsCommand implements Callable<Integer> {
               names = "--force",
               description = "Removes it even if it stores shards, which are then lost.")
           boolean force) {
-    var path = PATH + "/" + AdminApiClient.escape(id) + (force ? "?force=true" : "");
-    return printFields(root().api().delete(path));
+    var path = originPath(id) + (force ? "?force=true" : "");
+    return printFields(api().delete(path));
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Shows statistics for an origin or the whole pool.")
   int stats(@Parameters(paramLabel = "ORIGIN", arity = "0..1") @Nullable String id) {
-    return printFields(
-        root()
-            .api()
-            .get(
-                id == null
-                    ? "/api/v1/pool/stats"
-                    : PATH + "/" + AdminApiClient.escape(id) + "/stats"));
+    return printFields(api().get(id == null ? "/api/v1/pool/stats" : originPath(id) + "/stats"));
   }
 
   private static ObjectNode body(
@@ -224,58 +206,70 @@ public final class OriginsCommand implements Callable<Integer> {
     var body = PolicyCommand.parseFields(values);
     if (credentials != null) {
       var secrets = body.putObject("credentials");
-      credentials.forEach((name, file) -> secrets.put(name, DrainProgressPoller.readSecret(file)));
+      credentials.forEach((name, file) -> secrets.put(name, readSecret(file)));
     }
     return body;
   }
 
   private int printOrigin(JsonNode data) {
-    var root = root();
-    return root.print(data, () -> table(List.of(data)).print(root.out(), ""));
+    return root().print(data, () -> table(List.of(data)).print(out(), ""));
   }
 
-  private int printFields(JsonNode data) {
-    var root = root();
-    return root.print(
-        data,
-        () -> {
-          var table = new TextTable("FIELD", "VALUE");
-          for (var field : data.properties()) {
-            var value = field.getValue();
-            table.row(field.getKey(), value.isValueNode() ? value.asText() : value.toString());
-          }
-          table.print(root.out(), "");
-        });
+  /// Returns the drain's state once it is finished, paused or cancelled.
+  private JsonNode awaitDrain(String path) {
+    var bar = new ProgressBar(root().json() ? err() : out(), "drain");
+    while (true) {
+      var state = api().get(path);
+      long left = state.path("segments_left").asLong();
+      long moved = state.path("moved").asLong();
+      var status = state.path("state").asText();
+      bar.show(
+          left < 0 ? 0 : left + moved == 0 ? 1 : (double) moved / (left + moved),
+          left < 0
+              ? "%s, %d segments moved, counting the remainder".formatted(status, moved)
+              : "%s, %d segments and %s left"
+                  .formatted(status, left, UnitFormat.bytes(state.path("bytes_left").asLong())));
+      if (!status.equals("running")) {
+        bar.end();
+        return state;
+      }
+      TaskPoller.pause();
+    }
   }
 
-  private int postOutageAction(String id, String action) {
-    var root = root();
-    return printOutages(
-        root, root.api().post("/api/v1/origins/" + AdminApiClient.escape(id) + "/" + action, null));
+  private static String readSecret(Path file) {
+    try {
+      return Files.readString(file).strip();
+    } catch (IOException e) {
+      throw new CliException("USAGE", "cannot read " + file + ": " + e.getMessage(), e);
+    }
   }
 
-  private static int printOutages(KintsugiCli root, JsonNode data) {
-    return root.print(
-        data,
-        () -> {
-          var table = new TextTable("ORIGIN", "STATE", "SINCE");
-          for (var origin : data.path("origins")) {
-            table.row(
-                origin.path("id").asText(),
-                origin.path("state").asText(),
-                origin.path("since").asText());
-          }
-          table.print(root.out(), "");
-          if (data.hasNonNull("message")) {
-            root.out().println(data.path("message").asText());
-          }
-        });
+  private int printOutages(JsonNode data) {
+    return root()
+        .print(
+            data,
+            () -> {
+              var table = new TextTable("ORIGIN", "STATE", "SINCE");
+              for (var origin : data.path("origins")) {
+                table.row(
+                    origin.path("id").asText(),
+                    origin.path("state").asText(),
+                    origin.path("since").asText());
+              }
+              table.print(out(), "");
+              if (data.hasNonNull("message")) {
+                out().println(data.path("message").asText());
+              }
+            });
   }
 
-  private int postAction(String id, String action) {
-    var root = root();
-    var data = root.api().post("/api/v1/origins/" + AdminApiClient.escape(id) + "/" + action, null);
-    return root.print(data, () -> table(List.of(data)).print(root.out(), ""));
+  private JsonNode post(String id, String action) {
+    return api().post(originPath(id) + "/" + action, null);
+  }
+
+  private static String originPath(String id) {
+    return PATH + "/" + AdminApiClient.escape(id);
   }
 
   private static TextTable table(Iterable<JsonNode> origins) {

@@ -4,15 +4,11 @@ import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
 import com.fasterxml.jackson.databind.node.TextNode;
 import io.kintsugi.cli.AdminApiClient;
-import io.kintsugi.cli.KintsugiCli;
-import io.kintsugi.cli.output.TextTable;
+import io.kintsugi.cli.Subcommand;
 import java.util.Map;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi policy`: shows and changes the scan and heal policies.
 @Command(
@@ -20,9 +16,7 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
     description = "Shows and changes policies.")
-public final class PolicyCommand {
-  @Spec private @Nullable CommandSpec spec;
-
+public final class PolicyCommand extends Subcommand {
   @Command(mixinStandardHelpOptions = true, description = "Shows or changes the scan policy.")
   int scan(
       @Option(
@@ -46,20 +40,9 @@ public final class PolicyCommand {
   }
 
   private int showOrUpdate(String name, @Nullable Map<String, String> changes) {
-    var root = KintsugiCli.of(Objects.requireNonNull(spec));
     var path = "/admin/policy/" + name;
-    var data =
-        changes == null ? root.api().get(path) : root.api().put(path, parseFields(changes), null);
-    return root.print(
-        data,
-        () -> {
-          var table = new TextTable("FIELD", "VALUE");
-          for (var field : data.properties()) {
-            var value = field.getValue();
-            table.row(field.getKey(), value.isValueNode() ? value.asText() : value.toString());
-          }
-          table.print(root.out(), "");
-        });
+    var data = changes == null ? api().get(path) : api().put(path, parseFields(changes), null);
+    return printFields(data);
   }
 
   /// Builds a request body from `FIELD=VALUE` pairs. Values that look like JSON are parsed, and a

@@ -3,14 +3,11 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import java.io.PrintStream;
-import java.util.Objects;
 import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi rebuild-catalog`: restores the catalog from the journal on the origins and waits for
 /// the result.
@@ -21,7 +18,7 @@ import picocli.CommandLine.Spec;
       "Rebuilds the catalog from the origins.",
       "Use it after the database was lost or restored from an old backup."
     })
-public final class RebuildCatalogCommand implements Callable<Integer> {
+public final class RebuildCatalogCommand extends Subcommand implements Callable<Integer> {
   private static final long POLL_MILLIS = 300;
 
   @Option(names = "--dry-run", description = "Only shows what would be restored.")
@@ -36,12 +33,9 @@ public final class RebuildCatalogCommand implements Callable<Integer> {
           "Discards the current catalog first, including changes that were never journaled.")
   private boolean fromEmpty;
 
-  @Spec private @Nullable CommandSpec spec;
-
   @Override
   public Integer call() throws InterruptedException {
-    var root = KintsugiCli.of(Objects.requireNonNull(spec));
-    var api = root.api();
+    var api = api();
     var request =
         AdminApiClient.object()
             .put("dry_run", dryRun)
@@ -53,7 +47,7 @@ public final class RebuildCatalogCommand implements Callable<Integer> {
       view = api.get("/admin/catalog");
     }
     var result = view;
-    root.print(result, () -> print(root.out(), result));
+    root().print(result, () -> print(out(), result));
     return result.at("/rebuild/phase").asText().equals("done")
         ? KintsugiCli.EXIT_OK
         : KintsugiCli.EXIT_FAILED;

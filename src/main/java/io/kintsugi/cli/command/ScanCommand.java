@@ -3,18 +3,16 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
 import java.io.PrintStream;
 import java.util.List;
 import java.util.Locale;
-import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi scan`: starts, inspects, pauses, resumes and cancels scans.
 @Command(
@@ -22,12 +20,7 @@ import picocli.CommandLine.Spec;
     mixinStandardHelpOptions = true,
     synopsisSubcommandLabel = "COMMAND",
     description = "Starts, shows and controls scans.")
-public final class ScanCommand {
-  @Spec private @Nullable CommandSpec spec;
-
-  private KintsugiCli root() {
-    return KintsugiCli.of(Objects.requireNonNull(spec));
-  }
+public final class ScanCommand extends Subcommand {
 
   private TaskCommandSupport tasks() {
     return new TaskCommandSupport(root(), "scan", ScanCommand::print, ScanCommand::exitCode);
@@ -76,8 +69,7 @@ public final class ScanCommand {
     if (priority != null) {
       body.put("priority", priority);
     }
-    var root = root();
-    var data = root.api().post("/admin/scan/start", body);
+    var data = api().post("/admin/scan/start", body);
     var id = data.path("scan_id").asText();
     return tasks()
         .onStarted(
@@ -85,7 +77,7 @@ public final class ScanCommand {
             data,
             watch,
             () ->
-                root.out()
+                out()
                     .printf(
                         "%s %s, about %d objects, about %s%n",
                         id,
@@ -103,24 +95,25 @@ public final class ScanCommand {
 
   @Command(mixinStandardHelpOptions = true, description = "Lists scans, newest first.")
   int list() {
-    var root = root();
-    var data = root.api().get("/admin/scan");
-    return root.print(
-        data,
-        () -> {
-          var table = new TextTable("SCAN", "STATUS", "MODE", "DONE", "OBJECTS", "ISSUES");
-          for (var scan : data.path("scans")) {
-            var progress = scan.path("progress");
-            table.row(
-                scan.path("scan_id").asText(),
-                scan.path("status").asText() + (scan.hasNonNull("warning") ? ", incomplete" : ""),
-                scan.path("mode").asText("-"),
-                percent(progress),
-                progress.path("objects_scanned").asText("-"),
-                progress.path("issues_detected").asText("-"));
-          }
-          table.print(root.out(), "");
-        });
+    var data = api().get("/admin/scan");
+    return root()
+        .print(
+            data,
+            () -> {
+              var table = new TextTable("SCAN", "STATUS", "MODE", "DONE", "OBJECTS", "ISSUES");
+              for (var scan : data.path("scans")) {
+                var progress = scan.path("progress");
+                table.row(
+                    scan.path("scan_id").asText(),
+                    scan.path("status").asText()
+                        + (scan.hasNonNull("warning") ? ", incomplete" : ""),
+                    scan.path("mode").asText("-"),
+                    percent(progress),
+                    progress.path("objects_scanned").asText("-"),
+                    progress.path("issues_detected").asText("-"));
+              }
+              table.print(out(), "");
+            });
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Pauses a scan.")

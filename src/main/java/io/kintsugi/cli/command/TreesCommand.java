@@ -3,34 +3,26 @@ package io.kintsugi.cli.command;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.ProgressBar;
 import io.kintsugi.cli.output.TaskPoller;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.TreeVerificationPrinter;
 import java.util.List;
-import java.util.Objects;
 import java.util.StringJoiner;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi trees`: manages, lists and verifies federated buckets.
 @Command(
     name = "trees",
     mixinStandardHelpOptions = true,
     description = "Manages federated buckets, which merge directories of several origins.")
-public final class TreesCommand implements Callable<Integer> {
+public final class TreesCommand extends Subcommand implements Callable<Integer> {
   private static final String PATH = "/api/v1/trees";
-
-  @Spec private @Nullable CommandSpec spec;
-
-  private KintsugiCli root() {
-    return KintsugiCli.of(Objects.requireNonNull(spec));
-  }
 
   @Override
   public Integer call() {
@@ -39,32 +31,32 @@ public final class TreesCommand implements Callable<Integer> {
 
   @Command(mixinStandardHelpOptions = true, description = "Lists trees (the default).")
   int list() {
-    var root = root();
-    var data = root.api().get(PATH);
-    return root.print(
-        data,
-        () -> {
-          var table = new TextTable("BUCKET", "CONFLICTS", "WRITES", "SOURCES");
-          for (var tree : data.path("trees")) {
-            var sources = new StringJoiner(" ");
-            for (var source : tree.path("sources")) {
-              sources.add(
-                  "%s:%s:%s"
-                      .formatted(
-                          source.path("origin").asText(),
-                          source.path("path").asText(),
-                          source.path("priority").asText()));
-            }
-            table.row(
-                tree.path("name").asText(),
-                tree.path("conflicts").asText(),
-                tree.path("writes").asBoolean()
-                    ? "copies=" + tree.path("replication_factor").asText()
-                    : "no",
-                sources.toString());
-          }
-          table.print(root.out(), "");
-        });
+    var data = api().get(PATH);
+    return root()
+        .print(
+            data,
+            () -> {
+              var table = new TextTable("BUCKET", "CONFLICTS", "WRITES", "SOURCES");
+              for (var tree : data.path("trees")) {
+                var sources = new StringJoiner(" ");
+                for (var source : tree.path("sources")) {
+                  sources.add(
+                      "%s:%s:%s"
+                          .formatted(
+                              source.path("origin").asText(),
+                              source.path("path").asText(),
+                              source.path("priority").asText()));
+                }
+                table.row(
+                    tree.path("name").asText(),
+                    tree.path("conflicts").asText(),
+                    tree.path("writes").asBoolean()
+                        ? "copies=" + tree.path("replication_factor").asText()
+                        : "no",
+                    sources.toString());
+              }
+              table.print(out(), "");
+            });
   }
 
   @Command(
@@ -130,7 +122,7 @@ public final class TreesCommand implements Callable<Integer> {
     if (copies != null) {
       body.put("replication_factor", copies);
     }
-    root().api().put(PATH + "/" + AdminApiClient.escape(name), body, null);
+    api().put(PATH + "/" + AdminApiClient.escape(name), body, null);
     return list();
   }
 
@@ -149,35 +141,35 @@ public final class TreesCommand implements Callable<Integer> {
     if (after != null) {
       query.add("after=" + AdminApiClient.escape(after));
     }
-    var root = root();
-    var data = root.api().get(path + query);
-    return root.print(
-        data,
-        () -> {
-          var table = new TextTable("KEY", "SIZE", "COPIES");
-          for (var file : data.path("files")) {
-            var copies = new StringJoiner(" ");
-            for (var copy : file.path("copies")) {
-              copies.add(copy.path("origin").asText() + "=" + copy.path("relation").asText());
-            }
-            table.row(file.path("key").asText(), file.path("size").asText(), copies.toString());
-          }
-          table.print(root.out(), "");
-          for (var unreachable : data.path("unreachable_origins")) {
-            root.out()
-                .println(
-                    "incomplete: %s: %s"
-                        .formatted(
-                            unreachable.path("origin").asText(),
-                            unreachable.path("reason").asText()));
-          }
-          if (data.hasNonNull("as_of")) {
-            root.out().println("cached listing as of " + data.path("as_of").asText());
-          }
-          if (data.hasNonNull("next")) {
-            root.out().println("more: --after '" + data.path("next").asText() + "'");
-          }
-        });
+    var data = api().get(path + query);
+    return root()
+        .print(
+            data,
+            () -> {
+              var table = new TextTable("KEY", "SIZE", "COPIES");
+              for (var file : data.path("files")) {
+                var copies = new StringJoiner(" ");
+                for (var copy : file.path("copies")) {
+                  copies.add(copy.path("origin").asText() + "=" + copy.path("relation").asText());
+                }
+                table.row(file.path("key").asText(), file.path("size").asText(), copies.toString());
+              }
+              table.print(out(), "");
+              for (var unreachable : data.path("unreachable_origins")) {
+                out()
+                    .println(
+                        "incomplete: %s: %s"
+                            .formatted(
+                                unreachable.path("origin").asText(),
+                                unreachable.path("reason").asText()));
+              }
+              if (data.hasNonNull("as_of")) {
+                out().println("cached listing as of " + data.path("as_of").asText());
+              }
+              if (data.hasNonNull("next")) {
+                out().println("more: --after '" + data.path("next").asText() + "'");
+              }
+            });
   }
 
   @Command(
@@ -187,20 +179,19 @@ public final class TreesCommand implements Callable<Integer> {
       @Parameters(paramLabel = "BUCKET") String name,
       @Option(names = "--status", description = "Only shows progress.") boolean status,
       @Option(names = "--watch", description = "Waits until verification ends.") boolean watch) {
-    var root = root();
     var path = PATH + "/" + AdminApiClient.escape(name) + "/verify";
-    var data = status ? root.api().get(path) : root.api().post(path, AdminApiClient.object());
+    var data = status ? api().get(path) : api().post(path, AdminApiClient.object());
     if (watch) {
-      var bar = new ProgressBar(root.out(), name);
+      var bar = new ProgressBar(out(), name);
       while (data.path("verification").path("status").asText().equals("running")) {
         bar.show(0, TreeVerificationPrinter.summary(data.path("verification")));
         TaskPoller.pause();
-        data = root.api().get(path);
+        data = api().get(path);
       }
       bar.end();
     }
     var result = data;
-    int exitCode = root.print(result, () -> TreeVerificationPrinter.print(root.out(), result));
+    int exitCode = root().print(result, () -> TreeVerificationPrinter.print(out(), result));
     return watch && !TreeVerificationPrinter.isComplete(result)
         ? KintsugiCli.EXIT_FAILED
         : exitCode;
@@ -210,30 +201,30 @@ public final class TreesCommand implements Callable<Integer> {
       mixinStandardHelpOptions = true,
       description = "Lists writes and deletes that have not reached every origin.")
   int pending(@Parameters(paramLabel = "BUCKET") String name) {
-    var root = root();
-    var data = root.api().get(PATH + "/" + AdminApiClient.escape(name) + "/pending");
-    return root.print(
-        data,
-        () -> {
-          var table = new TextTable("KEY", "CHANGE", "CREATED", "ORIGINS");
-          for (var change : data.path("pending")) {
-            var origins = new StringJoiner(" ");
-            change.path("origins").forEach(origin -> origins.add(origin.asText()));
-            table.row(
-                change.path("key").asText(),
-                change.path("change").asText(),
-                change.path("created_at").asText(),
-                origins.toString());
-          }
-          table.print(root.out(), "");
-        });
+    var data = api().get(PATH + "/" + AdminApiClient.escape(name) + "/pending");
+    return root()
+        .print(
+            data,
+            () -> {
+              var table = new TextTable("KEY", "CHANGE", "CREATED", "ORIGINS");
+              for (var change : data.path("pending")) {
+                var origins = new StringJoiner(" ");
+                change.path("origins").forEach(origin -> origins.add(origin.asText()));
+                table.row(
+                    change.path("key").asText(),
+                    change.path("change").asText(),
+                    change.path("created_at").asText(),
+                    origins.toString());
+              }
+              table.print(out(), "");
+            });
   }
 
   @Command(
       mixinStandardHelpOptions = true,
       description = "Removes a tree without deleting its files.")
   int remove(@Parameters(paramLabel = "BUCKET") String name) {
-    root().api().delete(PATH + "/" + AdminApiClient.escape(name));
+    api().delete(PATH + "/" + AdminApiClient.escape(name));
     return list();
   }
 }

@@ -2,27 +2,25 @@ package io.kintsugi.cli.demo;
 
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.UnitFormat;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi demo`: starts a temporary node, runs the [DemoScenario] and cleans up.
 @Command(
     name = "demo",
     mixinStandardHelpOptions = true,
     description = "Stores a directory, damages the storage and shows it healing.")
-public final class DemoCommand implements Callable<Integer> {
+public final class DemoCommand extends Subcommand implements Callable<Integer> {
   /// Erasure coding uses 8/6 of an object's size, replication 3 times, and heals rewrite some data.
   private static final double SPACE_FACTOR = 3;
 
@@ -31,8 +29,6 @@ public final class DemoCommand implements Callable<Integer> {
 
   /// Keeps a chosen seed short enough to type.
   private static final long SEED_MASK = 0xFFFF_FFFFL;
-
-  @Spec private @Nullable CommandSpec spec;
 
   @Parameters(
       arity = "0..1",
@@ -72,15 +68,14 @@ public final class DemoCommand implements Callable<Integer> {
   }
 
   private int run(DemoNode node, Path directory, Path sourceDirectory, List<DemoSourceFile> files) {
-    var root = KintsugiCli.of(Objects.requireNonNull(spec));
     long effectiveSeed = seed == null ? System.nanoTime() & SEED_MASK : seed;
     try {
-      return new DemoScenario(root.out(), node, directory, files)
+      return new DemoScenario(out(), node, directory, files)
           .run(sourceDirectory, effectiveSeed, beyondParity ? UNRECOVERABLE_OBJECTS : 0);
     } catch (CliException e) {
       failed = true;
-      root.err().println("kintsugi: " + e.getMessage());
-      root.err().println("kintsugi: the seed was " + effectiveSeed + ", the log is " + node.log());
+      err().println("kintsugi: " + e.getMessage());
+      err().println("kintsugi: the seed was " + effectiveSeed + ", the log is " + node.log());
       return KintsugiCli.EXIT_FAILED;
     }
   }
@@ -128,9 +123,7 @@ public final class DemoCommand implements Callable<Integer> {
         Files.deleteIfExists(path);
       }
     } catch (IOException | java.io.UncheckedIOException e) {
-      KintsugiCli.of(Objects.requireNonNull(spec))
-          .err()
-          .println("kintsugi: cannot remove " + directory + ": " + e.getMessage());
+      err().println("kintsugi: cannot remove " + directory + ": " + e.getMessage());
     }
   }
 }

@@ -5,6 +5,7 @@ import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.CliS3Client;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import io.kintsugi.config.ClientConfig;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -14,15 +15,12 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.NotDirectoryException;
 import java.nio.file.Path;
 import java.util.Map;
-import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi mount`: mounts a bucket by running rclone against the node's S3 endpoint, and unmounts
 /// it on exit (B12).
@@ -35,14 +33,12 @@ import picocli.CommandLine.Spec;
       "Credentials come from KINTSUGI_S3_ACCESS_KEY and KINTSUGI_S3_SECRET_KEY, then kintsugi.toml,"
           + " then the development defaults."
     })
-public final class MountCommand implements Callable<Integer> {
+public final class MountCommand extends Subcommand implements Callable<Integer> {
   private static final int S3_PORT = 9001;
   private static final long START_TIMEOUT_MILLIS = 30_000;
   private static final long POLL_MILLIS = 50;
   private static final long UPLOAD_TIMEOUT_SECONDS = 60;
   private static final long STOP_TIMEOUT_SECONDS = 20;
-
-  @Spec private @Nullable CommandSpec spec;
 
   @Parameters(index = "0", paramLabel = "BUCKET")
   private String bucket = "";
@@ -115,14 +111,12 @@ public final class MountCommand implements Callable<Integer> {
     FuseTools.requireInstalled();
     var settings = ClientConfig.load(System.getenv());
     var mountPoint = resolveMountPoint(settings);
-    var root = KintsugiCli.of(Objects.requireNonNull(spec));
-    requireBucket(root.api());
-    var endpoint = endpoint(root.api());
+    requireBucket(api());
+    var endpoint = endpoint(api());
     new CliS3Client(endpoint, settings.s3AccessKey(), settings.s3SecretKey().reveal())
         .requireReadable(bucket);
     var gigabytes = cacheGb == null ? settings.cacheGb() : cacheGb;
     return serve(
-        root,
         new RcloneOptions(
             endpoint,
             settings.s3AccessKey(),
@@ -223,9 +217,9 @@ public final class MountCommand implements Callable<Integer> {
     }
   }
 
-  private int serve(KintsugiCli root, RcloneOptions rclone) {
+  private int serve(RcloneOptions rclone) {
     var mountPoint = rclone.directory();
-    Runtime.getRuntime().addShutdownHook(new Thread(() -> shutDown(root, mountPoint), "unmount"));
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> shutDown(mountPoint), "unmount"));
     var process = start(rclone);
     try {
       long deadline = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(START_TIMEOUT_MILLIS);
@@ -239,8 +233,7 @@ public final class MountCommand implements Callable<Integer> {
         }
       }
       var mode = writes ? "with writes" : "read-only";
-      root.out()
-          .println("mounted %s at %s, %s; Ctrl-C unmounts".formatted(bucket, mountPoint, mode));
+      out().println("mounted %s at %s, %s; Ctrl-C unmounts".formatted(bucket, mountPoint, mode));
       int code = process.waitFor();
       if (code != 0) {
         throw new CliException("FAILED", "rclone exited with code " + code);
@@ -280,18 +273,18 @@ public final class MountCommand implements Callable<Integer> {
 
   /// Shutdown hook. Unmounts first and lets rclone finish uploading closed files. If the mount is
   /// busy, stops rclone and unmounts lazily instead.
-  private void shutDown(KintsugiCli root, Path mountPoint) {
+  private void shutDown(Path mountPoint) {
     var process = beginShutdown();
     if (process != null) {
-      unmountAndStop(root, process, mountPoint);
+      unmountAndStop(process, mountPoint);
     }
     var cachePath = temporaryCache;
     if (cachePath != null) {
-      deleteCacheIfClean(root, new RcloneCache(cachePath));
+      deleteCacheIfClean(new RcloneCache(cachePath));
     }
   }
 
-  private static void unmountAndStop(KintsugiCli root, Process process, Path mountPoint) {
+  private void unmountAndStop(Process process, Path mountPoint) {
     boolean unmounted = isMounted(mountPoint) && FuseTools.unmount(mountPoint, false).isEmpty();
     try {
       if (!unmounted || !process.waitFor(UPLOAD_TIMEOUT_SECONDS, TimeUnit.SECONDS)) {
@@ -299,14 +292,14 @@ public final class MountCommand implements Callable<Integer> {
         process.waitFor(STOP_TIMEOUT_SECONDS, TimeUnit.SECONDS);
       }
     } catch (IOException e) {
-      root.err().println("kintsugi: cannot stop rclone: " + e.getMessage());
+      err().println("kintsugi: cannot stop rclone: " + e.getMessage());
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
     }
     if (isMounted(mountPoint)) {
       var error = FuseTools.unmount(mountPoint, true);
       if (!error.isEmpty()) {
-        root.err().println("kintsugi: " + mountPoint + " is still mounted: " + error);
+        err().println("kintsugi: " + mountPoint + " is still mounted: " + error);
       }
     }
   }
@@ -316,14 +309,14 @@ public final class MountCommand implements Callable<Integer> {
   }
 
   /// Keeps the cache if it contains files that were not uploaded.
-  private void deleteCacheIfClean(KintsugiCli root, RcloneCache cache) {
+  private void deleteCacheIfClean(RcloneCache cache) {
     try {
       var dirty = cache.dirtyFiles();
       if (dirty.isEmpty()) {
         cache.remove();
         return;
       }
-      root.err()
+      err()
           .println(
               "kintsugi: not stored: "
                   + String.join(", ", dirty)
@@ -332,7 +325,7 @@ public final class MountCommand implements Callable<Integer> {
                   + " with --writes --cache-dir "
                   + cache.directory());
     } catch (IOException | UncheckedIOException e) {
-      root.err().println("kintsugi: cannot clean up " + cache.directory() + ": " + e.getMessage());
+      err().println("kintsugi: cannot clean up " + cache.directory() + ": " + e.getMessage());
     }
   }
 }

@@ -2,24 +2,19 @@ package io.kintsugi.cli.mount;
 
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.Subcommand;
 import java.nio.file.Path;
-import java.util.Objects;
 import java.util.concurrent.Callable;
-import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
-import picocli.CommandLine.Spec;
 
 /// `kintsugi unmount`: unmounts a bucket, even if the `mount` process has died.
 @Command(
     name = "unmount",
     mixinStandardHelpOptions = true,
     description = "Unmounts a mounted bucket.")
-public final class UnmountCommand implements Callable<Integer> {
-  @Spec private @Nullable CommandSpec spec;
-
+public final class UnmountCommand extends Subcommand implements Callable<Integer> {
   @Parameters(paramLabel = "DIR")
   private Path directory = Path.of("");
 
@@ -38,7 +33,7 @@ public final class UnmountCommand implements Callable<Integer> {
       throw new CliException(
           "FAILED", error + (lazy ? "" : "; if it is in use, retry later or use --lazy"));
     }
-    KintsugiCli.of(Objects.requireNonNull(spec)).out().println("unmounted " + mountPoint);
+    out().println("unmounted " + mountPoint);
     return KintsugiCli.EXIT_OK;
   }
 }

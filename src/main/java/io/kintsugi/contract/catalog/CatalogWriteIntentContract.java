@@ -1,12 +1,14 @@
 package io.kintsugi.contract.catalog;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonValue;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
+import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for write intents: writes and deletes in federated buckets that have not reached
@@ -72,7 +74,6 @@ public final class CatalogWriteIntentContract {
   /// A write or delete of one key.
   ///
   /// @param id 32 hex digits
-  /// @param kind `written` or `deleted`
   /// @param sha256 the checksum of the written content in hex
   /// @param createdAt taken from the catalog's clock
   /// @param open whether it is still unknown if the operation took effect
@@ -83,7 +84,7 @@ public final class CatalogWriteIntentContract {
       String id,
       String tree,
       String key,
-      String kind,
+      IntentKind kind,
       @Nullable String sha256,
       long sizeBytes,
       @JsonProperty("made") Instant createdAt,
@@ -91,8 +92,6 @@ public final class CatalogWriteIntentContract {
       @JsonProperty("places") List<PendingReplica> pendingReplicas,
       @JsonProperty("before") List<PendingReplica> previousReplicas,
       @JsonProperty("beforeMade") @Nullable Instant previousCreatedAt) {
-    public static final String WRITTEN = "written";
-    public static final String DELETED = "deleted";
 
     public WriteIntent {
       pendingReplicas = List.copyOf(pendingReplicas);
@@ -109,7 +108,7 @@ public final class CatalogWriteIntentContract {
       String id,
       String tree,
       String key,
-      String kind,
+      IntentKind kind,
       @Nullable String sha256,
       long sizeBytes,
       boolean open,
@@ -161,6 +160,18 @@ public final class CatalogWriteIntentContract {
   public record WriteIntentList(List<WriteIntent> intents) {
     public WriteIntentList {
       intents = List.copyOf(intents);
+    }
+  }
+
+  /// The operation that a write intent records.
+  public enum IntentKind {
+    WRITTEN,
+    DELETED;
+
+    @JsonValue
+    @Override
+    public String toString() {
+      return name().toLowerCase(Locale.ROOT);
     }
   }
 

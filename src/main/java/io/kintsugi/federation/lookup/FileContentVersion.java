@@ -1,7 +1,9 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.Pure;
 import java.time.Instant;
@@ -17,9 +19,6 @@ import org.jspecify.annotations.Nullable;
 /// @param copies all replicas, starting with the primary
 @Pure
 public record FileContentVersion(FileReplica primary, List<ComparedReplica> copies) {
-  public static final String PRIORITY = "priority";
-  public static final String NEWEST = "newest";
-  public static final String KEEP_BOTH = "keep_both";
 
   /// Deliberately not 32 digits, which S3 clients would interpret as an MD5.
   private static final int ETAG_DIGITS = 40;
@@ -29,7 +28,7 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
           .thenComparingInt(FileReplica::sourceIndex);
 
   /// A replica and its [Copy#relation] to the primary.
-  public record ComparedReplica(FileReplica replica, String relation) {}
+  public record ComparedReplica(FileReplica replica, ReplicaRelation relation) {}
 
   public FileContentVersion {
     copies = List.copyOf(copies);
@@ -37,7 +36,7 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
 
   /// Applies the conflict policy. Returns the winning version first, followed by the conflicting
   /// versions if the policy is `keep_both`. Returns an empty list if there are no replicas.
-  public static List<FileContentVersion> of(List<FileReplica> replicas, String conflicts) {
+  public static List<FileContentVersion> of(List<FileReplica> replicas, ConflictPolicy conflicts) {
     var versions = new ArrayList<FileContentVersion>();
     var remaining = new ArrayList<>(replicas);
     remaining.sort(primaryOrder(conflicts));
@@ -46,19 +45,19 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
       return List.of();
     }
     versions.add(of(first, replicas));
-    if (conflicts.equals(KEEP_BOTH)) {
-      remaining.removeIf(copy -> !relation(first, copy).equals(Copy.DIFFERS));
+    if (conflicts == ConflictPolicy.KEEP_BOTH) {
+      remaining.removeIf(copy -> relation(first, copy) != ReplicaRelation.DIFFERS);
       while (!remaining.isEmpty()) {
         var next = remaining.getFirst();
         versions.add(of(next, replicas));
-        remaining.removeIf(copy -> !relation(next, copy).equals(Copy.DIFFERS));
+        remaining.removeIf(copy -> relation(next, copy) != ReplicaRelation.DIFFERS);
       }
     }
     return versions;
   }
 
-  private static Comparator<FileReplica> primaryOrder(String conflicts) {
-    return conflicts.equals(NEWEST)
+  private static Comparator<FileReplica> primaryOrder(ConflictPolicy conflicts) {
+    return conflicts == ConflictPolicy.NEWEST
         ? Comparator.<FileReplica, Instant>comparing(replica -> replica.stamp().modified())
             .reversed()
             .thenComparing(PREFERRED)
@@ -87,7 +86,9 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
 
   private static FileContentVersion of(FileReplica primary, List<FileReplica> replicas) {
     var copies = new ArrayList<ComparedReplica>();
-    copies.add(new ComparedReplica(primary, primary.isCorrupt() ? Copy.CORRUPT : Copy.CHOSEN));
+    copies.add(
+        new ComparedReplica(
+            primary, primary.isCorrupt() ? ReplicaRelation.CORRUPT : ReplicaRelation.CHOSEN));
     replicas.stream()
         .filter(copy -> !copy.equals(primary))
         .sorted(PREFERRED)
@@ -95,19 +96,19 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
     return new FileContentVersion(primary, copies);
   }
 
-  private static String relation(FileReplica primary, FileReplica copy) {
+  private static ReplicaRelation relation(FileReplica primary, FileReplica copy) {
     if (copy.isCorrupt()) {
-      return Copy.CORRUPT;
+      return ReplicaRelation.CORRUPT;
     }
     if (copy.stamp().sizeBytes() != primary.stamp().sizeBytes()) {
-      return Copy.DIFFERS;
+      return ReplicaRelation.DIFFERS;
     }
     var primaryHash = primary.sha256();
     var copyHash = copy.sha256();
     if (primaryHash == null || copyHash == null) {
-      return Copy.UNVERIFIED;
+      return ReplicaRelation.UNVERIFIED;
     }
-    return primaryHash.equals(copyHash) ? Copy.SAME : Copy.DIFFERS;
+    return primaryHash.equals(copyHash) ? ReplicaRelation.SAME : ReplicaRelation.DIFFERS;
   }
 
   public FileContentVersion withPrimary(FileReplica other) {
@@ -120,8 +121,8 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
     return copies.stream()
         .filter(copy ->
             switch (copy.relation()) {
-              case Copy.CHOSEN, Copy.SAME -> verified;
-              case Copy.UNVERIFIED -> !verified;
+              case CHOSEN, SAME -> verified;
+              case UNVERIFIED -> !verified;
               default -> false;
             })
         .map(ComparedReplica::replica)
@@ -143,7 +144,7 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
   /// Returns the entry to report when `copy` is served. An unverified replica gets its own
   /// fingerprint and ETag, because its content may differ.
   static Entry withPrimary(Entry entry, Copy copy) {
-    return copy.relation().equals(Copy.UNVERIFIED)
+    return copy.relation() == ReplicaRelation.UNVERIFIED
         ? new Entry(
             entry.key(),
             copy.stamp(),

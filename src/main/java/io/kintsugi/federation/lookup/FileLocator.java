@@ -1,7 +1,9 @@
 package io.kintsugi.federation.lookup;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.FoundEntry;
+import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
@@ -68,6 +70,10 @@ public final class FileLocator {
     this.intents = intents;
   }
 
+  public TreeLister newLister(Tree tree, ListEntries request) {
+    return new TreeLister(env, origins, this, metadataLoader, hasher, tree, request);
+  }
+
   public static List<UnreachableOrigin> toUnreachableOrigins(Map<String, String> unreachable) {
     return unreachable.entrySet().stream()
         .map(entry -> new UnreachableOrigin(entry.getKey(), entry.getValue()))
@@ -84,7 +90,7 @@ public final class FileLocator {
             return Future.succeededFuture(
                 new LocatedFile(key, version, version.toEntry(key, null), visible.unreachable()));
           }
-          return tree.conflicts().equals(FileContentVersion.KEEP_BOTH)
+          return tree.conflicts() == ConflictPolicy.KEEP_BOTH
               ? findAlias(
                   tree, key, ConflictAliases.possibleOriginalKeys(key), visible.unreachable())
               : Future.failedFuture(notFoundOrUnavailable(tree, key, visible.unreachable()));

@@ -1,6 +1,7 @@
 package io.kintsugi.federation.lookup;
 
 import io.kintsugi.common.Utf8Order;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.ListEntries;
@@ -42,7 +43,7 @@ public final class TreeLister {
   private final List<Row> rows = new ArrayList<>();
   private int failedSources;
 
-  public TreeLister(
+  TreeLister(
       RuntimeEnvironment env,
       FileOriginStateCache origins,
       FileLocator locator,
@@ -155,7 +156,7 @@ public final class TreeLister {
   private Future<NavigableMap<String, Entry>> findAliasesOfEarlierKeys() {
     NavigableMap<String, Entry> aliases = new TreeMap<>(Utf8Order.COMPARATOR);
     var candidateKeys = new ArrayList<String>();
-    if (tree.conflicts().equals(FileContentVersion.KEEP_BOTH)) {
+    if (tree.conflicts() == ConflictPolicy.KEEP_BOTH) {
       if (scope.after() != null) {
         candidateKeys.addAll(ConflictAliases.keysWithAliasesAfter(scope.after()));
       }

@@ -8,6 +8,7 @@ import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FoundEntry;
 import io.kintsugi.contract.TreeContract.ListEntries;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import java.time.Instant;
@@ -149,7 +150,7 @@ public final class TreeMetadataCache {
                 copy.originId(),
                 copy.path(),
                 copy.stamp(),
-                Copy.SAME,
+                ReplicaRelation.SAME,
                 copy.sha256(),
                 copy.verified()))
         .forEach(copies::add);
@@ -163,7 +164,7 @@ public final class TreeMetadataCache {
   }
 
   private static boolean isVerified(Copy copy) {
-    return copy.relation().equals(Copy.CHOSEN) || copy.relation().equals(Copy.SAME);
+    return copy.relation() == ReplicaRelation.CHOSEN || copy.relation() == ReplicaRelation.SAME;
   }
 
   private static boolean isSameFile(Copy copy, Copy other) {
@@ -323,7 +324,7 @@ public final class TreeMetadataCache {
   /// Returns the replicas that may be served for an entry, verified ones first.
   static List<Copy> readableReplicas(Entry entry) {
     return entry.copies().stream()
-        .filter(copy -> isVerified(copy) || copy.relation().equals(Copy.UNVERIFIED))
+        .filter(copy -> isVerified(copy) || copy.relation() == ReplicaRelation.UNVERIFIED)
         .sorted(Comparator.comparing(copy -> !isVerified(copy)))
         .toList();
   }

@@ -15,26 +15,24 @@ import io.kintsugi.federation.read.FileRangeResolver;
 import io.kintsugi.federation.read.TreeFileReader;
 import io.vertx.core.Future;
 import java.util.List;
-import java.util.function.BiFunction;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Serves list, lookup and read requests from the origins of a tree, and falls back to cached
 /// metadata and content when they are unreachable.
 public final class TreeMetadataService {
-  private final BiFunction<Tree, ListEntries, Future<EntryPage>> lister;
+
   private final FileLocator locator;
   private final TreeFileReader reader;
   private final OfflineCacheClient offlineCache;
   private final TreeMetadataCache metadataCache;
 
   public TreeMetadataService(
-      BiFunction<Tree, ListEntries, Future<EntryPage>> lister,
       FileLocator locator,
       TreeFileReader reader,
       OfflineCacheClient offlineCache,
       TreeMetadataCache metadataCache) {
-    this.lister = lister;
+
     this.locator = locator;
     this.reader = reader;
     this.offlineCache = offlineCache;
@@ -43,8 +41,9 @@ public final class TreeMetadataService {
 
   public Future<EntryPage> list(Tree tree, ListEntries request) {
     long startSequence = metadataCache.currentSequence();
-    return lister
-        .apply(tree, request)
+    return locator
+        .newLister(tree, request)
+        .listPage()
         .onSuccess(page -> metadataCache.update(startSequence, tree, request, page))
         .recover(cause ->
             fallBackToCache(

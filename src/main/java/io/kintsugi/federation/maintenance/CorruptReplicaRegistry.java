@@ -3,6 +3,7 @@ package io.kintsugi.federation.maintenance;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptionFound;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaHealState;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
@@ -32,9 +33,6 @@ public final class CorruptReplicaRegistry {
 
   /// Further corrupt replicas remain only in the catalog until capacity is available.
   private static final int MAX_TRACKED = 20_000;
-
-  /// The file has disappeared. It stays tracked because it may return unchanged.
-  private static final String GONE = "gone";
 
   private final RuntimeEnvironment env;
   private final Map<FileName, CorruptReplica> replicas = new HashMap<>();
@@ -87,7 +85,7 @@ public final class CorruptReplicaRegistry {
   /// Loads the corrupt replicas in the catalog, including those found by other nodes.
   Future<Void> load() {
     if (replicas.size() >= MAX_TRACKED) {
-      replicas.values().removeIf(corrupt -> corrupt.state().equals(GONE));
+      replicas.values().removeIf(corrupt -> corrupt.state() == ReplicaHealState.GONE);
     }
     return load(null, null).onSuccess(_ -> loaded = true);
   }
@@ -145,7 +143,7 @@ public final class CorruptReplicaRegistry {
     var corruptSha256 = record.corruptSha256();
     // A file that reappears is reported again.
     replicas.computeIfPresent(
-        fileName(record), (_, known) -> known.state().equals(GONE) ? null : known);
+        fileName(record), (_, known) -> known.state() == ReplicaHealState.GONE ? null : known);
     if (corruptSha256 == null || !trackIfNew(record)) {
       return false;
     }
@@ -184,7 +182,7 @@ public final class CorruptReplicaRegistry {
             record.fingerprint(),
             record.sha256(),
             corruptSha256,
-            CorruptReplica.FOUND,
+            ReplicaHealState.FOUND,
             null);
     replicas.put(fileName(record), corrupt);
     listener.accept(corrupt);
@@ -207,7 +205,7 @@ public final class CorruptReplicaRegistry {
   }
 
   /// Does nothing if the replica is no longer tracked.
-  void setState(CorruptReplica corrupt, String state, @Nullable String reason) {
+  void setState(CorruptReplica corrupt, ReplicaHealState state, @Nullable String reason) {
     replicas.computeIfPresent(
         fileName(corrupt),
         (_, current) ->
@@ -226,14 +224,14 @@ public final class CorruptReplicaRegistry {
   }
 
   void markGone(CorruptReplica corrupt) {
-    setState(corrupt, GONE, null);
+    setState(corrupt, ReplicaHealState.GONE, null);
   }
 
   /// Returns the corrupt replicas that still exist, sorted by origin and path.
   public List<CorruptReplica> listPresent() {
     var sorted = new TreeMap<String, CorruptReplica>();
     replicas.values().stream()
-        .filter(replica -> !replica.state().equals(GONE))
+        .filter(replica -> replica.state() != ReplicaHealState.GONE)
         .forEach(replica -> sorted.put(replica.originId() + "\0" + replica.path(), replica));
     return List.copyOf(sorted.values());
   }

@@ -11,6 +11,7 @@ import io.kintsugi.contract.origin.OriginFileSyncContract.SyncProgress;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.JsonCodec;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
@@ -44,14 +45,14 @@ public final class FileSyncClient {
   }
 
   private final RuntimeEnvironment env;
-  private final PerOriginTaskQueue originQueue = new PerOriginTaskQueue();
+  private final KeyedSerialExecutor originQueue = new KeyedSerialExecutor();
 
   public FileSyncClient(RuntimeEnvironment env) {
     this.env = env;
   }
 
   Future<SyncResult> sync(SyncRequest request, long bytesPerSecond) {
-    return originQueue.run(request.target().originId(), () -> start(request, bytesPerSecond));
+    return originQueue.submit(request.target().originId(), () -> start(request, bytesPerSecond));
   }
 
   private Future<SyncResult> start(SyncRequest request, long bytesPerSecond) {

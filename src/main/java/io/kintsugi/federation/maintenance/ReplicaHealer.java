@@ -3,6 +3,8 @@ package io.kintsugi.federation.maintenance;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
 import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaHealState;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepairKind;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
@@ -11,8 +13,11 @@ import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.maintenance.ReplicaHealPlan.HealAction;
+import io.kintsugi.federation.registry.FileOriginStateCache;
+import io.kintsugi.federation.registry.TreeRegistry;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -41,19 +46,34 @@ public final class ReplicaHealer {
 
   private static final Duration YIELD_DELAY = Duration.ofMillis(1);
 
-  private final TreeMaintenanceContext context;
-  private final CorruptReplicaRegistry corruptReplicas;
   private final RuntimeEnvironment env;
+  private final TreeRegistry registry;
+  private final FileOriginStateCache origins;
+  private final FileLocator locator;
+  private final ReplicaVerifier replicaVerifier;
+  private final FileSyncClient syncClient;
+  private final CorruptReplicaRegistry corruptReplicas;
   private final Map<String, Queue<CorruptReplica>> queues = new HashMap<>();
   private final Set<String> queued = new HashSet<>();
   private final Set<String> busyOrigins = new HashSet<>();
 
   private final PerKeyBackoff backoff;
 
-  public ReplicaHealer(TreeMaintenanceContext context, CorruptReplicaRegistry corruptReplicas) {
-    this.context = context;
+  public ReplicaHealer(
+      RuntimeEnvironment env,
+      TreeRegistry registry,
+      FileOriginStateCache origins,
+      FileLocator locator,
+      ReplicaVerifier replicaVerifier,
+      FileSyncClient syncClient,
+      CorruptReplicaRegistry corruptReplicas) {
+    this.env = env;
+    this.registry = registry;
+    this.origins = origins;
+    this.locator = locator;
+    this.replicaVerifier = replicaVerifier;
+    this.syncClient = syncClient;
     this.corruptReplicas = corruptReplicas;
-    env = context.env();
     backoff = new PerKeyBackoff(env::nanos, MAX_BACKOFF);
   }
 
@@ -112,7 +132,7 @@ public final class ReplicaHealer {
         .compose(_ -> process(corrupt))
         .recover(cause -> {
           corruptReplicas.setState(
-              corrupt, CorruptReplica.FAILED, KintsugiException.from(cause).text());
+              corrupt, ReplicaHealState.FAILED, KintsugiException.from(cause).text());
           LOG.warn(
               "Failed to heal replica: origin={} path={} error={}",
               corrupt.originId(),
@@ -122,7 +142,7 @@ public final class ReplicaHealer {
         })
         .onComplete(_ -> {
           queued.remove(id(corrupt));
-          backoff.recordAttempt(id(corrupt), corrupt.state());
+          backoff.recordAttempt(id(corrupt), corrupt.state().toString());
           // Continue from a timer, because synchronous completions could overflow the stack.
           env.after(
               YIELD_DELAY,
@@ -134,21 +154,20 @@ public final class ReplicaHealer {
   }
 
   private Future<Void> process(CorruptReplica corrupt) {
-    var locations = context.treeKeysOf(corrupt.originId(), corrupt.path());
+    var locations = registry.treeKeysOf(corrupt.originId(), corrupt.path());
     if (locations.isEmpty()) {
       // No tree contains the file now, but a future one may.
       corruptReplicas.markGone(corrupt);
       return Future.succeededFuture();
     }
     var location = locations.getFirst();
-    return context
-        .locator()
+    return locator
         .findReplicas(location.tree(), location.key())
         .compose(found -> {
           if (found.intent() != null) {
             // Replaying the pending write intent takes precedence over healing.
             return setState(
-                corrupt, CorruptReplica.WAITING, "A write or delete of this key is pending");
+                corrupt, ReplicaHealState.WAITING, "A write or delete of this key is pending");
           }
           var action =
               ReplicaHealPlan.planHeal(
@@ -156,62 +175,58 @@ public final class ReplicaHealer {
                   corrupt.path(),
                   found.replicas(),
                   found.unreachable(),
-                  context.origins().readPreference());
+                  origins.readPreference());
           return switch (action) {
             case HealAction.Gone() -> {
               corruptReplicas.markGone(corrupt);
               yield Future.succeededFuture();
             }
             case HealAction.Unreachable(var reason) ->
-                setState(corrupt, CorruptReplica.WAITING, reason);
+                setState(corrupt, ReplicaHealState.WAITING, reason);
             case HealAction.Reverify(var copy) -> reverify(location.tree(), copy);
             case HealAction.Heal heal -> heal(corrupt, location, heal, found.unreachable());
           };
         });
   }
 
-  private Future<Void> setState(CorruptReplica corrupt, String state, String reason) {
+  private Future<Void> setState(CorruptReplica corrupt, ReplicaHealState state, String reason) {
     corruptReplicas.setState(corrupt, state, reason);
     return Future.succeededFuture();
   }
 
   /// Hashes the replica again. The verifier reports it again if it is still corrupt.
   private Future<Void> reverify(Tree tree, FileReplica copy) {
-    return context
-        .replicaVerifier()
-        .verifyNow(copy, tree.effectiveMaintenance().bytesPerSecond())
-        .mapEmpty();
+    return replicaVerifier.verifyNow(copy, tree.effectiveMaintenance().bytesPerSecond()).mapEmpty();
   }
 
   private Future<Void> heal(
       CorruptReplica corrupt,
-      TreeMaintenanceContext.TreeKey location,
+      TreeRegistry.TreeKey location,
       HealAction.Heal heal,
       Map<String, String> unreachable) {
     if (heal.donors().isEmpty()) {
       return unreachable.isEmpty()
           ? setState(
-              corrupt, CorruptReplica.UNRECOVERABLE, "No other replica has the expected content")
+              corrupt, ReplicaHealState.UNRECOVERABLE, "No other replica has the expected content")
           : setState(
               corrupt,
-              CorruptReplica.WAITING,
+              ReplicaHealState.WAITING,
               "No reachable replica has the expected content; unreachable origins: " + unreachable);
     }
     if (!location.tree().effectiveMaintenance().healsCorruption()) {
       return setState(
           corrupt,
-          CorruptReplica.FOUND,
+          ReplicaHealState.FOUND,
           "Healing is disabled for "
               + location.tree().name()
               + " (mirror is off); the replica on "
               + heal.donors().getFirst().source().originId()
               + " may be intact");
     }
-    corruptReplicas.setState(corrupt, CorruptReplica.HEALING, "Confirming the corruption");
+    corruptReplicas.setState(corrupt, ReplicaHealState.HEALING, "Confirming the corruption");
     long bytesPerSecond = location.tree().effectiveMaintenance().bytesPerSecond();
     // Confirm the corruption with a second read before overwriting anything.
-    return context
-        .replicaVerifier()
+    return replicaVerifier
         .verifyNow(heal.copy(), bytesPerSecond)
         .compose(record ->
             record.corruptSha256() == null
@@ -229,8 +244,7 @@ public final class ReplicaHealer {
     }
     var donor = donors.getFirst();
     var remaining = donors.subList(1, donors.size());
-    return context
-        .replicaVerifier()
+    return replicaVerifier
         .verifyNow(donor, bytesPerSecond)
         .map(record -> record.corruptSha256() == null && record.sha256().equals(sha256))
         .recover(cause -> {
@@ -249,18 +263,17 @@ public final class ReplicaHealer {
 
   private Future<Void> copyFromDonor(
       CorruptReplica corrupt,
-      TreeMaintenanceContext.TreeKey location,
+      TreeRegistry.TreeKey location,
       HealAction.Heal heal,
       FileReplica donor) {
     var copy = heal.copy();
     long bytesPerSecond = location.tree().effectiveMaintenance().bytesPerSecond();
     corruptReplicas.setState(
-        corrupt, CorruptReplica.HEALING, "Copying from " + donor.source().originId());
+        corrupt, ReplicaHealState.HEALING, "Copying from " + donor.source().originId());
     var request =
         new FileSyncClient.SyncRequest(
             copy.source(), copy.path(), copy, true, donor, IndexTrust.SOURCE_ONLY);
-    return context
-        .syncClient()
+    return syncClient
         .sync(request, bytesPerSecond)
         .compose(result ->
             verifyHealed(copy, heal.sha256(), result.fingerprint(), bytesPerSecond)
@@ -274,7 +287,6 @@ public final class ReplicaHealer {
   private Future<FileRecord> verifyHealed(
       FileReplica copy, String sha256, @Nullable Fingerprint published, long bytesPerSecond) {
     var id = copy.source().originId();
-    var replicaVerifier = context.replicaVerifier();
     var currentStamp =
         published == null
             ? replicaVerifier.stat(id, copy.path())
@@ -294,10 +306,7 @@ public final class ReplicaHealer {
   }
 
   private Void reportHealed(
-      TreeMaintenanceContext.TreeKey location,
-      FileReplica copy,
-      FileReplica donor,
-      SyncResult result) {
+      TreeRegistry.TreeKey location, FileReplica copy, FileReplica donor, SyncResult result) {
     LOG.info(
         "Replica healed: tree={} key={} origin={} path={} from={} movedBytes={} backup={}",
         location.tree().name(),
@@ -315,7 +324,7 @@ public final class ReplicaHealer {
                 location.key(),
                 copy.source().originId(),
                 copy.path(),
-                ReplicaRepaired.HEALED,
+                ReplicaRepairKind.HEALED,
                 donor.source().originId(),
                 result.sizeBytes(),
                 result.sentBytes(),

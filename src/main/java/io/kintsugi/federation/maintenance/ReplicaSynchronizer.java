@@ -1,28 +1,28 @@
 package io.kintsugi.federation.maintenance;
 
-import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.ListEntries;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract;
-import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
+import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepairKind;
 import io.kintsugi.contract.TreeMaintenanceContract.ReplicaRepaired;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileContentVersion;
 import io.kintsugi.federation.lookup.FileLocator;
-import io.kintsugi.federation.lookup.FileMetadataLoader;
 import io.kintsugi.federation.lookup.FileReplica;
-import io.kintsugi.federation.lookup.TreeLister;
 import io.kintsugi.federation.maintenance.ReplicaHealPlan.SyncAction;
 import io.kintsugi.federation.registry.TreePathMapper;
-import io.kintsugi.federation.write.PerKeyTaskQueue;
+import io.kintsugi.federation.registry.TreeRegistry;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -43,25 +43,29 @@ public final class ReplicaSynchronizer {
   private static final Duration MAX_BACKOFF = Duration.ofDays(1);
   private static final int PAGE_SIZE = 200;
 
-  private final TreeMaintenanceContext context;
-  private final FileMetadataLoader metadataLoader;
-  private final BackgroundFileHasher hasher;
-  private final PerKeyTaskQueue keyQueue;
   private final RuntimeEnvironment env;
+  private final TreeRegistry registry;
+  private final FileLocator locator;
+  private final ReplicaVerifier replicaVerifier;
+  private final FileSyncClient syncClient;
+  private final KeyedSerialExecutor keyQueue;
   private final Map<String, ReplicaSyncProgress> passes = new HashMap<>();
 
   private final PerKeyBackoff backoff;
 
   public ReplicaSynchronizer(
-      TreeMaintenanceContext context,
-      FileMetadataLoader metadataLoader,
-      BackgroundFileHasher hasher,
-      PerKeyTaskQueue keyQueue) {
+      RuntimeEnvironment env,
+      TreeRegistry registry,
+      FileLocator locator,
+      ReplicaVerifier replicaVerifier,
+      FileSyncClient syncClient,
+      KeyedSerialExecutor keyQueue) {
     this.keyQueue = keyQueue;
-    this.context = context;
-    this.metadataLoader = metadataLoader;
-    this.hasher = hasher;
-    env = context.env();
+    this.env = env;
+    this.registry = registry;
+    this.locator = locator;
+    this.replicaVerifier = replicaVerifier;
+    this.syncClient = syncClient;
     backoff = new PerKeyBackoff(env::nanos, MAX_BACKOFF);
   }
 
@@ -70,12 +74,12 @@ public final class ReplicaSynchronizer {
   }
 
   private static boolean isMirrored(Tree tree) {
-    return tree.effectiveMaintenance().mirror().equals(MaintenancePolicy.EQUAL);
+    return tree.effectiveMaintenance().mirror() == MirrorMode.EQUAL;
   }
 
   private void startDuePasses() {
     var now = env.clock().instant();
-    for (var tree : context.registry().cachedTrees()) {
+    for (var tree : registry.cachedTrees()) {
       var pass = passes.get(tree.name());
       if (isMirrored(tree) && (pass == null || pass.isDue(tree, now))) {
         startPass(tree);
@@ -83,8 +87,8 @@ public final class ReplicaSynchronizer {
     }
     passes
         .keySet()
-        .removeIf(name ->
-            context.registry().cachedTrees().stream().noneMatch(tree -> tree.name().equals(name)));
+        .removeIf(
+            name -> registry.cachedTrees().stream().noneMatch(tree -> tree.name().equals(name)));
   }
 
   /// Clears the backoff and starts a pass, or schedules one to follow the running pass.
@@ -155,14 +159,12 @@ public final class ReplicaSynchronizer {
   private record PageMarker(@Nullable String after) {}
 
   private Future<PageMarker> syncPage(ReplicaSyncProgress pass, @Nullable String after) {
-    if (context.registry().cachedTrees().stream().noneMatch(pass.tree::equals)) {
+    if (registry.cachedTrees().stream().noneMatch(pass.tree::equals)) {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
     }
     var request = new ListEntries(pass.tree.name(), "", null, after, PAGE_SIZE);
-    var lister =
-        new TreeLister(
-            env, context.origins(), context.locator(), metadataLoader, hasher, pass.tree, request);
+    var lister = locator.newLister(pass.tree, request);
     return lister
         .listPage()
         .compose(page -> {
@@ -182,7 +184,7 @@ public final class ReplicaSynchronizer {
 
   private Future<Void> syncEntries(ReplicaSyncProgress pass, Iterator<Entry> entries) {
     while (entries.hasNext()) {
-      if (context.registry().cachedTrees().stream().noneMatch(pass.tree::equals)) {
+      if (registry.cachedTrees().stream().noneMatch(pass.tree::equals)) {
         return Future.failedFuture(
             KintsugiException.of(FailureCode.CANCELLED, "The tree definition changed"));
       }
@@ -209,7 +211,7 @@ public final class ReplicaSynchronizer {
     long failedBefore = pass.failed;
     // Serialize with client changes, so that a concurrently deleted file is not resurrected.
     return keyQueue
-        .run(pass.tree.name(), key, () -> syncKey(pass, key))
+        .submit(pass.tree.name() + "/" + key, () -> syncKey(pass, key))
         .recover(cause -> {
           pass.recordFailure(key + ": " + KintsugiException.from(cause).text());
           return Future.succeededFuture();
@@ -229,13 +231,12 @@ public final class ReplicaSynchronizer {
     return entry.copies().size() == tree.sources().size()
         && entry.copies().stream()
             .allMatch(copy ->
-                copy.relation().equals(Copy.SAME)
-                    || (copy.relation().equals(Copy.CHOSEN) && copy.sha256() != null));
+                copy.relation() == ReplicaRelation.SAME
+                    || (copy.relation() == ReplicaRelation.CHOSEN && copy.sha256() != null));
   }
 
   private Future<Void> syncKey(ReplicaSyncProgress pass, String key) {
-    return context
-        .locator()
+    return locator
         .findReplicas(pass.tree, key)
         .compose(found -> {
           if (!found.unreachable().isEmpty()) {
@@ -273,8 +274,7 @@ public final class ReplicaSynchronizer {
     var known = copy.sha256();
     return known != null
         ? Future.succeededFuture(known)
-        : context
-            .replicaVerifier()
+        : replicaVerifier
             .verifyNow(copy, pass.tree.effectiveMaintenance().bytesPerSecond())
             .map(record -> {
               if (record.corruptSha256() != null) {
@@ -327,11 +327,11 @@ public final class ReplicaSynchronizer {
             source, path, replaced, keepBackup, sync.primary(), IndexTrust.BOTH);
     long bytesPerSecond = sync.pass().tree.effectiveMaintenance().bytesPerSecond();
     return verifyPrimary(sync, bytesPerSecond)
-        .compose(_ -> context.syncClient().sync(request, bytesPerSecond))
+        .compose(_ -> syncClient.sync(request, bytesPerSecond))
         .compose(result ->
             result.outcome() == SyncOutcome.SAME
                 // The hashes differ, so a cached chunk index must be stale.
-                ? context.syncClient().sync(request.withTrust(IndexTrust.NONE), bytesPerSecond)
+                ? syncClient.sync(request.withTrust(IndexTrust.NONE), bytesPerSecond)
                 : Future.succeededFuture(result))
         .compose(result ->
             recordHash(sync, source, path, result, bytesPerSecond)
@@ -340,8 +340,7 @@ public final class ReplicaSynchronizer {
 
   /// Hashes the primary again just before copying, to avoid spreading undetected corruption.
   private Future<?> verifyPrimary(KeySync sync, long bytesPerSecond) {
-    return context
-        .replicaVerifier()
+    return replicaVerifier
         .verifyNow(sync.primary(), bytesPerSecond)
         .map(record -> {
           if (record.corruptSha256() != null || !record.sha256().equals(sync.sha256())) {
@@ -359,14 +358,12 @@ public final class ReplicaSynchronizer {
     var originId = source.originId();
     var stamp = result.fingerprint();
     return stamp != null
-        ? context.replicaVerifier().recordExpectedHash(originId, path, stamp, sync.sha256())
-        : context
-            .replicaVerifier()
+        ? replicaVerifier.recordExpectedHash(originId, path, stamp, sync.sha256())
+        : replicaVerifier
             .stat(originId, path)
             .compose(currentStamp ->
-                context
-                    .replicaVerifier()
-                    .verify(new FileReplica(source, 0, path, currentStamp, null), bytesPerSecond));
+                replicaVerifier.verify(
+                    new FileReplica(source, 0, path, currentStamp, null), bytesPerSecond));
   }
 
   private Void reportSynced(
@@ -384,7 +381,7 @@ public final class ReplicaSynchronizer {
                 sync.key(),
                 source.originId(),
                 path,
-                created ? ReplicaRepaired.COPIED : ReplicaRepaired.UPDATED,
+                created ? ReplicaRepairKind.COPIED : ReplicaRepairKind.UPDATED,
                 sync.primary().source().originId(),
                 result.sizeBytes(),
                 result.sentBytes(),

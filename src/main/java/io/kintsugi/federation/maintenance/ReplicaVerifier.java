@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.vertx.core.Future;
@@ -25,7 +26,7 @@ public final class ReplicaVerifier {
 
   private final RuntimeEnvironment env;
   private final CorruptReplicaRegistry corruptReplicas;
-  private final PerOriginTaskQueue originQueue = new PerOriginTaskQueue();
+  private final KeyedSerialExecutor originQueue = new KeyedSerialExecutor();
 
   public ReplicaVerifier(RuntimeEnvironment env, CorruptReplicaRegistry corruptReplicas) {
     this.env = env;
@@ -35,7 +36,8 @@ public final class ReplicaVerifier {
   /// Hashes a file, one at a time per origin, and returns its updated record. Fails with CONFLICT
   /// (`what=file-changed`) if its fingerprint changed.
   Future<FileRecord> verify(FileReplica replica, long bytesPerSecond) {
-    return originQueue.run(replica.source().originId(), () -> verifyNow(replica, bytesPerSecond));
+    return originQueue.submit(
+        replica.source().originId(), () -> verifyNow(replica, bytesPerSecond));
   }
 
   /// Like [#verify], but bypasses the origin's queue.

@@ -8,10 +8,12 @@ import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.lookup.ListScope;
 import io.kintsugi.federation.lookup.SourceListCursor;
+import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
@@ -30,7 +32,9 @@ final class SourceVerificationTask {
   private static final int MAX_UNREADABLE_SAMPLES = 10;
   private static final double NANOS_PER_SECOND = 1e9;
 
-  private final TreeMaintenanceContext context;
+  private final RuntimeEnvironment env;
+  private final FileOriginStateCache origins;
+  private final ReplicaVerifier replicaVerifier;
   private final FileMetadataLoader metadataLoader;
   private final Tree tree;
   private final Source source;
@@ -50,13 +54,17 @@ final class SourceVerificationTask {
   private long nextReadNanos;
 
   SourceVerificationTask(
-      TreeMaintenanceContext context,
+      RuntimeEnvironment env,
+      FileOriginStateCache origins,
+      ReplicaVerifier replicaVerifier,
       FileMetadataLoader metadataLoader,
       Tree tree,
       Source source,
       Instant startedAt,
       SourceProgress checkpoint) {
-    this.context = context;
+    this.env = env;
+    this.origins = origins;
+    this.replicaVerifier = replicaVerifier;
     this.metadataLoader = metadataLoader;
     this.tree = tree;
     this.source = source;
@@ -71,7 +79,7 @@ final class SourceVerificationTask {
     checkpoint
         .unreadableSamples()
         .forEach(skipped -> unreadableSamples.put(skipped.path(), skipped));
-    nextReadNanos = context.env().nanos();
+    nextReadNanos = env.nanos();
     retryAtNanos = nextReadNanos;
   }
 
@@ -99,11 +107,11 @@ final class SourceVerificationTask {
   }
 
   boolean isReadyToRun() {
-    return !running && !ended && context.env().nanos() - retryAtNanos >= 0;
+    return !running && !ended && env.nanos() - retryAtNanos >= 0;
   }
 
   void clearBackoff() {
-    retryAtNanos = context.env().nanos();
+    retryAtNanos = env.nanos();
   }
 
   void stop() {
@@ -117,12 +125,11 @@ final class SourceVerificationTask {
     error = null;
     Promise<Void> done = Promise.promise();
     var request = new ListEntries(tree.name(), "", null, after.isEmpty() ? null : after, PAGE_SIZE);
-    verifyNextPage(
-        new SourceListCursor(context.env(), source, ListScope.of(request), PAGE_SIZE), done);
+    verifyNextPage(new SourceListCursor(env, source, ListScope.of(request), PAGE_SIZE), done);
     return done.future()
         .recover(cause -> {
           error = KintsugiException.from(cause).text();
-          retryAtNanos = context.env().nanos() + retryDelay.toNanos();
+          retryAtNanos = env.nanos() + retryDelay.toNanos();
           return Future.succeededFuture();
         })
         .onComplete(_ -> running = false);
@@ -139,7 +146,7 @@ final class SourceVerificationTask {
       done.complete();
       return;
     }
-    var unreachableReason = context.origins().unreachableReason(source.originId());
+    var unreachableReason = origins.unreachableReason(source.originId());
     if (unreachableReason != null) {
       done.fail(KintsugiException.of(FailureCode.UNAVAILABLE, unreachableReason));
       return;
@@ -167,7 +174,7 @@ final class SourceVerificationTask {
     }
     var replica = page.get(index).getFirst();
     int next = index + 1;
-    long startNanos = context.env().nanos();
+    long startNanos = env.nanos();
     verifyFile(replica)
         .onSuccess(_ -> {
           advancePast(replica);
@@ -193,8 +200,7 @@ final class SourceVerificationTask {
   /// Skips a file that is unreadable or changing. Fails only if the origin or catalog is
   /// unavailable.
   private Future<Void> verifyFile(FileReplica replica) {
-    return context
-        .replicaVerifier()
+    return replicaVerifier
         .verify(replica, tree.effectiveMaintenance().bytesPerSecond())
         .map(record -> {
           readBytes += replica.stamp().sizeBytes();
@@ -218,15 +224,14 @@ final class SourceVerificationTask {
   }
 
   private Future<Void> requireOriginAndCatalog(FileReplica replica) {
-    return context
-        .replicaVerifier()
+    return replicaVerifier
         .stat(source.originId(), replica.path())
         .<Void>mapEmpty()
         .recover(cause ->
             isFileLevelFailure(KintsugiException.from(cause))
                 ? Future.succeededFuture()
                 : Future.failedFuture(cause))
-        .compose(_ -> context.replicaVerifier().requireCatalogAvailable());
+        .compose(_ -> replicaVerifier.requireCatalogAvailable());
   }
 
   /// Ignores paths already sampled, which a resumed run may encounter again.
@@ -252,11 +257,11 @@ final class SourceVerificationTask {
           Math.max(nextReadNanos, startNanos)
               + (long) (sizeBytes * NANOS_PER_SECOND / bytesPerSecond);
     }
-    var wait = Duration.ofNanos(bytesPerSecond > 0 ? nextReadNanos - context.env().nanos() : 0);
+    var wait = Duration.ofNanos(bytesPerSecond > 0 ? nextReadNanos - env.nanos() : 0);
     if (wait.toMillis() < 1) {
       next.run();
     } else {
-      context.env().after(wait, next);
+      env.after(wait, next);
     }
   }
 }

@@ -13,6 +13,8 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileMetadataLoader;
+import io.kintsugi.federation.registry.FileOriginStateCache;
+import io.kintsugi.federation.registry.TreeRegistry;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
@@ -54,17 +56,26 @@ public final class TreeVerifier {
     }
   }
 
-  private final TreeMaintenanceContext context;
-  private final FileMetadataLoader metadataLoader;
   private final RuntimeEnvironment env;
+  private final TreeRegistry registry;
+  private final FileOriginStateCache origins;
+  private final ReplicaVerifier replicaVerifier;
+  private final FileMetadataLoader metadataLoader;
   private final Map<String, Run> runs = new HashMap<>();
   private Map<String, Verification> latestByTree = new HashMap<>();
   private boolean loaded;
 
-  public TreeVerifier(TreeMaintenanceContext context, FileMetadataLoader metadataLoader) {
-    this.context = context;
+  public TreeVerifier(
+      RuntimeEnvironment env,
+      TreeRegistry registry,
+      FileOriginStateCache origins,
+      ReplicaVerifier replicaVerifier,
+      FileMetadataLoader metadataLoader) {
+    this.env = env;
+    this.registry = registry;
+    this.origins = origins;
+    this.replicaVerifier = replicaVerifier;
     this.metadataLoader = metadataLoader;
-    env = context.env();
   }
 
   public void start(long tickMillis) {
@@ -99,7 +110,7 @@ public final class TreeVerifier {
 
   private void tick() {
     var currentTrees = new HashMap<String, Tree>();
-    context.registry().cachedTrees().forEach(tree -> currentTrees.put(tree.name(), tree));
+    registry.cachedTrees().forEach(tree -> currentTrees.put(tree.name(), tree));
     for (var run : List.copyOf(runs.values())) {
       var tree = currentTrees.get(run.tree().name());
       if (tree == null || !tree.equals(run.tree())) {
@@ -163,7 +174,14 @@ public final class TreeVerifier {
     for (var source : tree.sources()) {
       tasks.add(
           new SourceVerificationTask(
-              context, metadataLoader, tree, source, started, checkpointFor(source, unfinished)));
+              env,
+              origins,
+              replicaVerifier,
+              metadataLoader,
+              tree,
+              source,
+              started,
+              checkpointFor(source, unfinished)));
     }
     var run = new Run(tree, started, tasks);
     runs.put(tree.name(), run);

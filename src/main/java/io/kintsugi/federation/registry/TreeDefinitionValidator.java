@@ -1,19 +1,19 @@
 package io.kintsugi.federation.registry;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
-import io.kintsugi.federation.lookup.FileContentVersion;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Set;
 import java.util.function.Predicate;
 
 /// Validates a tree definition, normalizes its paths and applies defaults.
@@ -23,20 +23,13 @@ public final class TreeDefinitionValidator {
   private static final int DEFAULT_REPLICATION_FACTOR = 2;
   private static final int MAX_PATH_CHARS = 1024;
   private static final long MIN_VERIFY_INTERVAL_MILLIS = 3_600_000;
-  private static final Set<String> CONFLICTS =
-      Set.of(FileContentVersion.PRIORITY, FileContentVersion.NEWEST, FileContentVersion.KEEP_BOTH);
-
-  private static final Set<String> MIRRORS =
-      Set.of(MaintenancePolicy.OFF, MaintenancePolicy.HEAL, MaintenancePolicy.EQUAL);
 
   private TreeDefinitionValidator() {}
 
   /// Throws VALIDATION_ERROR with one detail per invalid field.
   public static PutTree validateAndNormalize(PutTree request, Predicate<String> isFileOrigin) {
     var errors = new LinkedHashMap<String, String>();
-    if (!CONFLICTS.contains(request.conflicts())) {
-      errors.put("conflicts", "must be priority, newest or keep_both, not " + request.conflicts());
-    }
+
     if (request.sources().isEmpty() || request.sources().size() > MAX_SOURCES) {
       errors.put("sources", "must be 1 to " + MAX_SOURCES + ", not " + request.sources().size());
     }
@@ -58,8 +51,7 @@ public final class TreeDefinitionValidator {
       sources.add(new Source(source.originId(), path, source.priority()));
     }
     boolean mirrored =
-        request.maintenance() != null
-            && request.maintenance().mirror().equals(MaintenancePolicy.EQUAL);
+        request.maintenance() != null && request.maintenance().mirror() == MirrorMode.EQUAL;
     checkOverlaps(sources, request.writes() || mirrored, errors);
     checkMaintenancePolicy(request, errors);
     int replicationFactor = resolveReplicationFactor(request, errors);
@@ -105,11 +97,9 @@ public final class TreeDefinitionValidator {
     if (maintenance == null) {
       return;
     }
-    if (!MIRRORS.contains(maintenance.mirror())) {
-      errors.put("mirror", "must be off, heal or equal, not " + maintenance.mirror());
-    }
-    if (maintenance.mirror().equals(MaintenancePolicy.EQUAL)
-        && request.conflicts().equals(FileContentVersion.KEEP_BOTH)) {
+
+    if (maintenance.mirror() == MirrorMode.EQUAL
+        && request.conflicts() == ConflictPolicy.KEEP_BOTH) {
       errors.put("mirror", "cannot be equal when conflicts is keep_both");
     }
     if (maintenance.verifyEveryMillis() != MaintenancePolicy.NEVER

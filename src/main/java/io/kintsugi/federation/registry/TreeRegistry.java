@@ -6,7 +6,7 @@ import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.TreeChanged;
 import io.kintsugi.contract.TreeContract.Trees;
-import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
@@ -15,9 +15,9 @@ import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.federation.write.PerKeyTaskQueue;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -40,7 +40,7 @@ public final class TreeRegistry {
 
   private final RuntimeEnvironment env;
   private final FileOriginStateCache origins;
-  private final PerKeyTaskQueue updateQueue = new PerKeyTaskQueue();
+  private final KeyedSerialExecutor updateQueue = new KeyedSerialExecutor();
   private Map<String, Tree> trees = new TreeMap<>();
   private Set<String> treesWithIntents = new HashSet<>();
   private List<String> overlaps = List.of();
@@ -125,6 +125,24 @@ public final class TreeRegistry {
     return List.copyOf(trees.values());
   }
 
+  /// The key under which a tree exposes a file of an origin.
+  public record TreeKey(Tree tree, Source source, String key) {}
+
+  /// Returns the file's key in every tree that contains it, trees with healing enabled first.
+  public List<TreeKey> treeKeysOf(String originId, String path) {
+    var found = new ArrayList<TreeKey>();
+    for (var tree : trees.values()) {
+      for (var source : tree.sources()) {
+        var prefix = source.path().isEmpty() ? "" : source.path() + "/";
+        if (source.originId().equals(originId) && path.startsWith(prefix)) {
+          var location = new TreeKey(tree, source, path.substring(prefix.length()));
+          found.add(tree.effectiveMaintenance().healsCorruption() ? 0 : found.size(), location);
+        }
+      }
+    }
+    return found;
+  }
+
   public Future<Trees> list() {
     return (loaded ? Future.<Void>succeededFuture() : load())
         .map(_ -> new Trees(List.copyOf(trees.values())));
@@ -132,7 +150,7 @@ public final class TreeRegistry {
 
   public Future<Tree> put(PutTree request) {
     // Serialize updates across all trees, because the overlap check compares them.
-    return updateQueue.run("", "", () -> validateAndSave(request));
+    return updateQueue.submit(() -> validateAndSave(request));
   }
 
   private Future<Tree> validateAndSave(PutTree request) {
@@ -144,7 +162,7 @@ public final class TreeRegistry {
           var maintenance = request.maintenance();
           boolean heals = maintenance != null && maintenance.healsCorruption();
           if (request.writes()
-              || (maintenance != null && maintenance.mirror().equals(MaintenancePolicy.EQUAL))) {
+              || (maintenance != null && maintenance.mirror() == MirrorMode.EQUAL)) {
             TreeOverlapValidator.requireNotNested(normalized.sources(), this::root);
           }
           if (heals || request.writes() || treesWithIntents.contains(request.name())) {

@@ -1,6 +1,5 @@
 package io.kintsugi.federation.write;
 
-import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.Pure;
@@ -47,8 +46,8 @@ final class ConflictingReplicas {
   private static boolean matchesPrimary(
       FileContentVersion.ComparedReplica copy, Fingerprint primaryStamp) {
     return switch (copy.relation()) {
-      case Copy.CHOSEN, Copy.SAME -> true;
-      case Copy.UNVERIFIED ->
+      case CHOSEN, SAME -> true;
+      case UNVERIFIED ->
           copy.replica().stamp().modified().getEpochSecond()
               == primaryStamp.modified().getEpochSecond();
       default -> false;

@@ -1,18 +1,21 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeWriteContract.DeleteEntries;
 import io.kintsugi.contract.TreeWriteContract.DeleteEntry;
 import io.kintsugi.contract.TreeWriteContract.DeletedEntries;
 import io.kintsugi.contract.TreeWriteContract.DeletedEntry;
+import io.kintsugi.contract.TreeWriteContract.EntryChange;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.federation.lookup.ConflictAliases;
-import io.kintsugi.federation.lookup.FileContentVersion;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.kintsugi.federation.registry.TreePathMapper;
@@ -34,14 +37,14 @@ public final class TreeFileDeleter {
   private final RuntimeEnvironment env;
   private final FileLocator locator;
   private final WriteIntentClient intents;
-  private final PerKeyTaskQueue keyQueue;
+  private final KeyedSerialExecutor keyQueue;
   private final TreeWriteMetrics metrics;
 
   public TreeFileDeleter(
       RuntimeEnvironment env,
       FileLocator locator,
       WriteIntentClient intents,
-      PerKeyTaskQueue keyQueue,
+      KeyedSerialExecutor keyQueue,
       TreeWriteMetrics metrics) {
     this.env = env;
     this.locator = locator;
@@ -78,7 +81,7 @@ public final class TreeFileDeleter {
       return Future.succeededFuture(new DeletedEntry(key, false, null, null, null));
     }
     return keyQueue
-        .run(tree.name(), key, () -> delete(tree, entry))
+        .submit(tree.name() + "/" + key, () -> delete(tree, entry))
         .map(existed -> new DeletedEntry(key, existed, null, null, null))
         .recover(cause -> {
           var failure = KintsugiException.from(cause);
@@ -101,7 +104,7 @@ public final class TreeFileDeleter {
               return deleteAlias(tree, key);
             }
             boolean mayBeAlias =
-                tree.conflicts().equals(FileContentVersion.KEEP_BOTH)
+                tree.conflicts() == ConflictPolicy.KEEP_BOTH
                     && !ConflictAliases.possibleOriginalKeys(key).isEmpty();
             // Renew an existing tombstone, because a repeated delete also covers files written
             // since.
@@ -126,7 +129,7 @@ public final class TreeFileDeleter {
               })
               .map(_ -> {
                 metrics.recordDelete();
-                intents.publishChange(tree.name(), key, WriteIntent.DELETED);
+                intents.publishChange(tree.name(), key, EntryChange.DELETED);
                 return existed;
               });
         });
@@ -135,7 +138,7 @@ public final class TreeFileDeleter {
   /// Returns whether a delete intent already covers every unreachable origin.
   private static boolean hasTombstone(FileLocator.ReplicaSet replicaSet) {
     var intent = replicaSet.intent();
-    if (intent == null || !intent.kind().equals(WriteIntent.DELETED)) {
+    if (intent == null || intent.kind() != IntentKind.DELETED) {
       return false;
     }
     var coveredOrigins = new HashSet<String>();
@@ -178,7 +181,7 @@ public final class TreeFileDeleter {
 
   /// If the key is a conflict alias, removes the replicas that it refers to.
   private Future<Boolean> deleteAlias(Tree tree, String key) {
-    if (!tree.conflicts().equals(FileContentVersion.KEEP_BOTH)) {
+    if (tree.conflicts() != ConflictPolicy.KEEP_BOTH) {
       return Future.succeededFuture(false);
     }
     return locator

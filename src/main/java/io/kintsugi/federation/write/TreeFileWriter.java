@@ -3,6 +3,7 @@ package io.kintsugi.federation.write;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.TreeWriteContract.EntryChange;
 import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.TreeWriteContract.StoredEntry;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
@@ -12,7 +13,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -52,7 +53,7 @@ public final class TreeFileWriter {
   private final FileOriginStateCache origins;
   private final FileLocator locator;
   private final WriteIntentClient intents;
-  private final PerKeyTaskQueue keyQueue;
+  private final KeyedSerialExecutor keyQueue;
   private final TreeWriteMetrics metrics;
 
   /// Uploads whose caller is still waiting. An abandoned upload must not be published.
@@ -63,7 +64,7 @@ public final class TreeFileWriter {
       FileOriginStateCache origins,
       FileLocator locator,
       WriteIntentClient intents,
-      PerKeyTaskQueue keyQueue,
+      KeyedSerialExecutor keyQueue,
       TreeWriteMetrics metrics) {
     this.env = env;
     this.origins = origins;
@@ -94,8 +95,9 @@ public final class TreeFileWriter {
                     env, body, request.sizeBytes(), stagedReplicas, tree.replicationFactor())
                 .run())
         .compose(upload ->
-            keyQueue.run(
-                tree.name(), request.key(), () -> new Publisher(tree, request, upload).publish()))
+            keyQueue.submit(
+                tree.name() + "/" + request.key(),
+                () -> new Publisher(tree, request, upload).publish()))
         .onComplete(_ -> activeBodies.remove(request.body()))
         .onSuccess(_ -> metrics.recordWrite(request.sizeBytes()))
         .onFailure(cause -> {
@@ -115,20 +117,11 @@ public final class TreeFileWriter {
 
   private static KintsugiException insufficientOrigins(
       Tree tree, int available, Map<String, String> reasons) {
-    var details = new LinkedHashMap<>(reasons);
-    details.put("bucket", tree.name());
-    return KintsugiException.of(
-            FailureCode.UNAVAILABLE,
-            "Too few origins, nothing was written: "
-                + tree.name()
-                + " requires "
-                + tree.replicationFactor()
-                + " replicas but "
-                + available
-                + " origins are writable; "
-                + formatReasons(reasons),
-            FailureReason.TOO_FEW_ORIGINS)
-        .withDetails(details);
+    return FileLocator.originsUnavailable(
+        tree,
+        "Too few origins, nothing was written: %s requires %d replicas but %d origins are writable"
+            .formatted(tree.name(), tree.replicationFactor(), available),
+        reasons);
   }
 
   /// Opens a staged replica on each target, substituting spare origins for those that fail.
@@ -340,19 +333,8 @@ public final class TreeFileWriter {
     }
 
     private Future<StoredEntry> failWrite(String outcome) {
-      var details = new LinkedHashMap<>(failed);
-      details.put("bucket", tree.name());
-      return Future.failedFuture(
-          KintsugiException.of(
-                  FailureCode.UNAVAILABLE,
-                  "Too few origins stored "
-                      + request.key()
-                      + "; "
-                      + outcome
-                      + "; "
-                      + formatReasons(failed),
-                  FailureReason.TOO_FEW_ORIGINS)
-              .withDetails(details));
+      var message = "Too few origins stored " + request.key() + "; " + outcome;
+      return Future.failedFuture(FileLocator.originsUnavailable(tree, message, failed));
     }
 
     private Future<?> removePublished() {
@@ -398,7 +380,7 @@ public final class TreeFileWriter {
           FileContentVersion.of(replicas, tree.conflicts()).getFirst().toEntry(request.key(), null);
       var missing = new LinkedHashMap<>(replicaSet.unreachable());
       missing.putAll(failed);
-      intents.publishChange(tree.name(), request.key(), WriteIntent.WRITTEN);
+      intents.publishChange(tree.name(), request.key(), EntryChange.WRITTEN);
       boolean created = replicaSet.overlay().visible().isEmpty();
       return new StoredEntry(
           entry, replicas.size(), created, FileLocator.toUnreachableOrigins(missing));

@@ -3,6 +3,7 @@ package io.kintsugi.federation.write;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeWriteContract;
+import io.kintsugi.contract.TreeWriteContract.EntryChange;
 import io.kintsugi.contract.TreeWriteContract.EntryChanged;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
@@ -11,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.OpenWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoWriteIntent;
@@ -92,18 +94,18 @@ public final class WriteIntentClient {
 
   Future<WriteIntent> recordWrite(
       Tree tree, String key, String sha256, long sizeBytes, List<PendingReplica> locations) {
-    return create(tree, key, WriteIntent.WRITTEN, sha256, sizeBytes, true, locations);
+    return create(tree, key, IntentKind.WRITTEN, sha256, sizeBytes, true, locations);
   }
 
   /// Records a tombstone. From then on the key counts as deleted, whatever the origins contain.
   Future<WriteIntent> recordDelete(Tree tree, String key, List<PendingReplica> locations) {
-    return create(tree, key, WriteIntent.DELETED, null, 0, false, locations);
+    return create(tree, key, IntentKind.DELETED, null, 0, false, locations);
   }
 
   private Future<WriteIntent> create(
       Tree tree,
       String key,
-      String kind,
+      IntentKind kind,
       @Nullable String sha256,
       long sizeBytes,
       boolean open,
@@ -150,7 +152,7 @@ public final class WriteIntentClient {
             new UndoWriteIntent(intent.id(), intent.tree(), intent.key()));
   }
 
-  void publishChange(String tree, String key, String change) {
+  void publishChange(String tree, String key, EntryChange change) {
     env.bus().publish(TreeWriteContract.ENTRY_CHANGED, new EntryChanged(tree, key, change));
   }
 }

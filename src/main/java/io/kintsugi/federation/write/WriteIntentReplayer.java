@@ -2,10 +2,11 @@ package io.kintsugi.federation.write;
 
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.TreeWriteContract.EntryChanged;
+import io.kintsugi.contract.TreeWriteContract.EntryChange;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimWriteIntents;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ReleaseWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
@@ -13,6 +14,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
@@ -47,7 +49,7 @@ public final class WriteIntentReplayer {
   private final FileOriginStateCache origins;
   private final FileLocator locator;
   private final WriteIntentClient intents;
-  private final PerKeyTaskQueue keyQueue;
+  private final KeyedSerialExecutor keyQueue;
   private final TreeWriteMetrics metrics;
   private boolean busy;
   private boolean rerunRequested;
@@ -59,7 +61,7 @@ public final class WriteIntentReplayer {
       FileOriginStateCache origins,
       FileLocator locator,
       WriteIntentClient intents,
-      PerKeyTaskQueue keyQueue,
+      KeyedSerialExecutor keyQueue,
       TreeWriteMetrics metrics) {
     this.env = env;
     this.registry = registry;
@@ -137,9 +139,8 @@ public final class WriteIntentReplayer {
     return registry
         .find(intent.tree())
         .compose(tree ->
-            keyQueue.run(
-                intent.tree(),
-                intent.key(),
+            keyQueue.submit(
+                intent.tree() + "/" + intent.key(),
                 () ->
                     locator
                         .findReplicas(tree, intent.key())
@@ -224,7 +225,7 @@ public final class WriteIntentReplayer {
                     intent.tree(),
                     intent.key(),
                     intent.kind());
-                intents.publishChange(intent.tree(), intent.key(), EntryChanged.REPLICATED);
+                intents.publishChange(intent.tree(), intent.key(), EntryChange.REPLICATED);
               }
               return null;
             });
@@ -249,7 +250,7 @@ public final class WriteIntentReplayer {
       // An older timestamp alone does not justify destroying a file that was never observed.
       boolean keepBackup = !WriteIntentOverlay.matchesRecordedStamp(location, copy.stamp());
       var applied =
-          intent.kind().equals(WriteIntent.DELETED)
+          intent.kind() == IntentKind.DELETED
               ? SupersededFileHandler.remove(env, copy, keepBackup)
               : replace(source, copy, keepBackup);
       return applied

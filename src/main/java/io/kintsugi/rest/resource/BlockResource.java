@@ -151,7 +151,8 @@ public final class BlockResource {
       return Cid.parse(text);
     } catch (IllegalArgumentException e) {
       var reason = String.valueOf(e.getMessage());
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, field + " " + reason, field, reason);
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, field + " " + reason, field, reason)
+          .withCause(e);
     }
   }
 

@@ -262,7 +262,7 @@ public final class TreeContentResource {
         .forEach(origins::add);
     return new JsonObject()
         .put("key", intent.key())
-        .put("change", intent.kind())
+        .put("change", intent.kind().toString())
         .put("created_at", ResponseEnvelope.time(intent.createdAt()))
         .put("committed", !intent.open())
         .put("origins", origins);

@@ -5,6 +5,7 @@ import io.kintsugi.contract.TreeMaintenanceContract.CorruptReplica;
 import io.kintsugi.contract.TreeMaintenanceContract.GetMaintenanceStatus;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenanceStatus;
+import io.kintsugi.contract.TreeMaintenanceContract.MirrorMode;
 import io.kintsugi.contract.TreeMaintenanceContract.MirrorProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
@@ -29,8 +30,7 @@ import org.jspecify.annotations.Nullable;
 /// mirroring progress.
 public final class TreeMaintenanceResource {
   private static final String OFF = "off";
-  private static final List<String> MIRRORS =
-      List.of(MaintenancePolicy.OFF, MaintenancePolicy.HEAL, MaintenancePolicy.EQUAL);
+
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
   private static final int MAX_BANDWIDTH_MBPS = 1_000_000;
 
@@ -64,7 +64,7 @@ public final class TreeMaintenanceResource {
 
   /// Reads the maintenance fields of a tree definition. Returns null if none is present.
   static @Nullable MaintenancePolicy readPolicy(JsonFieldReader body, boolean writes) {
-    var mirror = body.choice("mirror", MIRRORS);
+    var mirror = body.choice("mirror", MirrorMode.class);
     var intervalMillis = body.durationMillis("verify", OFF, MaintenancePolicy.NEVER);
     var megabytes = body.intValue("bandwidth_limit_mbps", 0, MAX_BANDWIDTH_MBPS);
     if (mirror == null && intervalMillis == null && megabytes == null) {
@@ -80,7 +80,7 @@ public final class TreeMaintenanceResource {
   static JsonObject toJson(MaintenancePolicy maintenance) {
     boolean never = maintenance.verifyEveryMillis() == MaintenancePolicy.NEVER;
     return new JsonObject()
-        .put("mirror", maintenance.mirror())
+        .put("mirror", maintenance.mirror().toString())
         .put("verify", never ? OFF : DurationFormat.formatExact(maintenance.verifyEveryMillis()))
         .put("verify_seconds", JsonNumbers.seconds(maintenance.verifyEveryMillis()))
         .put("bandwidth_limit_mbps", maintenance.bytesPerSecond() / BYTES_PER_MEGABYTE);
@@ -150,7 +150,7 @@ public final class TreeMaintenanceResource {
         .put("size", replica.stamp().sizeBytes())
         .put("sha256", replica.sha256())
         .put("found_sha256", replica.corruptSha256())
-        .put("status", replica.state())
+        .put("status", replica.state().toString())
         .put("reason", replica.reason());
   }
 

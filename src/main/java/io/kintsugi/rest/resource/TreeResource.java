@@ -1,6 +1,7 @@
 package io.kintsugi.rest.resource;
 
 import io.kintsugi.contract.TreeContract;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.DeleteTree;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
@@ -31,7 +32,7 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to manage federated buckets and to list their files and replicas.
 public final class TreeResource {
-  private static final List<String> CONFLICTS = List.of("priority", "newest", "keep_both");
+
   private static final int MAX_PRIORITY = 1_000_000;
   private static final int DEFAULT_PRIORITY = 100;
   private static final int MAX_PAGE_SIZE = 1000;
@@ -94,7 +95,9 @@ public final class TreeResource {
               Objects.requireNonNullElse(source.text("path"), ""),
               priority == null ? DEFAULT_PRIORITY : priority));
     }
-    var conflicts = Objects.requireNonNullElse(body.choice("conflicts", CONFLICTS), "priority");
+    var conflicts =
+        Objects.requireNonNullElse(
+            body.choice("conflicts", ConflictPolicy.class), ConflictPolicy.PRIORITY);
     boolean writes = Boolean.TRUE.equals(body.flag("writes"));
     var copies = body.intValue("replication_factor", 1, MAX_REPLICATION_FACTOR);
     var maintenance = TreeMaintenanceResource.readPolicy(body, writes);
@@ -157,7 +160,7 @@ public final class TreeResource {
     return new JsonObject()
         .put("name", tree.name())
         .put("sources", sources)
-        .put("conflicts", tree.conflicts())
+        .put("conflicts", tree.conflicts().toString())
         .put("writes", tree.writes())
         .put("replication_factor", tree.replicationFactor())
         .mergeIn(TreeMaintenanceResource.toJson(tree.effectiveMaintenance()))
@@ -199,7 +202,7 @@ public final class TreeResource {
               .put("path", copy.path())
               .put("size", copy.stamp().sizeBytes())
               .put("modified", ResponseEnvelope.time(copy.stamp().modified()))
-              .put("relation", copy.relation())
+              .put("relation", copy.relation().toString())
               .put("sha256", copy.sha256())
               .put("verified", ResponseEnvelope.timeOrNull(copy.verified())));
     }

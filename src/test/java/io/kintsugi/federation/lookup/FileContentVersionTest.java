@@ -3,8 +3,9 @@ package io.kintsugi.federation.lookup;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import io.kintsugi.contract.TreeContract.Copy;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
@@ -49,19 +50,19 @@ class FileContentVersionTest {
   @DisplayName("B2: replicas with equal hashes form one version")
   void equalHashesFormOneVersion() {
     var copies = List.of(replica("b", 20, 5, NEW, ONE), replica("a", 10, 5, OLD, ONE));
-    for (var policy : List.of("priority", "keep_both")) {
+    for (var policy : List.of(ConflictPolicy.PRIORITY, ConflictPolicy.KEEP_BOTH)) {
       var versions = FileContentVersion.of(copies, policy);
       assertThat(versions).hasSize(1);
       assertThat(relations(versions.getFirst())).containsExactly("a chosen", "b same");
     }
-    assertThat(relations(FileContentVersion.of(copies, "newest").getFirst()))
+    assertThat(relations(FileContentVersion.of(copies, ConflictPolicy.NEWEST).getFirst()))
         .containsExactly("b chosen", "a same");
   }
 
   @Test
   void unhashedReplicaIsUnverified() {
     var copies = List.of(replica("a", 10, 5, OLD, ONE), replica("b", 20, 5, OLD, null));
-    var version = FileContentVersion.of(copies, "keep_both").getFirst();
+    var version = FileContentVersion.of(copies, ConflictPolicy.KEEP_BOTH).getFirst();
     assertThat(relations(version)).containsExactly("a chosen", "b unverified");
     assertThat(version.matchingReplicas(true)).hasSize(1);
     assertThat(version.matchingReplicas(false)).hasSize(1);
@@ -76,11 +77,21 @@ class FileContentVersionTest {
             replica("b", 20, 5, NEW, OTHER),
             replica("c", 30, 5, NEW, OTHER),
             replica("d", 40, 6, OLD, null));
-    assertThat(FileContentVersion.of(copies, "priority").getFirst().primary().source().originId())
+    assertThat(
+            FileContentVersion.of(copies, ConflictPolicy.PRIORITY)
+                .getFirst()
+                .primary()
+                .source()
+                .originId())
         .isEqualTo("a");
-    assertThat(FileContentVersion.of(copies, "newest").getFirst().primary().source().originId())
+    assertThat(
+            FileContentVersion.of(copies, ConflictPolicy.NEWEST)
+                .getFirst()
+                .primary()
+                .source()
+                .originId())
         .isEqualTo("b");
-    var both = FileContentVersion.of(copies, "keep_both");
+    var both = FileContentVersion.of(copies, ConflictPolicy.KEEP_BOTH);
     assertThat(both)
         .extracting(v -> v.primary().source().originId())
         .containsExactly("a", "b", "d");
@@ -110,10 +121,14 @@ class FileContentVersionTest {
     var stamp = new Fingerprint(5, OLD, "t");
     var corrupt = replica("a", 10, stamp, ONE, OTHER);
     var intact = replica("b", 20, 5, OLD, ONE);
-    assertThat(relations(FileContentVersion.of(List.of(corrupt, intact), "priority").getFirst()))
+    assertThat(
+            relations(
+                FileContentVersion.of(List.of(corrupt, intact), ConflictPolicy.PRIORITY)
+                    .getFirst()))
         .containsExactly("b chosen", "a corrupt");
-    assertThat(relations(FileContentVersion.of(List.of(corrupt), "priority").getFirst()))
-        .containsExactly("a " + Copy.CORRUPT);
+    assertThat(
+            relations(FileContentVersion.of(List.of(corrupt), ConflictPolicy.PRIORITY).getFirst()))
+        .containsExactly("a " + ReplicaRelation.CORRUPT);
   }
 
   @Test
@@ -124,23 +139,32 @@ class FileContentVersionTest {
         new FileReplica(new Source("a", "", 10), 0, "k", new Fingerprint(5, OLD, "other"), record);
     var verified = replica("b", 20, 5, NEW, ONE);
     assertThat(
-            relations(FileContentVersion.of(List.of(unconfirmed, verified), "priority").getFirst()))
+            relations(
+                FileContentVersion.of(List.of(unconfirmed, verified), ConflictPolicy.PRIORITY)
+                    .getFirst()))
         .containsExactly("b chosen", "a unverified");
     var other = replica("b", 20, 5, NEW, OTHER);
-    assertThat(relations(FileContentVersion.of(List.of(unconfirmed, other), "priority").getFirst()))
+    assertThat(
+            relations(
+                FileContentVersion.of(List.of(unconfirmed, other), ConflictPolicy.PRIORITY)
+                    .getFirst()))
         .containsExactly("a chosen", "b unverified");
   }
 
   @Test
   void etagTracksContentAndDoesNotResembleMd5() {
     var hashed =
-        FileContentVersion.of(List.of(replica("a", 1, 5, OLD, ONE)), "priority").getFirst();
+        FileContentVersion.of(List.of(replica("a", 1, 5, OLD, ONE)), ConflictPolicy.PRIORITY)
+            .getFirst();
     var copied =
-        FileContentVersion.of(List.of(replica("b", 1, 5, NEW, ONE)), "priority").getFirst();
+        FileContentVersion.of(List.of(replica("b", 1, 5, NEW, ONE)), ConflictPolicy.PRIORITY)
+            .getFirst();
     var other =
-        FileContentVersion.of(List.of(replica("a", 1, 5, OLD, null)), "priority").getFirst();
+        FileContentVersion.of(List.of(replica("a", 1, 5, OLD, null)), ConflictPolicy.PRIORITY)
+            .getFirst();
     var later =
-        FileContentVersion.of(List.of(replica("a", 1, 5, NEW, null)), "priority").getFirst();
+        FileContentVersion.of(List.of(replica("a", 1, 5, NEW, null)), ConflictPolicy.PRIORITY)
+            .getFirst();
     assertThat(hashed.toEntry("k", null).etag()).isEqualTo(copied.toEntry("k", null).etag());
     assertThat(other.toEntry("k", null).etag()).isNotEqualTo(later.toEntry("k", null).etag());
     assertThat(hashed.toEntry("k", null).etag()).doesNotMatch("[0-9a-f]{32}");
@@ -163,19 +187,19 @@ class FileContentVersionTest {
         new PutTree(
             "b",
             List.of(new Source("nas", "../etc", 1), new Source("tape", "", 1)),
-            "loudest",
+            ConflictPolicy.PRIORITY,
             null);
     assertThatThrownBy(() -> TreeDefinitionValidator.validateAndNormalize(request, "nas"::equals))
         .isInstanceOfSatisfying(
             KintsugiException.class,
             failure ->
                 assertThat(failure.details())
-                    .containsOnlyKeys("conflicts", "sources[0].path", "sources[1].origin"));
+                    .containsOnlyKeys("sources[0].path", "sources[1].origin"));
     var twice = List.of(new Source("nas", "/a/", 1), new Source("nas", "a", 2));
     assertThatThrownBy(() ->
             TreeDefinitionValidator.validateAndNormalize(
-                new PutTree("b", twice, "newest", null), "nas"::equals))
-        .hasMessageContaining("twice");
+                new PutTree("b", twice, ConflictPolicy.NEWEST, null), "nas"::equals))
+        .hasMessageContaining("duplicates");
   }
 
   @Test

@@ -3,11 +3,13 @@ package io.kintsugi.federation.lookup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.common.Utf8Order;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Copy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FoundEntry;
 import io.kintsugi.contract.TreeContract.ListEntries;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
@@ -31,13 +33,21 @@ class TreeMetadataCacheTest {
   private static final List<UnreachableOrigin> UNREACHABLE =
       List.of(new UnreachableOrigin("nas", "asleep"));
   private static final Tree TREE =
-      new Tree("photos", List.of(new Source("nas", "", 1)), "priority", AT, 1);
+      new Tree(
+          "photos",
+          List.of(new Source("nas", "", 1)),
+          ConflictPolicy.PRIORITY,
+          AT,
+          1,
+          false,
+          1,
+          null);
 
   private TreeMetadataCache cache = new TreeMetadataCache(InstantSource.fixed(AT), 10_000_000);
 
   private static Entry entry(String key) {
     var stamp = new Fingerprint(3, AT, null);
-    var copy = new Copy("nas", key, stamp, Copy.CHOSEN, null, null);
+    var copy = new Copy("nas", key, stamp, ReplicaRelation.CHOSEN, null, null);
     return new Entry(key, stamp, "e", "nas", null, List.of(copy));
   }
 
@@ -192,7 +202,7 @@ class TreeMetadataCacheTest {
     assertThat(listCached("", "\uFFFF", 1)).containsExactly("a\uFFFF", "b");
   }
 
-  private static Copy copy(String origin, String relation) {
+  private static Copy copy(String origin, ReplicaRelation relation) {
     return new Copy(origin, "k", new Fingerprint(3, AT, null), relation, null, null);
   }
 
@@ -200,15 +210,20 @@ class TreeMetadataCacheTest {
   @DisplayName("B7: replicas on unreachable origins stay cached")
   void retainsReplicasOnUnreachableOrigins() {
     var stamp = new Fingerprint(3, AT, null);
-    var both = List.of(copy("nas", Copy.CHOSEN), copy("box", Copy.SAME), copy("usb", Copy.DIFFERS));
+    var both =
+        List.of(
+            copy("nas", ReplicaRelation.CHOSEN),
+            copy("box", ReplicaRelation.SAME),
+            copy("usb", ReplicaRelation.DIFFERS));
     cache.update(
         cache.currentSequence(), TREE, new Entry("k", stamp, "e", "nas", null, both), List.of());
-    var left = new Entry("k", stamp, "e", "box", null, List.of(copy("box", Copy.CHOSEN)));
+    var left =
+        new Entry("k", stamp, "e", "box", null, List.of(copy("box", ReplicaRelation.CHOSEN)));
     cache.update(cache.currentSequence(), TREE, left, UNREACHABLE);
     var found = cache.find(TREE, "k", UNREACHABLE);
     assertThat(found).isNotNull();
     assertThat(found.entry().copies())
-        .containsExactly(copy("box", Copy.CHOSEN), copy("nas", Copy.SAME));
+        .containsExactly(copy("box", ReplicaRelation.CHOSEN), copy("nas", ReplicaRelation.SAME));
     cache.update(cache.currentSequence(), TREE, left, List.of());
     assertThat(cache.find(TREE, "k", UNREACHABLE))
         .isEqualTo(new FoundEntry(left, false, UNREACHABLE, AT));
@@ -228,7 +243,9 @@ class TreeMetadataCacheTest {
       for (var origin : List.of("nas", "box")) {
         var stamp = new Fingerprint(i, AT.plusSeconds(i), "tag" + i);
         var path = "pictures/" + key;
-        copies.add(new Copy(origin, path, stamp, Copy.SAME, "%064d".formatted(i), AT.plusNanos(i)));
+        copies.add(
+            new Copy(
+                origin, path, stamp, ReplicaRelation.SAME, "%064d".formatted(i), AT.plusNanos(i)));
       }
       var primary = copies.getFirst().stamp();
       entries.add(new Entry(key, primary, "%040d".formatted(i), "nas", null, copies));

@@ -3,6 +3,7 @@ package io.kintsugi.federation.lookup;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.TreeContract.Source;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
@@ -36,7 +37,7 @@ class WriteIntentOverlayTest {
     return new PendingReplica(origin, "k", false, known, false);
   }
 
-  private static WriteIntent intent(String kind, boolean open, PendingReplica... locations) {
+  private static WriteIntent intent(IntentKind kind, boolean open, PendingReplica... locations) {
     return new WriteIntent(
         "0".repeat(32),
         "t",
@@ -60,14 +61,14 @@ class WriteIntentOverlayTest {
   @Test
   @DisplayName("a tombstone hides the replica on a recovered origin")
   void tombstoneHidesOldReplica() {
-    var intent = intent(WriteIntent.DELETED, false, unreachable("b", null));
+    var intent = intent(IntentKind.DELETED, false, unreachable("b", null));
     assertThat(visibleOrigins(intent, copy("b", stamp(3, EARLIER, "x")))).isEmpty();
   }
 
   @Test
   @DisplayName("a file written after the delete is visible")
   void newerFileIsVisible() {
-    var intent = intent(WriteIntent.DELETED, false, unreachable("b", stamp(3, EARLIER, "x")));
+    var intent = intent(IntentKind.DELETED, false, unreachable("b", stamp(3, EARLIER, "x")));
     assertThat(visibleOrigins(intent, copy("b", stamp(3, LATER, "y")))).containsExactly("b");
     assertThat(visibleOrigins(intent, copy("c", stamp(3, EARLIER, "x"))))
         .as("an origin that the intent no longer covers")
@@ -77,7 +78,7 @@ class WriteIntentOverlayTest {
   @Test
   @DisplayName("on an observed origin only the recorded file is hidden")
   void observedLocationHidesOnlyRecordedFile() {
-    var intent = intent(WriteIntent.DELETED, false, observed("a", stamp(3, EARLIER, "x"), false));
+    var intent = intent(IntentKind.DELETED, false, observed("a", stamp(3, EARLIER, "x"), false));
     assertThat(visibleOrigins(intent, copy("a", stamp(3, EARLIER, "x")))).isEmpty();
     assertThat(visibleOrigins(intent, copy("a", stamp(3, EARLIER, "y"))))
         .as("only permissions changed")
@@ -91,14 +92,14 @@ class WriteIntentOverlayTest {
   @Test
   @DisplayName("a file without a modification time stays visible")
   void fileWithoutTimestampStaysVisible() {
-    var intent = intent(WriteIntent.DELETED, false, unreachable("b", null));
+    var intent = intent(IntentKind.DELETED, false, unreachable("b", null));
     assertThat(visibleOrigins(intent, copy("b", stamp(3, Instant.EPOCH, null))))
         .containsExactly("b");
   }
 
   @Test
   void onlyCoveredOriginsCountAsStale() {
-    var intent = intent(WriteIntent.DELETED, false, unreachable("b", null));
+    var intent = intent(IntentKind.DELETED, false, unreachable("b", null));
     var overlay = WriteIntentOverlay.of(intent, List.of(), Set.of("b", "c"));
     assertThat(overlay.staleOrigins()).containsExactly("b");
   }
@@ -109,7 +110,7 @@ class WriteIntentOverlayTest {
     var old = stamp(2, EARLIER, "old");
     var fresh = stamp(3, EARLIER.plusSeconds(1), "new");
     var intent =
-        intent(WriteIntent.WRITTEN, true, observed("a", old, true), observed("b", old, true));
+        intent(IntentKind.WRITTEN, true, observed("a", old, true), observed("b", old, true));
     assertThat(visibleOrigins(intent, copy("a", old), copy("b", old))).containsExactly("a", "b");
     assertThat(visibleOrigins(intent, copy("a", old), copy("b", fresh))).containsExactly("b");
     assertThat(visibleOrigins(intent, copy("a", fresh), copy("b", fresh)))
@@ -129,7 +130,7 @@ class WriteIntentOverlayTest {
             "0".repeat(32),
             "t",
             "k",
-            WriteIntent.WRITTEN,
+            IntentKind.WRITTEN,
             null,
             3,
             LATER,

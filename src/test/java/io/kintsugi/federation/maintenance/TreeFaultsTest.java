@@ -4,11 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.TreeContract;
-import io.kintsugi.contract.TreeContract.Copy;
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FindEntry;
 import io.kintsugi.contract.TreeContract.ListEntries;
+import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.TreeMaintenanceContract;
@@ -39,7 +40,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class TreeFaultsTest extends TreeMaintenanceFixture {
   private final KintsugiException outage =
-      KintsugiException.of(FailureCode.UNAVAILABLE, "the catalog is away");
+      KintsugiException.of(FailureCode.UNAVAILABLE, "the catalog is down");
   private static final String DENIED = "permission denied: lost+found";
 
   private void createTreeWithTwoSources(TreeMaintenanceContract.MaintenancePolicy request) {
@@ -73,8 +74,8 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
     assertThat(corruptionStates(verify())).containsExactly("a found");
     files.catalogReadFailure = outage;
     files.catalogWriteFailure = outage;
-    assertThat(relation("k", "a")).isEqualTo(Copy.CORRUPT);
-    assertThat(relation("k", "b")).isEqualTo(Copy.CHOSEN);
+    assertThat(relation("k", "a")).isEqualTo(ReplicaRelation.CORRUPT);
+    assertThat(relation("k", "b")).isEqualTo(ReplicaRelation.CHOSEN);
   }
 
   @Test
@@ -88,7 +89,7 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
     files.catalogWriteFailure = outage;
     request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
     awaitCondition(() -> maintenance.corruptionEvents.size() == 1);
-    assertThat(relation("k", "a")).isEqualTo(Copy.CORRUPT);
+    assertThat(relation("k", "a")).isEqualTo(ReplicaRelation.CORRUPT);
     assertThat(record("a", "k").corruptSha256()).isNull();
     files.catalogWriteFailure = null;
     awaitCondition(() -> record("a", "k").corruptSha256() != null);
@@ -174,14 +175,17 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
     b.files.clear();
     var page = list("");
     assertThat(page.entries()).extracting(Entry::key).containsExactly("k");
-    assertThat(page.unreachable()).containsExactly(new UnreachableOrigin("b", "no folder photos"));
+    assertThat(page.unreachable())
+        .containsExactly(new UnreachableOrigin("b", "no directory photos"));
     assertThat(page.complete()).isFalse();
     assertFails(FailureCode.UNAVAILABLE, () -> find("other"));
     request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree("b-1"));
-    awaitCondition(() -> String.valueOf(awaitMirrorPass().reason()).contains("no folder photos"));
+    awaitCondition(
+        () -> String.valueOf(awaitMirrorPass().reason()).contains("no directory photos"));
     assertThat(b.files).isEmpty();
     // Updating a tree does not check its existing sources again.
-    putTree("priority", OFF, new Source("a", "photos", 10), new Source("b", "photos", 20));
+    putTree(
+        ConflictPolicy.PRIORITY, OFF, new Source("a", "photos", 10), new Source("b", "photos", 20));
     files.origin("a").missingDirectories.add("photos");
     assertFails(FailureCode.UNAVAILABLE, () -> list(""));
   }
@@ -191,11 +195,11 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
   void rejectsTreeWithMissingDirectory() {
     addOrigin("a").missingDirectories.add("fotos");
     deploy();
-    assertThatThrownBy(() -> putTree("priority", OFF, new Source("a", "fotos", 10)))
+    assertThatThrownBy(() -> putTree(ConflictPolicy.PRIORITY, OFF, new Source("a", "fotos", 10)))
         .satisfies(thrown -> {
           var failure = KintsugiException.from(thrown);
           assertThat(failure.code()).isEqualTo(FailureCode.VALIDATION_ERROR);
-          assertThat(failure.detail("sources[0].path")).contains("no folder fotos", "create it");
+          assertThat(failure.detail("sources[0].path")).contains("no directory fotos", "create it");
         });
     assertThat(files.trees).isEmpty();
   }

@@ -2,6 +2,7 @@ package io.kintsugi.federation.registry;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import java.time.Instant;
@@ -13,7 +14,7 @@ import org.junit.jupiter.api.Test;
 class TreeOverlapValidatorTest {
   private static Tree tree(String name, String origin, String path) {
     var sources = List.of(new Source(origin, path, 1), new Source(name + "-own", "", 2));
-    return new Tree(name, sources, "priority", Instant.EPOCH, 1, true, 2);
+    return new Tree(name, sources, ConflictPolicy.PRIORITY, Instant.EPOCH, 1, true, 2, null);
   }
 
   private static List<String> overlaps(String path, String otherOrigin, String otherPath) {

@@ -2,6 +2,7 @@ package io.kintsugi.federation.write;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -23,7 +24,15 @@ class WriteTargetsTest {
   private static final Source C = new Source("c", "", 20);
   private static final Source C_SECOND = new Source("c", "more", 5);
   private static final Tree TREE =
-      new Tree("t", List.of(C, B, A, C_SECOND), "priority", Instant.EPOCH, 1, true, 2);
+      new Tree(
+          "t",
+          List.of(C, B, A, C_SECOND),
+          ConflictPolicy.PRIORITY,
+          Instant.EPOCH,
+          1,
+          true,
+          2,
+          null);
 
   private final Map<String, OriginState> states = new HashMap<>();
 
@@ -89,7 +98,7 @@ class WriteTargetsTest {
         .containsEntry("b", "origin is read-only")
         .containsEntry("c", "origin is unhealthy");
     state("c", HealthStatus.HEALTHY, 500);
-    assertThat(choose(Set.of(), Map.of("c", "no answer")).rejected())
-        .containsEntry("c", "no answer");
+    assertThat(choose(Set.of(), Map.of("c", "timed out")).rejected())
+        .containsEntry("c", "timed out");
   }
 }
