@@ -18,6 +18,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.EnumLabels;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
@@ -29,7 +30,6 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Stores writes and deletes in federated buckets that have not reached every origin.
@@ -420,7 +420,7 @@ public final class WriteIntentRepository {
         SqlIds.hex(row.getUUID(0)),
         row.getString(1),
         row.getString(2),
-        IntentKind.valueOf(row.getString(3).toUpperCase(Locale.ROOT)),
+        EnumLabels.parse(IntentKind.class, row.getString(3)),
         row.getString(4),
         row.getLong(5),
         row.getOffsetDateTime(6).toInstant(),
