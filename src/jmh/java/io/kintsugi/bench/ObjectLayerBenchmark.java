@@ -9,6 +9,7 @@ import io.kintsugi.contract.ObjectContract.GetObject;
 import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -121,7 +122,7 @@ public final class ObjectLayerBenchmark {
       return env.bus()
           .request(
               ObjectContract.GET_OBJECT,
-              new GetObject(BUCKET, key, null, null, null, null, source.ticket()))
+              new GetObject(BUCKET, key, null, ByteRange.ALL, source.ticket()))
           .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
           .compose(_ -> ended.future());
     }

@@ -1,5 +1,6 @@
 package io.kintsugi.contract;
 
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
@@ -69,13 +70,14 @@ public final class ObjectContract {
   public record RestripeSegment(
       String bucket, String key, String versionId, Segment segment, long taskId, int attempt) {}
 
-  /// The result of a restripe.
-  ///
-  /// @param outcome restriped, gone (deleted concurrently) or unneeded (already wide enough)
-  public record RestripeResult(String outcome) {
-    public static final String RESTRIPED = "relaid";
-    public static final String GONE = "gone";
-    public static final String UNNEEDED = "unneeded";
+  public record RestripeResult(Outcome outcome) {
+    public enum Outcome {
+      RESTRIPED,
+      /// The segment was deleted concurrently.
+      GONE,
+      /// The segment is already wide enough.
+      UNNEEDED
+    }
   }
 
   /// An object to store.
@@ -112,16 +114,12 @@ public final class ObjectContract {
       @Nullable String publicId,
       @Nullable String sourcePublicId) {}
 
-  /// Reads bytes `first` to `last` inclusive (to the end if `last` is null), the final
-  /// `suffixBytes`, or the entire object if all three are null. An unsatisfiable range fails with
-  /// `INVALID_RANGE` and the detail `size`.
+  /// Reads a range of a version, or of the current version if `versionId` is null.
   public record GetObject(
       String bucket,
       String key,
       @Nullable String versionId,
-      @Nullable Long first,
-      @Nullable Long last,
-      @Nullable Long suffixBytes,
+      ByteRange range,
       StreamTicket destination) {}
 
   /// Describes the data that follows on the stream.
@@ -182,8 +180,7 @@ public final class ObjectContract {
       String sourceKey,
       @Nullable String sourceVersionId,
       @Nullable WritePrecondition sourceCondition,
-      @Nullable Long first,
-      @Nullable Long last,
+      ByteRange range,
       String bucket,
       String key,
       String uploadId,

@@ -3,6 +3,7 @@ package io.kintsugi.contract;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonValue;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
@@ -213,16 +214,8 @@ public final class TreeContract {
     }
   }
 
-  /// Request to read bytes `first` to `last` inclusive (to the end if `last` is null), or the final
-  /// `suffixBytes`. If all three are null, the whole file is read. An unsatisfiable range fails
-  /// with INVALID_RANGE and a `size` detail.
-  public record ReadEntry(
-      String bucket,
-      String key,
-      @Nullable Long first,
-      @Nullable Long last,
-      @Nullable Long suffixBytes,
-      StreamTicket into) {}
+  /// Request to read a range of a file. See [ByteRange#resolve] for the failures.
+  public record ReadEntry(String bucket, String key, ByteRange range, StreamTicket into) {}
 
   /// Describes a read that has started.
   ///

@@ -78,7 +78,7 @@ final class OriginGcTask {
           if (garbage.isEmpty()) {
             return Future.succeededFuture();
           }
-          CrashPoint.COLLECT_LISTED.hit();
+          CrashPoint.GC_LISTED.hit();
           long startNanos = env.nanos();
           return deletePage(garbage)
               .compose(deleted ->
@@ -110,7 +110,7 @@ final class OriginGcTask {
             }
           }
           freedBytes += bytes;
-          CrashPoint.COLLECT_CLEARED.hit();
+          CrashPoint.GC_DELETED.hit();
           return deleted.isEmpty()
               ? Future.succeededFuture(0)
               : request(
@@ -167,7 +167,7 @@ final class OriginGcTask {
                   + decisions.restore().size()
                   + decisions.remove().size();
           if (fileCount > 0) {
-            CrashPoint.COLLECT_JUDGED.hit();
+            CrashPoint.GC_CLASSIFIED.hit();
           }
           return applyDecisions(decisions)
               .compose(

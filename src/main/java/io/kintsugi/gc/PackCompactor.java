@@ -146,7 +146,7 @@ final class PackCompactor {
     return compactPack(context, next.name(), -1)
         .compose(_ -> {
           if (movedRecords - movedBefore >= next.liveRecords()) {
-            CrashPoint.COMPACT_LEFT.hit();
+            CrashPoint.COMPACT_EMPTIED.hit();
             sparsePacks--;
             reclaimableBytes -= deadBytes(next);
           }

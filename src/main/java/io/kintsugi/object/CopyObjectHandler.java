@@ -7,25 +7,22 @@ import io.kintsugi.contract.ObjectContract.CopyPart;
 import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.object.read.ObjectDataReader;
-import io.kintsugi.object.read.SegmentRangeResolver;
-import io.kintsugi.object.support.DataPathContext;
+import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.ObjectDataWriter;
 import io.kintsugi.object.write.WriteJob;
 import io.kintsugi.object.write.WriteJobFactory;
 import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
-import io.vertx.core.buffer.Buffer;
 import java.util.HashSet;
-import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -33,8 +30,7 @@ import org.jspecify.annotations.Nullable;
 final class CopyObjectHandler {
   private static final int MAX_SELF_COPY_ATTEMPTS = 5;
 
-  private final DataPathContext context;
-  private final GetObjectHandler getHandler;
+  private final ObjectReaderFactory readers;
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
   private final ObjectCommitter committer;
@@ -43,22 +39,18 @@ final class CopyObjectHandler {
   private final Set<String> activeRequestIds = new HashSet<>();
 
   CopyObjectHandler(
-      DataPathContext context,
-      GetObjectHandler getHandler,
+      MessageBus bus,
+      ObjectReaderFactory readers,
       WriteJobFactory jobFactory,
       WritePipeline writePipeline,
       ObjectCommitter committer) {
-    this.context = context;
-    this.getHandler = getHandler;
+
+    this.readers = readers;
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
     this.committer = committer;
-    context
-        .env()
-        .bus()
-        .subscribe(
-            ObjectContract.COPY_ABANDONED,
-            abandoned -> activeRequestIds.remove(abandoned.requestId()));
+    bus.subscribe(
+        ObjectContract.COPY_ABANDONED, abandoned -> activeRequestIds.remove(abandoned.requestId()));
   }
 
   Future<ObjectStored> copyObject(CopyObject request) {
@@ -105,7 +97,7 @@ final class CopyObjectHandler {
   }
 
   private Future<ObjectEntry> findSource(CopyObject request) {
-    return getHandler
+    return readers
         .find(request.sourceBucket(), request.sourceKey(), request.sourceVersionId(), null)
         .compose(entry -> checkPrecondition(entry, request.sourceCondition()));
   }
@@ -120,7 +112,7 @@ final class CopyObjectHandler {
 
   private Future<ObjectStored> copyObject(
       WriteJob job, ObjectEntry entry, WritePrecondition condition, @Nullable String requestId) {
-    var fullRange = new SegmentRangeResolver.Satisfiable(0, entry.info().sizeBytes());
+    var fullRange = new ByteRange.Slice(0, entry.info().sizeBytes());
     return writePipeline.write(
         job,
         new CopySourceBody<ObjectStored>(entry, fullRange, requestId) {
@@ -138,32 +130,22 @@ final class CopyObjectHandler {
 
   Future<PartStored> copyPart(CopyPart request) {
     var stored =
-        getHandler
+        readers
             .find(
                 request.sourceBucket(),
                 request.sourceKey(),
                 request.sourceVersionId(),
-                new RequestedRange(request.first(), request.last(), null))
+                request.range())
             .compose(entry -> checkPrecondition(entry, request.sourceCondition()))
-            .compose(entry -> requireWithin(entry, request.last()))
-            .compose(entry ->
-                GetObjectHandler.resolveRange(entry, request.first(), request.last(), null)
-                    .compose(range -> copyPart(request, entry, range)));
+            .compose(entry -> {
+              long sizeBytes = entry.info().sizeBytes();
+              request.range().requireWithin(sizeBytes);
+              return copyPart(request, entry, request.range().resolve(sizeBytes));
+            });
     return trackRequest(request.requestId(), stored);
   }
 
-  /// Unlike a GET, a part copy must not silently truncate its range.
-  private static Future<ObjectEntry> requireWithin(ObjectEntry entry, @Nullable Long last) {
-    long sizeBytes = entry.info().sizeBytes();
-    return last == null || last < sizeBytes
-        ? Future.succeededFuture(entry)
-        : Future.failedFuture(
-            GetObjectHandler.invalidRange(
-                sizeBytes, "The copy range extends beyond the source object"));
-  }
-
-  private Future<PartStored> copyPart(
-      CopyPart request, ObjectEntry entry, SegmentRangeResolver.Satisfiable range) {
+  private Future<PartStored> copyPart(CopyPart request, ObjectEntry entry, ByteRange.Slice range) {
     return jobFactory
         .forPart(
             request.bucket(),
@@ -207,11 +189,10 @@ final class CopyObjectHandler {
 
   private abstract class CopySourceBody<A> implements WritePipeline.Body<A> {
     private final ObjectEntry entry;
-    private final SegmentRangeResolver.Satisfiable range;
+    private final ByteRange.Slice range;
     private final @Nullable String requestId;
 
-    CopySourceBody(
-        ObjectEntry entry, SegmentRangeResolver.Satisfiable range, @Nullable String requestId) {
+    CopySourceBody(ObjectEntry entry, ByteRange.Slice range, @Nullable String requestId) {
       this.entry = entry;
       this.range = range;
       this.requestId = requestId;
@@ -228,37 +209,17 @@ final class CopyObjectHandler {
 
     @Override
     public Future<Void> writeTo(ObjectDataWriter writer) {
-      var reader = new ObjectDataReader(context, entry, range.offset(), range.lengthBytes());
-      Promise<Void> transferred = Promise.promise();
-      copyNextStripe(reader, writer, transferred);
-      return transferred.future().onComplete(_ -> reader.close());
+      return readers
+          .open(entry, range.offset(), range.lengthBytes())
+          .transferTo(bytes -> checkCallerWaiting().compose(_ -> writer.write(bytes)))
+          .compose(_ -> checkCallerWaiting())
+          .onSuccess(_ -> CrashPoint.COPY_READ.hit());
     }
 
-    /// Uses callbacks because a chain of futures would grow with the object size.
-    private void copyNextStripe(
-        ObjectDataReader reader, ObjectDataWriter writer, Promise<Void> transferred) {
-      reader
-          .next()
-          .onSuccess(buffers -> {
-            if (!isCallerWaiting()) {
-              transferred.fail(ObjectCommitter.abandonedError());
-            } else if (buffers.isEmpty()) {
-              CrashPoint.COPY_READ.hit();
-              transferred.complete();
-            } else {
-              write(buffers, 0, writer)
-                  .onSuccess(_ -> copyNextStripe(reader, writer, transferred))
-                  .onFailure(transferred::fail);
-            }
-          })
-          .onFailure(transferred::fail);
-    }
-
-    private Future<Void> write(List<Buffer> buffers, int index, ObjectDataWriter writer) {
-      if (index == buffers.size()) {
-        return Future.succeededFuture();
-      }
-      return writer.write(buffers.get(index)).compose(_ -> write(buffers, index + 1, writer));
+    private Future<Void> checkCallerWaiting() {
+      return isCallerWaiting()
+          ? Future.succeededFuture()
+          : Future.failedFuture(ObjectCommitter.abandonedError());
     }
   }
 }

@@ -1,24 +1,23 @@
 package io.kintsugi.object;
 
 import io.kintsugi.common.CacheWriteTee;
+import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.OfflineCacheClient;
 import io.kintsugi.common.OriginRank;
 import io.kintsugi.contract.ObjectContract.GetObject;
 import io.kintsugi.contract.ObjectContract.ObjectOpened;
-import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.StreamTicket;
 import io.kintsugi.object.read.ObjectDataReader;
-import io.kintsugi.object.read.SegmentRangeResolver;
-import io.kintsugi.object.support.DataPathContext;
+import io.kintsugi.object.read.ObjectReaderFactory;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.List;
@@ -29,28 +28,29 @@ import org.jspecify.annotations.Nullable;
 /// first stripe is verified, so that an unreadable object yields an error instead of a truncated
 /// body.
 final class GetObjectHandler {
-  private final DataPathContext context;
+  private final RuntimeEnvironment env;
+  private final ObjectReaderFactory readers;
+  private final MemoryLimiter memoryLimiter;
   private final OfflineCacheClient cache;
 
-  GetObjectHandler(DataPathContext context) {
-    this.context = context;
-    cache = new OfflineCacheClient(context.env());
+  GetObjectHandler(
+      RuntimeEnvironment env, ObjectReaderFactory readers, MemoryLimiter memoryLimiter) {
+    this.env = env;
+    this.readers = readers;
+    this.memoryLimiter = memoryLimiter;
+    cache = new OfflineCacheClient(env);
   }
 
   Future<ObjectOpened> getObject(GetObject request) {
-    return find(
-            request.bucket(),
-            request.key(),
-            request.versionId(),
-            new RequestedRange(request.first(), request.last(), request.suffixBytes()))
+    return readers
+        .find(request.bucket(), request.key(), request.versionId(), request.range())
         .compose(entry ->
-            resolveRange(entry, request.first(), request.last(), request.suffixBytes())
-                .compose(range -> read(entry, range, request.destination())));
+            read(entry, request.range().resolve(entry.info().sizeBytes()), request.destination()));
   }
 
   /// Tries the cache first if the origins are known to be down, to avoid waiting for all retries.
   private Future<ObjectOpened> read(
-      ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket destination) {
+      ObjectEntry entry, ByteRange.Slice range, StreamTicket destination) {
     return hasTooFewReachableShards(entry)
         ? readFromCache(entry, range, destination)
             .recover(_ -> readFromShards(entry, range, destination))
@@ -74,42 +74,12 @@ final class GetObjectHandler {
   }
 
   private boolean isUnhealthy(String originId) {
-    var state = context.origins().find(originId);
+    var state = readers.origins().find(originId);
     return state != null && OriginRank.of(state).tier() == OriginRank.Tier.UNHEALTHY;
   }
 
-  /// @param range limits the returned segments, or null for the entire object
-  Future<ObjectEntry> find(
-      String bucket, String key, @Nullable String versionId, @Nullable RequestedRange range) {
-    return context
-        .origins()
-        .ensureLoaded()
-        .compose(_ ->
-            context
-                .env()
-                .bus()
-                .request(
-                    CatalogContract.FIND_OBJECT, new FindObject(bucket, key, versionId, range)));
-  }
-
-  static Future<SegmentRangeResolver.Satisfiable> resolveRange(
-      ObjectEntry entry, @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
-    long sizeBytes = entry.info().sizeBytes();
-    return switch (SegmentRangeResolver.resolve(sizeBytes, first, last, suffixBytes)) {
-      case SegmentRangeResolver.Satisfiable range -> Future.succeededFuture(range);
-      case SegmentRangeResolver.Malformed(String reason) ->
-          Future.failedFuture(KintsugiException.of(FailureCode.INVALID_REQUEST, reason));
-      case SegmentRangeResolver.Unsatisfiable() ->
-          Future.failedFuture(invalidRange(sizeBytes, "The requested range is outside the object"));
-    };
-  }
-
-  static KintsugiException invalidRange(long sizeBytes, String text) {
-    return KintsugiException.of(FailureCode.INVALID_RANGE, text, "size", Long.toString(sizeBytes));
-  }
-
   private Future<ObjectOpened> readFromCache(
-      ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket destination) {
+      ObjectEntry entry, ByteRange.Slice range, StreamTicket destination) {
     return cache
         .read(entry.versionId(), range.offset(), range.lengthBytes(), destination)
         .map(cached ->
@@ -123,10 +93,9 @@ final class GetObjectHandler {
   }
 
   private Future<ObjectOpened> readFromShards(
-      ObjectEntry entry, SegmentRangeResolver.Satisfiable range, StreamTicket destination) {
-    var reader = new ObjectDataReader(context, entry, range.offset(), range.lengthBytes());
-    return context
-        .memoryLimiter()
+      ObjectEntry entry, ByteRange.Slice range, StreamTicket destination) {
+    var reader = readers.open(entry, range.offset(), range.lengthBytes());
+    return memoryLimiter
         .acquire(ObjectDataReader.memoryBytes(entry, range.lengthBytes()))
         .compose(permit -> {
           return reader
@@ -134,14 +103,14 @@ final class GetObjectHandler {
               .compose(first ->
                   openCacheTee(entry, range)
                       .map(tee -> {
-                        var sink = context.env().streams().connect(destination);
+                        var sink = env.streams().connect(destination);
                         var pump = new ResponsePump(reader, sink, tee.orElse(null));
                         sink.done()
                             .onComplete(_ -> {
                               reader.close();
                               permit.release();
                             });
-                        pump.start(first);
+                        pump.send(first);
                         return new ObjectOpened(
                             entry.versionId(),
                             entry.info(),
@@ -157,8 +126,7 @@ final class GetObjectHandler {
   }
 
   /// Only complete reads are cached.
-  private Future<Optional<CacheWriteTee>> openCacheTee(
-      ObjectEntry entry, SegmentRangeResolver.Satisfiable range) {
+  private Future<Optional<CacheWriteTee>> openCacheTee(ObjectEntry entry, ByteRange.Slice range) {
     long sizeBytes = entry.info().sizeBytes();
     boolean fullRead = range.offset() == 0 && range.lengthBytes() == sizeBytes;
     return fullRead
@@ -171,7 +139,7 @@ final class GetObjectHandler {
         .flatMap(segment -> segment.locations().stream())
         .map(ShardLocation::originId)
         .distinct()
-        .map(context.origins()::find)
+        .map(readers.origins()::find)
         .anyMatch(state -> state != null && state.kind() != OriginKind.LOCAL);
   }
 
@@ -193,10 +161,6 @@ final class GetObjectHandler {
               tee.abort("The read was aborted");
             }
           });
-    }
-
-    void start(List<Buffer> first) {
-      send(first);
     }
 
     private void send(List<Buffer> buffers) {

@@ -1,20 +1,21 @@
 package io.kintsugi.object;
 
+import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.object.read.HedgedReadController;
+import io.kintsugi.object.read.ObjectReaderFactory;
 import io.kintsugi.object.support.BucketConfigCache;
 import io.kintsugi.object.support.DataPathConfig;
-import io.kintsugi.object.support.DataPathContext;
 import io.kintsugi.object.support.ForegroundLoadReporter;
-import io.kintsugi.object.support.MemoryLimiter;
 import io.kintsugi.object.support.OriginStateCache;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.PackPlacementCache;
 import io.kintsugi.object.write.PackWriteBatcher;
+import io.kintsugi.object.write.SegmentWriterContext;
 import io.kintsugi.object.write.WriteJobFactory;
 import io.kintsugi.object.write.WritePipeline;
 import io.vertx.core.Future;
@@ -33,6 +34,7 @@ import org.jspecify.annotations.Nullable;
 /// - `packs`: false to store every shard in its own file.
 public final class ObjectVerticle extends VerticleBase {
   private static final int HEAP_DIVISOR = 4;
+  private static final int SMALL_RESERVE_DIVISOR = 16;
 
   private final DataPathConfig dataPathConfig;
   private @Nullable WriteSessionManager sessions;
@@ -67,25 +69,21 @@ public final class ObjectVerticle extends VerticleBase {
     var hedging =
         new HedgedReadController(env, origins, dataPathConfig.slowReadMillis() * 1_000_000);
     hedging.start();
-    var dataPath =
-        new DataPathContext(
-            env,
-            config().getBoolean("packs", true) ? dataPathConfig : dataPathConfig.withoutPacks(),
-            key,
-            sessionManager,
-            new BucketConfigCache(env),
-            origins,
-            hedging,
-            packPlacements,
-            new PackWriteBatcher(env, packPlacements),
-            new MemoryLimiter(env, budgetBytes()));
+    var effectiveConfig =
+        config().getBoolean("packs", true) ? dataPathConfig : dataPathConfig.withoutPacks();
+    var writers =
+        new SegmentWriterContext(
+            env, effectiveConfig, key, packPlacements, new PackWriteBatcher(env, packPlacements));
+    var readers = new ObjectReaderFactory(env, origins, hedging);
+    var buckets = new BucketConfigCache(env);
+    var limiter = new MemoryLimiter(env, budgetBytes(), budgetBytes() / SMALL_RESERVE_DIVISOR);
     var jobFactory = new WriteJobFactory(env);
-    var writePipeline = new WritePipeline(dataPath);
-    var committer = new ObjectCommitter(dataPath);
-    var getHandler = new GetObjectHandler(dataPath);
-    var putHandler = new PutObjectHandler(dataPath, jobFactory, writePipeline, committer);
+    var writePipeline = new WritePipeline(writers, sessionManager, buckets, limiter);
+    var committer = new ObjectCommitter(env, effectiveConfig, sessionManager);
+    var getHandler = new GetObjectHandler(env, readers, limiter);
+    var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer);
     var copyHandler =
-        new CopyObjectHandler(dataPath, getHandler, jobFactory, writePipeline, committer);
+        new CopyObjectHandler(env.bus(), readers, jobFactory, writePipeline, committer);
     var load = new ForegroundLoadReporter(env);
     load.start();
     var bus = env.bus();
@@ -102,7 +100,9 @@ public final class ObjectVerticle extends VerticleBase {
     bus.handle(ObjectContract.GET_OBJECT, load.instrument(getHandler::getObject, _ -> true));
     bus.handle(ObjectContract.COPY_OBJECT, copyHandler::copyObject);
     bus.handle(ObjectContract.COPY_PART, copyHandler::copyPart);
-    bus.handle(ObjectContract.RESTRIPE_SEGMENT, new RestripeHandler(dataPath)::restripe);
+    bus.handle(
+        ObjectContract.RESTRIPE_SEGMENT,
+        new RestripeHandler(writers, readers, sessionManager, buckets, limiter)::restripe);
     // Open a session ahead of the first PUT, which tries again if the catalog is not ready yet.
     sessionManager.acquire();
     return bus.registered();

@@ -8,10 +8,10 @@ import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.ObjectContract.PutPart;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.core.stream.StreamTransport;
-import io.kintsugi.object.support.DataPathContext;
 import io.kintsugi.object.write.ObjectCommitter;
 import io.kintsugi.object.write.ObjectDataWriter;
 import io.kintsugi.object.write.WriteJobFactory;
@@ -26,7 +26,7 @@ import java.util.Set;
 /// Stores objects and parts from streamed request bodies. A body gets no credit until its first
 /// segment is ready for writing.
 final class PutObjectHandler {
-  private final DataPathContext context;
+  private final RuntimeEnvironment env;
   private final WriteJobFactory jobFactory;
   private final WritePipeline writePipeline;
   private final ObjectCommitter committer;
@@ -35,17 +35,15 @@ final class PutObjectHandler {
   private final Set<StreamOffer> activeBodies = new HashSet<>();
 
   PutObjectHandler(
-      DataPathContext context,
+      RuntimeEnvironment env,
       WriteJobFactory jobFactory,
       WritePipeline writePipeline,
       ObjectCommitter committer) {
-    this.context = context;
+    this.env = env;
     this.jobFactory = jobFactory;
     this.writePipeline = writePipeline;
     this.committer = committer;
-    context
-        .env()
-        .bus()
+    env.bus()
         .subscribe(
             ObjectContract.PUT_ABANDONED, abandoned -> activeBodies.remove(abandoned.body()));
   }
@@ -112,7 +110,7 @@ final class PutObjectHandler {
 
     @Override
     public Future<Void> writeTo(ObjectDataWriter writer) {
-      var body = context.env().streams().accept(offer, StreamTransport.OBJECT_WINDOW_BYTES);
+      var body = env.streams().accept(offer, StreamTransport.OBJECT_WINDOW_BYTES);
       Promise<Void> ended = Promise.promise();
       body.exceptionHandler(ended::tryFail);
       body.endHandler(_ -> ended.tryComplete());

@@ -1,7 +1,9 @@
 package io.kintsugi.object;
 
+import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.PlacementHash;
 import io.kintsugi.common.WriteSession;
+import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.ObjectContract.RestripeResult;
 import io.kintsugi.contract.ObjectContract.RestripeSegment;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
@@ -31,16 +33,17 @@ import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.object.read.ManifestReader;
 import io.kintsugi.object.read.ObjectDataReader;
-import io.kintsugi.object.support.DataPathContext;
+import io.kintsugi.object.read.ObjectReaderFactory;
+import io.kintsugi.object.support.BucketConfigCache;
 import io.kintsugi.object.write.EtagHasher;
 import io.kintsugi.object.write.RedundancyPolicy;
 import io.kintsugi.object.write.SegmentSink;
+import io.kintsugi.object.write.SegmentWriterContext;
 import io.kintsugi.object.write.SmallSegmentWriter;
 import io.kintsugi.object.write.StripedSegmentWriter;
 import io.kintsugi.object.write.WriteLayoutDecision;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
-import io.vertx.core.buffer.Buffer;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.slf4j.Logger;
@@ -59,25 +62,38 @@ final class RestripeHandler {
   /// Restriping never degrades the layout, because the result might be no wider than the original.
   private static final String REFUSE = "refuse";
 
-  private final DataPathContext context;
+  private final SegmentWriterContext context;
+  private final ObjectReaderFactory readers;
+  private final WriteSessionManager sessions;
+  private final BucketConfigCache buckets;
+  private final MemoryLimiter memoryLimiter;
   private final ManifestReader manifests;
 
-  RestripeHandler(DataPathContext context) {
+  RestripeHandler(
+      SegmentWriterContext context,
+      ObjectReaderFactory readers,
+      WriteSessionManager sessions,
+      BucketConfigCache buckets,
+      MemoryLimiter memoryLimiter) {
     this.context = context;
-    manifests = new ManifestReader(context);
+    this.readers = readers;
+    this.sessions = sessions;
+    this.buckets = buckets;
+    this.memoryLimiter = memoryLimiter;
+    manifests = new ManifestReader(context.env(), context.clusterKey());
   }
 
   Future<RestripeResult> restripe(RestripeSegment request) {
-    return context
+    return readers
         .origins()
         .ensureLoaded()
-        .compose(_ -> context.buckets().get(request.bucket()))
+        .compose(_ -> buckets.get(request.bucket()))
         .compose(bucket -> {
           var redundancy = RedundancyPolicy.of(bucket);
           var geometry = redundancy.geometry(request.segment().sizeBytes());
           var targetLayout = new ErasureLayout(geometry.k(), geometry.m());
           return isWideEnough(request, targetLayout)
-              ? Future.succeededFuture(new RestripeResult(RestripeResult.UNNEEDED))
+              ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
               : manifests
                   .read(request.segment())
                   .compose(manifest -> selectOrigins(request, redundancy, targetLayout, manifest));
@@ -124,7 +140,7 @@ final class RestripeHandler {
                           FailureCode.UNAVAILABLE, reason, FailureReason.TOO_FEW_ORIGINS));
               case WriteLayoutDecision.Write write ->
                   isWideEnough(request, write.layout())
-                      ? Future.succeededFuture(new RestripeResult(RestripeResult.UNNEEDED))
+                      ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
                       : rewriteAndSwap(
                           request,
                           new RestripePlan(
@@ -184,12 +200,10 @@ final class RestripeHandler {
     var source = toObjectEntry(request);
     int shards = plan.write().layout().shards();
     long bufferBytes = (long) shards * BUFFERED_STRIPES * StripeLayout.BLOCK_BYTES;
-    return context
-        .memoryLimiter()
+    return memoryLimiter
         .acquire(bufferBytes + ObjectDataReader.memoryBytes(source, request.segment().sizeBytes()))
         .compose(permit ->
-            context
-                .sessions()
+            sessions
                 .acquire()
                 .compose(session -> {
                   var reservation = session.reserve();
@@ -207,8 +221,7 @@ final class RestripeHandler {
   /// Presents the segment as a single-segment object for the reader.
   private static ObjectEntry toObjectEntry(RestripeSegment request) {
     var segment = request.segment();
-    var info =
-        new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), java.time.Instant.EPOCH);
+    var info = new ObjectInfo(segment.sizeBytes(), "", null, Map.of(), Map.of(), Instant.EPOCH);
     return new ObjectEntry(
         request.bucket(), request.key(), request.versionId(), info, List.of(segment));
   }
@@ -250,13 +263,12 @@ final class RestripeHandler {
                 reservation.session(),
                 etagHasher);
     var reader =
-        new ObjectDataReader(
-            context, source, source.segments().getFirst().offset(), source.info().sizeBytes());
-    Promise<Void> transferred = Promise.promise();
-    copyNextStripe(reader, writer, transferred);
-    return transferred
-        .future()
-        .onComplete(_ -> reader.close())
+        readers.open(source, source.segments().getFirst().offset(), source.info().sizeBytes());
+    return reader
+        .transferTo(bytes -> {
+          writer.append(bytes, 0);
+          return writer.whenWritable();
+        })
         .compose(_ -> etagHasher.finish())
         .compose(md5 -> verifyMd5(manifest, md5))
         .compose(_ -> writer.finish(manifest.etag(), manifest.partMd5()))
@@ -275,31 +287,6 @@ final class RestripeHandler {
             KintsugiException.of(
                 FailureCode.CORRUPT,
                 "Cannot restripe the segment: its data does not match the MD5 in its manifest"));
-  }
-
-  /// Uses callbacks because a chain of futures would grow with the segment size.
-  private static void copyNextStripe(
-      ObjectDataReader reader, SegmentSink writer, Promise<Void> transferred) {
-    reader
-        .next()
-        .onSuccess(buffers -> {
-          if (buffers.isEmpty()) {
-            transferred.complete();
-          } else {
-            writeBuffers(buffers, 0, writer)
-                .onSuccess(_ -> copyNextStripe(reader, writer, transferred))
-                .onFailure(transferred::fail);
-          }
-        })
-        .onFailure(transferred::fail);
-  }
-
-  private static Future<Void> writeBuffers(List<Buffer> buffers, int index, SegmentSink writer) {
-    if (index == buffers.size()) {
-      return Future.succeededFuture();
-    }
-    writer.append(buffers.get(index), 0);
-    return writer.whenWritable().compose(_ -> writeBuffers(buffers, index + 1, writer));
   }
 
   /// Reads back every durable shard.
@@ -358,12 +345,12 @@ final class RestripeHandler {
           var failure = KintsugiException.from(cause);
           if (RetryPolicy.isRetryable(failure)) {
             // The swap may have committed, so the low-water mark must not pass it.
-            context.sessions().retire(session);
+            sessions.retire(session);
             return;
           }
           reservation.release();
           if (failure.is(FailureReason.SESSION)) {
-            context.sessions().invalidate(session, failure.text());
+            sessions.invalidate(session, failure.text());
           }
         })
         .map(swapped -> toResult(request, segment, swapped));
@@ -381,6 +368,7 @@ final class RestripeHandler {
             segment.layout(),
             segment.writeId(),
             swapped.swapped());
-    return new RestripeResult(swapped.swapped() ? RestripeResult.RESTRIPED : RestripeResult.GONE);
+    return new RestripeResult(
+        swapped.swapped() ? RestripeResult.Outcome.RESTRIPED : RestripeResult.Outcome.GONE);
   }
 }

@@ -23,7 +23,6 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
-import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
@@ -34,6 +33,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartRef;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
@@ -166,7 +166,7 @@ class CatalogUploadIT {
 
   private static List<Integer> segmentsInRange(
       @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
-    var range = new RequestedRange(first, last, suffixBytes);
+    var range = new ByteRange(first, last, suffixBytes);
     return catalog.call(FIND_OBJECT, new FindObject("pieces", "k", null, range)).segments().stream()
         .map(Segment::ordinal)
         .toList();

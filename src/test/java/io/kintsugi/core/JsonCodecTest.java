@@ -66,7 +66,7 @@ class JsonCodecTest {
     var envelope = new MessageEnvelope.Codec(false).decodeFromWire(4, wire);
     assertThat(envelope.unwrap(Thing.class)).isEqualTo(THING);
     for (var kind : StreamFrame.Kind.values()) {
-      var from = new StreamFrame.Address("blob.node-ä.1", 7);
+      var from = new StreamFrame.Address("stream.node-ä.1", 7);
       var frame = new StreamFrame(kind, 1L << 40, -1, from, Buffer.buffer("data"));
       var bytes = Buffer.buffer("head");
       new StreamFrame.Codec().encodeToWire(bytes, frame);

@@ -23,6 +23,7 @@ import io.kintsugi.contract.TreeContract.ReadEntry;
 import io.kintsugi.contract.TreeContract.ReplicaRelation;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -135,7 +136,7 @@ class FederationVerticleTest {
           .bus()
           .request(
               TreeContract.READ_ENTRY,
-              new ReadEntry("b-1", key, first, last, null, source.ticket()))
+              new ReadEntry("b-1", key, new ByteRange(first, last, null), source.ticket()))
           .onFailure(cause -> source.cancel(KintsugiException.from(cause)))
           .compose(opened -> {
             source.resume();

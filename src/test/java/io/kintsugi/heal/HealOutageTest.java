@@ -118,7 +118,7 @@ class HealOutageTest {
             ObjectContract.RESTRIPE_SEGMENT,
             request -> {
               restripeRequests.add(request);
-              return Future.succeededFuture(new RestripeResult(RestripeResult.RESTRIPED));
+              return Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.RESTRIPED));
             });
     await(services.env().bus().registered());
     await(vertx.deployVerticle(verticle));

@@ -418,7 +418,8 @@ class FederatedWriteIT {
     var second = NodeS3Client.randomBytes(2, 500_000);
     try (var node = RunningNode.start(data, "--origins", "2")) {
       createTree(node, "");
-      for (var point : List.of("tree.sealed", "tree.noted", "tree.published", "tree.buried")) {
+      for (var point :
+          List.of("tree.sealed", "tree.write.recorded", "tree.published", "tree.delete.recorded")) {
         try (var store = new NodeS3Client(node.s3Url())) {
           await("origins are healthy")
               .atMost(TIMEOUT)
@@ -441,7 +442,7 @@ class FederatedWriteIT {
           .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
       assertThatThrownBy(
               () -> {
-                if (point.equals("tree.buried")) {
+                if (point.equals("tree.delete.recorded")) {
                   store.client().deleteObject(d -> d.bucket(BUCKET).key(point));
                 } else {
                   store.put(BUCKET, point, second);
@@ -470,7 +471,8 @@ class FederatedWriteIT {
           .until(() -> node.rest().get(TREE + "/files").path("complete").asBoolean());
       var found = store.find(BUCKET, point);
       switch (point) {
-        case "tree.buried" -> assertThat(found).as("the delete intent was recorded").isNull();
+        case "tree.delete.recorded" ->
+            assertThat(found).as("the delete intent was recorded").isNull();
         case "tree.published" -> assertThat(found).as("a replica was published").isEqualTo(second);
         default -> assertThat(found).isEqualTo(first);
       }
@@ -482,7 +484,7 @@ class FederatedWriteIT {
                 bytes -> assertThat(bytes).isEqualTo(second));
       }
       assertThat(node.rest().get(TREE + "/files").toString()).doesNotContain(".part");
-      if (!point.equals("tree.buried")) {
+      if (!point.equals("tree.delete.recorded")) {
         assertThat(store.get(BUCKET, point)).as("repeated read").isEqualTo(found);
       }
       await("key is writable before the crashed writer's lease expires")

@@ -272,7 +272,7 @@ class FullDiskPhasesIT {
   void crashAfterFailedPackWriteLosesNothing() throws Exception {
     var expected = new ExpectedObjects(BUCKET);
     node.killJvm();
-    assertThat(node.restartWithCrashPoint(CrashPoint.PACK_POISONED.externalName())).isTrue();
+    assertThat(node.restartWithCrashPoint(CrashPoint.PACK_FAILED.externalName())).isTrue();
     try (var store = new NodeS3Client(node.s3Url())) {
       // Open a pack on every disk.
       putPacked(store, "poisoned/", 40);

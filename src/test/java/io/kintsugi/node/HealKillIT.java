@@ -64,7 +64,13 @@ class HealKillIT {
   @Tag("long")
   @ParameterizedTest
   @ValueSource(
-      strings = {"heal.proven:3", "move.open:1", "settle.open:1", "move.made:1", "heal.moved:1"})
+      strings = {
+        "heal.verified:3",
+        "move.committing:1",
+        "heal.committing:1",
+        "move.committed:1",
+        "heal.moved:1"
+      })
   @DisplayName("T6: a crash during a batched heal commit loses no task")
   void batchedHealsSurviveCrash(String point) throws Exception {
     try (var node = RunningNode.start(data)) {

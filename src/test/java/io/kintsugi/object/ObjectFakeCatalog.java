@@ -8,7 +8,6 @@ import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
-import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
 import io.kintsugi.contract.catalog.CatalogContract.Session;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
@@ -22,6 +21,7 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -156,7 +156,7 @@ final class ObjectFakeCatalog {
         : Future.succeededFuture(filterSegments(entry, find.range()));
   }
 
-  private static ObjectEntry filterSegments(ObjectEntry entry, @Nullable RequestedRange range) {
+  private static ObjectEntry filterSegments(ObjectEntry entry, @Nullable ByteRange range) {
     if (range == null || range.first() == null) {
       return entry;
     }

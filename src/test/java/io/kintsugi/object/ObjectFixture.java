@@ -9,6 +9,7 @@ import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
 import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.ObjectContract.PutPart;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -285,7 +286,11 @@ public final class ObjectFixture extends VerticleBase {
     source.exceptionHandler(ended::tryFail);
     var request =
         new GetObject(
-            ObjectFakeCatalog.BUCKET, key, null, first, last, suffixBytes, source.ticket());
+            ObjectFakeCatalog.BUCKET,
+            key,
+            null,
+            new ByteRange(first, last, suffixBytes),
+            source.ticket());
     return env()
         .bus()
         .request(ObjectContract.GET_OBJECT, request)
@@ -322,8 +327,7 @@ public final class ObjectFixture extends VerticleBase {
             from,
             null,
             null,
-            first,
-            last,
+            new ByteRange(first, last, null),
             ObjectFakeCatalog.BUCKET,
             "whole",
             ObjectFakeCatalog.UPLOAD,
@@ -360,7 +364,7 @@ public final class ObjectFixture extends VerticleBase {
       }
     });
     var request =
-        new GetObject(ObjectFakeCatalog.BUCKET, key, null, null, null, null, source.ticket());
+        new GetObject(ObjectFakeCatalog.BUCKET, key, null, ByteRange.ALL, source.ticket());
     return env().bus().request(ObjectContract.GET_OBJECT, request).compose(_ -> received.future());
   }
 

@@ -45,7 +45,7 @@ class RestripeHandlerTest extends ObjectTestBase {
     var response =
         fixture.call(() ->
             fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old)));
-    assertThat(response.outcome()).isEqualTo(RestripeResult.RESTRIPED);
+    assertThat(response.outcome()).isEqualTo(RestripeResult.Outcome.RESTRIPED);
     var swap = fixture.catalog.swaps.getFirst();
     assertThat(swap.oldWriteId()).isEqualTo(old.writeId());
     assertThat(swap.taskId()).isEqualTo(7);
@@ -74,7 +74,7 @@ class RestripeHandlerTest extends ObjectTestBase {
       var response =
           fixture.call(() ->
               fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old)));
-      assertThat(response.outcome()).isEqualTo(RestripeResult.RESTRIPED);
+      assertThat(response.outcome()).isEqualTo(RestripeResult.Outcome.RESTRIPED);
     }
     assertThat(fixture.get("k").bytes()).isEqualTo(body);
   }
@@ -93,12 +93,12 @@ class RestripeHandlerTest extends ObjectTestBase {
     var unneeded =
         fixture.call(() ->
             fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old)));
-    assertThat(unneeded.outcome()).isEqualTo(RestripeResult.UNNEEDED);
+    assertThat(unneeded.outcome()).isEqualTo(RestripeResult.Outcome.UNNEEDED);
     fixture.origins.subList(0, 5).forEach(origin -> origin.selectable = true);
     var response =
         fixture.call(() ->
             fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old)));
-    assertThat(response.outcome()).isEqualTo(RestripeResult.RESTRIPED);
+    assertThat(response.outcome()).isEqualTo(RestripeResult.Outcome.RESTRIPED);
     var rewritten = fixture.segment("k", 0);
     assertThat(rewritten.layout()).isEqualTo(new ErasureLayout(1, 4));
     assertThat(rewritten.locations()).allMatch(ShardLocation::durable).hasSize(5);
@@ -121,7 +121,7 @@ class RestripeHandlerTest extends ObjectTestBase {
     var response =
         fixture.call(() ->
             fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old)));
-    assertThat(response.outcome()).isEqualTo(RestripeResult.RESTRIPED);
+    assertThat(response.outcome()).isEqualTo(RestripeResult.Outcome.RESTRIPED);
     assertThat(fixture.segment("k", 0).locations())
         .filteredOn(ShardLocation::durable)
         .hasSizeGreaterThanOrEqualTo(3);
@@ -153,7 +153,7 @@ class RestripeHandlerTest extends ObjectTestBase {
                 .env()
                 .bus()
                 .request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(fullWidth)));
-    assertThat(response.outcome()).isEqualTo(RestripeResult.UNNEEDED);
+    assertThat(response.outcome()).isEqualTo(RestripeResult.Outcome.UNNEEDED);
     assertThat(fixture.catalog.swaps).isEmpty();
   }
 

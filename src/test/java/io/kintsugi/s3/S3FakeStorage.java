@@ -7,6 +7,7 @@ import io.kintsugi.common.Digests;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
@@ -18,8 +19,6 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
-import io.kintsugi.s3.protocol.ByteRange;
-import io.kintsugi.s3.protocol.S3GatewayException;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -237,8 +236,8 @@ public final class S3FakeStorage extends VerticleBase {
   private ObjectContract.PartStored copyPart(ObjectContract.CopyPart request) {
     var from = catalog.find(request.sourceBucket(), request.sourceKey(), request.sourceVersionId());
     require(from, request.sourceCondition());
-    var first = request.first();
-    var last = request.last();
+    var first = request.range().first();
+    var last = request.range().last();
     var bytes =
         first == null || last == null
             ? from.bytes()
@@ -260,17 +259,7 @@ public final class S3FakeStorage extends VerticleBase {
   private Future<ObjectContract.ObjectOpened> get(ObjectContract.GetObject request) {
     injectFault(request.key());
     var stored = catalog.find(request.bucket(), request.key(), request.versionId());
-    var slice = new ByteRange.Slice(0, stored.bytes().length);
-    if (request.first() != null || request.suffixBytes() != null) {
-      try {
-        slice =
-            new ByteRange(request.first(), request.last(), request.suffixBytes())
-                .resolve(stored.bytes().length);
-      } catch (S3GatewayException e) {
-        var size = Integer.toString(stored.bytes().length);
-        throw KintsugiException.of(FailureCode.INVALID_RANGE, "out of range", "size", size);
-      }
-    }
+    var slice = request.range().resolve(stored.bytes().length);
     send(request, stored.bytes(), slice);
     return Future.succeededFuture(
         new ObjectContract.ObjectOpened(

@@ -150,7 +150,7 @@ public final class ChangeLogRepository {
     return env.bus()
         .request(JournalContract.SYNC, new SyncJournal())
         .map(_ -> {
-          CrashPoint.JOURNAL_REACHED.hit();
+          CrashPoint.JOURNAL_SYNCED.hit();
           return response;
         })
         .recover(cause -> {

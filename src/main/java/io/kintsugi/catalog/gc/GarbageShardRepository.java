@@ -150,7 +150,7 @@ public final class GarbageShardRepository {
                         .compose(rows -> retire(tx, TombstonePurger.ids(rows))))
                 .onSuccess(count -> {
                   if (count > 0) {
-                    CrashPoint.RETIRE_MADE.hit();
+                    CrashPoint.RETIRE_COMMITTED.hit();
                   }
                 })
                 .map(count -> new SegmentsRetired(count, more || count == request.max())));
@@ -161,7 +161,7 @@ public final class GarbageShardRepository {
       return Future.succeededFuture(0L);
     }
     return Database.run(tx, RETIRE, (Object) ids)
-        .onSuccess(_ -> CrashPoint.RETIRE_OPEN.hit())
+        .onSuccess(_ -> CrashPoint.RETIRE_COMMITTING.hit())
         .map((long) ids.length);
   }
 
@@ -236,8 +236,8 @@ public final class GarbageShardRepository {
                         ? Future.succeededFuture()
                         : Database.run(
                             tx, ADD_GC_STATS, request.originId(), fileCount, request.freedBytes()))
-                .onSuccess(_ -> CrashPoint.CONFIRM_OPEN.hit()))
-        .onSuccess(_ -> CrashPoint.CONFIRM_MADE.hit())
+                .onSuccess(_ -> CrashPoint.CONFIRM_COMMITTING.hit()))
+        .onSuccess(_ -> CrashPoint.CONFIRM_COMMITTED.hit())
         .map(_ -> new EmptyResponse());
   }
 

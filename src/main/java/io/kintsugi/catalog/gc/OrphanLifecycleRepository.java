@@ -170,7 +170,7 @@ public final class OrphanLifecycleRepository {
 
   private Future<PageResult> reclassifyMarked(
       ClassifyOrphans request, List<String> markedForDeletion) {
-    CrashPoint.CONDEMN_MADE.hit();
+    CrashPoint.ORPHAN_MARKED.hit();
     return db.inTransaction(
             tx -> updateFiles(tx, SET_HORIZON, request.originId(), markedForDeletion))
         .compose(_ -> db.inTransaction(tx -> classifyPage(tx, request)));
@@ -326,8 +326,8 @@ public final class OrphanLifecycleRepository {
                             request.originId(),
                             request.deletedFiles(),
                             request.freedBytes()))
-                .onSuccess(_ -> CrashPoint.FATE_OPEN.hit()))
-        .onSuccess(_ -> CrashPoint.FATE_MADE.hit())
+                .onSuccess(_ -> CrashPoint.ORPHAN_COMMITTING.hit()))
+        .onSuccess(_ -> CrashPoint.ORPHAN_COMMITTED.hit())
         .map(_ -> new EmptyResponse());
   }
 }

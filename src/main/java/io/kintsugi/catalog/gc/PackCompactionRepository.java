@@ -153,8 +153,8 @@ public final class PackCompactionRepository {
                   }
                   return move(tx, request, toWriteIds(results.resultAt(1)));
                 })
-                .onSuccess(_ -> CrashPoint.RECORDS_OPEN.hit()))
-        .onSuccess(_ -> CrashPoint.RECORDS_MADE.hit());
+                .onSuccess(_ -> CrashPoint.RECORDS_COMMITTING.hit()))
+        .onSuccess(_ -> CrashPoint.RECORDS_COMMITTED.hit());
   }
 
   private static ShardLocation newLocation(MoveRecords request, RecordMove move) {

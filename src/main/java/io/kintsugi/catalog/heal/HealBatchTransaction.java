@@ -124,8 +124,8 @@ public final class HealBatchTransaction {
     }
     return db.inTransaction(tx -> complete(tx, request))
         .onSuccess(_ -> {
-          CrashPoint.MOVE_MADE.hit();
-          CrashPoint.SETTLE_MADE.hit();
+          CrashPoint.MOVE_COMMITTED.hit();
+          CrashPoint.HEAL_COMMITTED.hit();
         });
   }
 
@@ -272,7 +272,7 @@ public final class HealBatchTransaction {
         fullyMoved.stream()
             .map(segment -> JsonCodec.encodeToString(segment.result()))
             .toArray(String[]::new);
-    CrashPoint.MOVE_OPEN.hit();
+    CrashPoint.MOVE_COMMITTING.hit();
     return Database.run(tx, DELETE_HEALED_DAMAGE, (Object) array)
         .compose(_ -> Database.run(tx, CLOSE, array, results))
         .compose(rows -> {
@@ -290,7 +290,7 @@ public final class HealBatchTransaction {
         .compose(_ ->
             Database.run(tx, "UPDATE heal_count SET completed = completed + $1", (long) ids.size()))
         .map(_ -> {
-          CrashPoint.SETTLE_OPEN.hit();
+          CrashPoint.HEAL_COMMITTING.hit();
           return ids;
         });
   }

@@ -108,7 +108,7 @@ public final class HealTaskCompleter {
                           ? Future.succeededFuture(new EmptyResponse())
                           : apply(tx, request, isLive(segment.result())));
             })
-        .onSuccess(_ -> CrashPoint.SETTLE_MADE.hit());
+        .onSuccess(_ -> CrashPoint.HEAL_COMMITTED.hit());
   }
 
   private static boolean isAlreadyCompleted(RowSet<Row> rows, CompleteHeal request) {
@@ -162,7 +162,7 @@ public final class HealTaskCompleter {
         .compose(_ -> DamageReportRepository.refreshRedundancy(tx, List.of(taskId)))
         .compose(_ -> incrementCounter(tx, request.outcome()))
         .map(_ -> {
-          CrashPoint.SETTLE_OPEN.hit();
+          CrashPoint.HEAL_COMMITTING.hit();
           return new EmptyResponse();
         });
   }

@@ -158,7 +158,7 @@ public final class ShardLocationUpdater {
                         : Future.succeededFuture(new ShardsMoved(List.of()));
                   });
             })
-        .onSuccess(_ -> CrashPoint.MOVE_MADE.hit());
+        .onSuccess(_ -> CrashPoint.MOVE_COMMITTED.hit());
   }
 
   private static void requireSession(MoveShards request, RowSet<Row> sessions) {
@@ -285,7 +285,7 @@ public final class ShardLocationUpdater {
                       tx, request.taskId(), writeId, replacedAttemptIds(request)))
               .compose(_ -> sequencer.append(tx))
               .map(_ -> {
-                CrashPoint.MOVE_OPEN.hit();
+                CrashPoint.MOVE_COMMITTING.hit();
                 return response;
               });
         });

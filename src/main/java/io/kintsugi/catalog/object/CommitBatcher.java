@@ -131,9 +131,9 @@ public final class CommitBatcher {
     return db.inTransaction(tx ->
             new CommitTransaction(batch.stream().map(m -> m.request).toList())
                 .run(tx)
-                .onSuccess(_ -> CrashPoint.COMMIT_OPEN.hit()))
+                .onSuccess(_ -> CrashPoint.OBJECT_COMMITTING.hit()))
         .<Void>map(outcomes -> {
-          CrashPoint.COMMIT_MADE.hit();
+          CrashPoint.OBJECT_COMMITTED.hit();
           for (int i = 0; i < batch.size(); i++) {
             complete(batch.get(i), outcomes.get(i), watermark);
           }

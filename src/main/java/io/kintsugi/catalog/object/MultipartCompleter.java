@@ -104,7 +104,7 @@ public final class MultipartCompleter {
     var uploadId = MultipartUploadRepository.parseId(request.uploadId());
     return computeEtag(request.parts())
         .compose(etag -> db.inTransaction(tx -> completeLocked(tx, request, uploadId, etag)))
-        .onSuccess(_ -> CrashPoint.COMPLETE_MADE.hit());
+        .onSuccess(_ -> CrashPoint.UPLOAD_COMMITTED.hit());
   }
 
   /// Returns a placeholder if an ETag is malformed; part validation rejects the request later.
@@ -277,7 +277,7 @@ public final class MultipartCompleter {
                 versionId,
                 MultipartPartValidator.formatPartList(locked.request().parts())))
         .compose(_ -> collectChanges(locked, transition, newVersion).append(tx))
-        .onSuccess(_ -> CrashPoint.COMPLETE_OPEN.hit())
+        .onSuccess(_ -> CrashPoint.UPLOAD_COMMITTING.hit())
         .map(baseSeq ->
             new CommitResult(
                 SqlIds.hex(versionId),

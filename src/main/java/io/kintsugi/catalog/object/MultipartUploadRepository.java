@@ -187,7 +187,7 @@ public final class MultipartUploadRepository {
                     return writePart(tx, request, uploadId, partId, upload.getInteger("bucket_id"));
                   });
             })
-        .onSuccess(_ -> CrashPoint.PART_MADE.hit());
+        .onSuccess(_ -> CrashPoint.PART_COMMITTED.hit());
   }
 
   private static void requireSession(CommitPart request, RowSet<Row> sessions) {
@@ -228,7 +228,7 @@ public final class MultipartUploadRepository {
                   return sequencer.append(tx);
                 })
                 .map(_ -> {
-                  CrashPoint.PART_OPEN.hit();
+                  CrashPoint.PART_COMMITTING.hit();
                   return part;
                 }));
   }

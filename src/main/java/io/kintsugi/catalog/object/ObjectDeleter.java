@@ -73,7 +73,7 @@ public final class ObjectDeleter {
                   }
                   return planAndExecute(tx, bucket, request);
                 }))
-        .onSuccess(_ -> CrashPoint.DELETE_MADE.hit());
+        .onSuccess(_ -> CrashPoint.DELETE_COMMITTED.hit());
   }
 
   /// Locks the keys first, because their versions are stable only under those locks.
@@ -146,7 +146,7 @@ public final class ObjectDeleter {
             replaceHeads(tx, plan),
             DeadSegmentMarker.markDead(tx, deleted))
         .compose(_ -> plan.sequencer().append(tx))
-        .onSuccess(_ -> CrashPoint.DELETE_OPEN.hit())
+        .onSuccess(_ -> CrashPoint.DELETE_COMMITTING.hit())
         .map(_ -> new DeleteResult(plan.results()));
   }
 

@@ -9,7 +9,7 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
-import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -67,7 +67,7 @@ public final class ObjectRepository {
   }
 
   /// Loads only the segments in the range, since an object can have 10,000 parts.
-  private Future<List<Segment>> findSegments(Row row, @Nullable RequestedRange range) {
+  private Future<List<Segment>> findSegments(Row row, @Nullable ByteRange range) {
     var owner = row.getUUID("version_id");
     if (range == null) {
       return db.findSegments(owner, -1, Long.MAX_VALUE);

@@ -1,6 +1,7 @@
 package io.kintsugi.contract.catalog;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
@@ -246,15 +247,11 @@ public final class CatalogContract {
       String bucket,
       String key,
       @Nullable String versionId,
-      @JsonProperty("wanted") @Nullable RequestedRange range) {
+      @JsonProperty("wanted") @Nullable ByteRange range) {
     public FindObject(String bucket, String key, @Nullable String versionId) {
       this(bucket, key, versionId, null);
     }
   }
-
-  /// The byte range of a read, with inclusive bounds. Segments outside it may be omitted.
-  public record RequestedRange(
-      @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {}
 
   /// The metadata and shard locations needed to read an object.
   ///

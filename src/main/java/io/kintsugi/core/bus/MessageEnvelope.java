@@ -32,7 +32,7 @@ public final class MessageEnvelope {
   /// that cannot be serialized.
   public record Codec(boolean alwaysJson)
       implements MessageCodec<MessageEnvelope, MessageEnvelope> {
-    static final String NAME = "kintsugi.parcel";
+    static final String NAME = "kintsugi.envelope";
 
     @Override
     public void encodeToWire(Buffer wire, MessageEnvelope envelope) {

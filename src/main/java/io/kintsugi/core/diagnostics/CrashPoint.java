@@ -11,23 +11,23 @@ import org.jspecify.annotations.Nullable;
 /// crash points do nothing.
 public enum CrashPoint {
   /// A write has acquired its session.
-  WRITE_BEGUN,
+  WRITE_STARTED,
   /// A segment's layout and origins are chosen, but nothing is written.
   WRITE_PLACED,
   /// A shard file is partially written.
-  SHARD_BEGUN,
+  SHARD_STARTED,
   /// A shard file is written but not flushed.
   SHARD_WRITTEN,
   /// A shard file is flushed, but its directory is not.
   SHARD_FLUSHED,
   /// A shard file and its directory are flushed; the response is not sent.
-  SHARD_LANDED,
+  SHARD_DURABLE,
   /// A quorum of shards is durable; the commit is not requested.
-  WRITE_LANDED,
+  WRITE_DURABLE,
   /// Before a batch of object writes commits.
-  COMMIT_OPEN,
+  OBJECT_COMMITTING,
   /// After a batch of object writes commits, before the responses.
-  COMMIT_MADE,
+  OBJECT_COMMITTED,
   /// The writer has the commit response; the client does not.
   WRITE_COMMITTED,
   /// An empty pack is created and its directory is flushed.
@@ -39,29 +39,29 @@ public enum CrashPoint {
   /// A pack is sealed but not closed.
   PACK_SEALED,
   /// A pack write or flush has failed; its records are not yet rewritten.
-  PACK_POISONED,
+  PACK_FAILED,
   /// Before a part commits.
-  PART_OPEN,
+  PART_COMMITTING,
   /// After a part commits, before journaling and the response.
-  PART_MADE,
+  PART_COMMITTED,
   /// Before a multipart completion commits.
-  COMPLETE_OPEN,
+  UPLOAD_COMMITTING,
   /// After a multipart completion commits, before journaling and the response.
-  COMPLETE_MADE,
+  UPLOAD_COMMITTED,
   /// A copy has read its entire source; the target is not sealed.
   COPY_READ,
   /// Before deletions commit.
-  DELETE_OPEN,
+  DELETE_COMMITTING,
   /// After deletions commit, before journaling and the response.
-  DELETE_MADE,
+  DELETE_COMMITTED,
   /// The journal has read new changes but not written them.
-  JOURNAL_DUE,
+  JOURNAL_PENDING,
   /// A journal record is written to one origin but not flushed.
   JOURNAL_WRITTEN,
   /// A journal record is flushed on one origin; the response is not sent.
   JOURNAL_FLUSHED,
   /// A change is journaled; the caller that waits for it is not notified.
-  JOURNAL_REACHED,
+  JOURNAL_SYNCED,
   /// A heal task is claimed; nothing is read.
   HEAL_CLAIMED,
   /// Blocks are reconstructed and written, but not verified or sealed. In a pack batch, records are
@@ -70,61 +70,61 @@ public enum CrashPoint {
   /// Reconstructed shards are flushed but not read back.
   HEAL_BUILT,
   /// Reconstructed shards are verified; their locations are not updated.
-  HEAL_PROVEN,
+  HEAL_VERIFIED,
   /// Before a shard location update commits.
-  MOVE_OPEN,
+  MOVE_COMMITTING,
   /// After a shard location update commits, before the response.
-  MOVE_MADE,
+  MOVE_COMMITTED,
   /// The healer has updated the locations; the verification result is not recorded.
   HEAL_MOVED,
   /// Before a heal completion commits.
-  SETTLE_OPEN,
+  HEAL_COMMITTING,
   /// After a heal completion commits, before the response.
-  SETTLE_MADE,
+  HEAL_COMMITTED,
   /// Before the conversion of dead segments to garbage shards commits.
-  RETIRE_OPEN,
+  RETIRE_COMMITTING,
   /// After dead segments become garbage shards, before the response.
-  RETIRE_MADE,
+  RETIRE_COMMITTED,
   /// GC has listed deletable shards but not deleted any.
-  COLLECT_LISTED,
+  GC_LISTED,
   /// Before a file is deleted.
-  CLEAR_REMOVE,
+  CLEANUP_DELETING,
   /// A file is deleted; its directory is not flushed.
-  CLEAR_REMOVED,
+  CLEANUP_DELETED,
   /// Directories are flushed after deletions or moves; the response is not sent.
-  CLEAR_FLUSHED,
+  CLEANUP_FLUSHED,
   /// GC has deleted garbage shards but not reported them to the catalog.
-  COLLECT_CLEARED,
+  GC_DELETED,
   /// Before the confirmation of deleted garbage shards commits.
-  CONFIRM_OPEN,
+  CONFIRM_COMMITTING,
   /// After the confirmation of deleted garbage shards commits, before the response.
-  CONFIRM_MADE,
+  CONFIRM_COMMITTED,
   /// Orphans are marked for deletion; the time of marking is not recorded.
-  CONDEMN_MADE,
+  ORPHAN_MARKED,
   /// GC has classified marked orphans but not acted on them.
-  COLLECT_JUDGED,
+  GC_CLASSIFIED,
   /// Before an orphan is moved to quarantine.
-  CLEAR_MOVE,
+  CLEANUP_QUARANTINING,
   /// An orphan is moved to quarantine; no directory is flushed.
-  CLEAR_MOVED,
+  CLEANUP_QUARANTINED,
   /// A referenced file is restored from quarantine; no directory is flushed.
-  CLEAR_RESTORED,
+  CLEANUP_RESTORED,
   /// Before the outcome for marked orphans commits.
-  FATE_OPEN,
+  ORPHAN_COMMITTING,
   /// After the outcome for marked orphans commits, before the response.
-  FATE_MADE,
+  ORPHAN_COMMITTED,
   /// The live records of a sparse pack are verified but not copied.
   COMPACT_READ,
   /// Copies of the live records are flushed; the response is not sent.
   COMPACT_COPIED,
   /// Before the new locations of compacted records commit.
-  RECORDS_OPEN,
+  RECORDS_COMMITTING,
   /// After the new locations of compacted records commit, before the response.
-  RECORDS_MADE,
+  RECORDS_COMMITTED,
   /// The compactor has relocated one batch and continues with the same pack.
   COMPACT_MOVED,
   /// A pack has no live records but is not marked for deletion.
-  COMPACT_LEFT,
+  COMPACT_EMPTIED,
   /// A pack is moved to quarantine; no folder is flushed.
   PACK_QUARANTINED,
   /// A pack is deleted from quarantine; the directory is not flushed.
@@ -132,11 +132,11 @@ public enum CrashPoint {
   /// A tree file is flushed on all target origins but not visible.
   TREE_SEALED,
   /// A tree write intent is recorded; no replica has its final name.
-  TREE_NOTED,
+  TREE_WRITE_RECORDED,
   /// At least one replica of a tree file has its final name.
   TREE_PUBLISHED,
   /// A tree delete intent is recorded; the files still exist.
-  TREE_BURIED;
+  TREE_DELETE_RECORDED;
 
   /// The system property that selects a crash point.
   public static final String PROPERTY = "kintsugi.crash";
@@ -159,7 +159,7 @@ public enum CrashPoint {
     }
   }
 
-  /// Returns the name used in the system property, such as `write.begun`.
+  /// Returns the name used in the system property, such as `write.started`.
   public String externalName() {
     return name().toLowerCase(Locale.ROOT).replace('_', '.');
   }

@@ -70,7 +70,7 @@ public final class StreamMultiplexer implements StreamTransport, Closeable {
     eventBus = vertx.eventBus();
     context = ((ContextInternal) vertx.getOrCreateContext()).unwrap();
     VertxMessageBus.installCodecs(eventBus);
-    address = "blob." + node + "." + TraceContext.newId();
+    address = "stream." + node + "." + TraceContext.newId();
     registered =
         eventBus.<StreamFrame>consumer(address, message -> receive(message.body())).completion();
     vertx.setPeriodic(timeouts.tickMillis(), _ -> tick());

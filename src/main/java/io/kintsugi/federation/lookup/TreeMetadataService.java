@@ -11,7 +11,6 @@ import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.federation.read.FileRangeResolver;
 import io.kintsugi.federation.read.TreeFileReader;
 import io.vertx.core.Future;
 import java.util.List;
@@ -101,7 +100,7 @@ public final class TreeMetadataService {
       return Future.failedFuture(cause);
     }
     var entry = FileContentVersion.withPrimary(found.entry(), candidates.getFirst());
-    var slice = FileRangeResolver.resolve(request, entry.stamp().sizeBytes());
+    var slice = request.range().resolve(entry.stamp().sizeBytes());
     return offlineCache
         .read(
             TreeFileReader.cacheId(candidates.getFirst()),

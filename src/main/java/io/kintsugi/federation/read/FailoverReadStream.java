@@ -1,6 +1,7 @@
 package io.kintsugi.federation.read;
 
 import io.kintsugi.common.CacheWriteTee;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.core.FailureCode;
@@ -47,7 +48,7 @@ final class FailoverReadStream {
   /// Null unless failover to an unverified replica is possible.
   private final @Nullable StreamPrefixDigest forwardedDigest;
 
-  private final FileRangeResolver.Slice slice;
+  private final ByteRange.Slice slice;
   private final @Nullable CacheWriteTee tee;
   private final Promise<Void> started = Promise.promise();
   private final RuntimeEnvironment.Timer stallTimer;
@@ -76,7 +77,7 @@ final class FailoverReadStream {
       RuntimeEnvironment env,
       List<FileReplica> copies,
       List<FileReplica> unverifiedReplicas,
-      FileRangeResolver.Slice slice,
+      ByteRange.Slice slice,
       Duration stallTimeout,
       @Nullable CacheWriteTee tee) {
     this.env = env;

@@ -9,6 +9,7 @@ import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.OpenedEntry;
 import io.kintsugi.contract.TreeContract.ReadEntry;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -137,7 +138,7 @@ public final class TreeFileReader {
     }
     var attempt = attempts.getFirst();
     var version = attempt.version();
-    var slice = FileRangeResolver.resolve(request, version.stamp().sizeBytes());
+    var slice = request.range().resolve(version.stamp().sizeBytes());
     var identical = new ArrayList<>(version.matchingReplicas(true));
     identical.remove(attempt.first());
     identical.sort(origins.readPreference());
@@ -181,7 +182,7 @@ public final class TreeFileReader {
 
   /// Partial reads are not cached.
   private Future<Optional<CacheWriteTee>> openCacheTee(
-      Entry entry, FileRangeResolver.Slice slice, FileReplica from) {
+      Entry entry, ByteRange.Slice slice, FileReplica from) {
     long sizeBytes = entry.stamp().sizeBytes();
     return slice.lengthBytes() < sizeBytes
         ? OfflineCacheClient.NO_TEE

@@ -123,7 +123,7 @@ public final class TreeFileDeleter {
               .resolveLocations(tree, key, replicaSet, Set.of())
               .compose(locations -> intents.recordDelete(tree, key, locations))
               .compose(intent -> {
-                CrashPoint.TREE_BURIED.hit();
+                CrashPoint.TREE_DELETE_RECORDED.hit();
                 return removeReplicas(
                     intent, replicaSet, ConflictingReplicas.find(tree, replicaSet));
               })

@@ -241,7 +241,7 @@ public final class TreeFileWriter {
                     intents.recordWrite(
                         tree, request.key(), upload.sha256(), request.sizeBytes(), locations))
                 .compose(intent -> {
-                  CrashPoint.TREE_NOTED.hit();
+                  CrashPoint.TREE_WRITE_RECORDED.hit();
                   return publish(intent, replicaSet);
                 });
           })

@@ -112,7 +112,7 @@ public final class PackRepairBatch {
         .compose(this::checkRemainingCopies)
         .compose(remaining -> copyChunks(splitIntoChunks(remaining).iterator(), verified))
         .compose(_ -> {
-          CrashPoint.HEAL_PROVEN.hit();
+          CrashPoint.HEAL_VERIFIED.hit();
           return commit(verified, startNanos);
         })
         .onComplete(_ -> reservation.release());

@@ -55,7 +55,7 @@ final class RestripeTask {
     return Future.all(permits)
         .compose(_ -> env.bus().request(ObjectContract.RESTRIPE_SEGMENT, request))
         .map(response ->
-            response.outcome().equals(RestripeResult.GONE)
+            response.outcome() == RestripeResult.Outcome.GONE
                 ? new RepairStep.SegmentDeleted()
                 : new RepairStep.Succeed(null));
   }

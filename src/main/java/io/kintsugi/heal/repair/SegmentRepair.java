@@ -259,7 +259,7 @@ public final class SegmentRepair {
     if (verified.isEmpty()) {
       return planAndExecute();
     }
-    CrashPoint.HEAL_PROVEN.hit();
+    CrashPoint.HEAL_VERIFIED.hit();
     var moves =
         verified.stream()
             .map(target ->

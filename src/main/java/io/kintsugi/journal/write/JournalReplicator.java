@@ -278,7 +278,7 @@ public final class JournalReplicator {
   }
 
   private Future<?> replicate(InlineBytes record) {
-    CrashPoint.JOURNAL_DUE.hit();
+    CrashPoint.JOURNAL_PENDING.hit();
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list -> {

@@ -7,9 +7,9 @@ import io.kintsugi.core.Pure;
 public enum HedgeDecision {
   READ_ANOTHER,
   /// Most reads of the stripe are late, so the bottleneck is probably this node.
-  ALL_DAWDLE,
+  MOST_READS_LATE,
   /// Most origins are impaired, so extra reads would only add load.
-  POOL_IS_ILL,
+  MOST_ORIGINS_IMPAIRED,
   /// The hedging budget is exhausted.
   NO_BUDGET;
 
@@ -29,10 +29,10 @@ public enum HedgeDecision {
       int totalOrigins,
       double tokens) {
     if (k > 1 && requestedReads > 1 && 2 * pendingReads > requestedReads) {
-      return ALL_DAWDLE;
+      return MOST_READS_LATE;
     }
     if (2 * impairedOrigins > totalOrigins) {
-      return POOL_IS_ILL;
+      return MOST_ORIGINS_IMPAIRED;
     }
     return tokens < 1 ? NO_BUDGET : READ_ANOTHER;
   }

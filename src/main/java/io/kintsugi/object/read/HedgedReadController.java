@@ -41,6 +41,10 @@ public final class HedgedReadController {
     env.every(PUBLISH_INTERVAL, this::publish);
   }
 
+  long slowNanos() {
+    return slowNanos;
+  }
+
   private void publish() {
     if (!counters.isEmpty()) {
       env.bus().publish(MetricsContract.USAGE_COUNTED, new Usage("object", Map.copyOf(counters)));

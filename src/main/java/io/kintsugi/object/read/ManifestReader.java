@@ -6,7 +6,9 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ReadShard;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.format.SegmentManifest;
@@ -15,7 +17,6 @@ import io.kintsugi.format.ShardFooter;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.object.support.DataPathContext;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -24,10 +25,12 @@ import java.util.List;
 /// Reads a segment's manifest from a shard footer and verifies it against the digest in the
 /// catalog.
 public final class ManifestReader {
-  private final DataPathContext context;
+  private final RuntimeEnvironment env;
+  private final ClusterKey clusterKey;
 
-  public ManifestReader(DataPathContext context) {
-    this.context = context;
+  public ManifestReader(RuntimeEnvironment env, ClusterKey clusterKey) {
+    this.env = env;
+    this.clusterKey = clusterKey;
   }
 
   /// Returns the manifest from the first shard with an intact footer, or fails with `UNAVAILABLE`.
@@ -56,7 +59,7 @@ public final class ManifestReader {
             WriteId.parse(location.attemptId()));
     Promise<byte[]> promise = Promise.promise();
     var bytes = Buffer.buffer(segment.footerBytes());
-    var source = context.env().streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
+    var source = env.streams().listen(StreamTransport.SHARD_WINDOW_BYTES);
     source.exceptionHandler(promise::tryFail);
     source.endHandler(_ -> promise.tryComplete(bytes.getBytes()));
     source.handler(bytes::appendBuffer);
@@ -70,9 +73,7 @@ public final class ManifestReader {
             location.packed(),
             false,
             false);
-    context
-        .env()
-        .bus()
+    env.bus()
         .request(OriginContract.READ_SHARD.at(location.originId()), request)
         .onFailure(cause -> {
           source.cancel(KintsugiException.from(cause));
@@ -84,7 +85,7 @@ public final class ManifestReader {
   private SegmentManifest decode(Segment segment, byte[] footer) {
     boolean matchesCatalog = ShardDigest.ofFooter(footer).equals(segment.footerSha256());
     if (matchesCatalog
-        && ShardFooter.decode(footer, KeyRing.of(context.clusterKey()))
+        && ShardFooter.decode(footer, KeyRing.of(clusterKey))
             instanceof ShardFooter.Decoded.Ok(var manifest)) {
       return manifest;
     }

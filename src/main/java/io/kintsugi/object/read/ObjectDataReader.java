@@ -4,11 +4,12 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.StripeLayout;
-import io.kintsugi.object.support.DataPathContext;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Reads a byte range of an object stripe by stripe, with prefetching. Returns only verified data.
@@ -18,22 +19,21 @@ public final class ObjectDataReader {
   /// The blocks in memory per shard: the current and prefetched stripes, plus one stream window.
   private static final int BUFFERED_BLOCKS = PREFETCH_STRIPES + 3;
 
-  private final DataPathContext context;
+  private final ObjectReaderFactory factory;
   private final ObjectEntry entry;
   private final ReadDamageReporter damageReporter;
-  private final ArrayDeque<SegmentRangeResolver.SegmentSlice> slices;
+  private final ArrayDeque<SegmentSlice> slices;
   private final ArrayDeque<Future<List<Buffer>>> prefetched = new ArrayDeque<>();
   private final ArrayDeque<SegmentReader> openReaders = new ArrayDeque<>();
   private @Nullable SegmentReader current;
   private int nextStripe;
   private boolean closed;
 
-  public ObjectDataReader(
-      DataPathContext context, ObjectEntry entry, long offset, long lengthBytes) {
-    this.context = context;
+  ObjectDataReader(ObjectReaderFactory factory, ObjectEntry entry, long offset, long lengthBytes) {
+    this.factory = factory;
     this.entry = entry;
-    damageReporter = new ReadDamageReporter(context.env(), entry.bucket(), entry.key());
-    slices = new ArrayDeque<>(SegmentRangeResolver.slices(entry.segments(), offset, lengthBytes));
+    damageReporter = new ReadDamageReporter(factory.env(), entry.bucket(), entry.key());
+    slices = new ArrayDeque<>(SegmentSlice.split(entry.segments(), offset, lengthBytes));
   }
 
   /// Estimates the peak memory use of a read of this length.
@@ -55,6 +55,30 @@ public final class ObjectDataReader {
     return prefetched.isEmpty() ? Future.succeededFuture(List.of()) : prefetched.remove();
   }
 
+  /// Passes all remaining data to `writer`, one buffer at a time, and then closes this reader.
+  public Future<Void> transferTo(Function<Buffer, Future<Void>> writer) {
+    Promise<Void> done = Promise.promise();
+    transferStripe(writer, done);
+    return done.future().onComplete(_ -> close());
+  }
+
+  /// Uses callbacks between stripes, because one chain of futures would grow with the object size.
+  private void transferStripe(Function<Buffer, Future<Void>> writer, Promise<Void> done) {
+    next()
+        .onFailure(done::fail)
+        .onSuccess(buffers -> {
+          if (buffers.isEmpty()) {
+            done.complete();
+            return;
+          }
+          Future<Void> written = Future.succeededFuture();
+          for (var buffer : buffers) {
+            written = written.compose(_ -> writer.apply(buffer));
+          }
+          written.onFailure(done::fail).onSuccess(_ -> transferStripe(writer, done));
+        });
+  }
+
   private void prefetch() {
     while (prefetched.size() <= PREFETCH_STRIPES) {
       var reader = currentReader();
@@ -74,7 +98,7 @@ public final class ObjectDataReader {
     if (slice == null) {
       return null;
     }
-    var nextReader = new SegmentReader(context, entry, slice, damageReporter);
+    var nextReader = new SegmentReader(factory, entry, slice, damageReporter);
     // Only the most recent readers can still have stripes in flight.
     while (openReaders.size() > PREFETCH_STRIPES + 1) {
       openReaders.remove().close();

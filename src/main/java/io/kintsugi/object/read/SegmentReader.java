@@ -3,7 +3,7 @@ package io.kintsugi.object.read;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
-import io.kintsugi.contract.catalog.CatalogContract.RequestedRange;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.ShardStatus;
@@ -13,8 +13,8 @@ import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.object.support.DataPathContext;
 import io.vertx.core.Future;
+import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -24,7 +24,7 @@ import org.jspecify.annotations.Nullable;
 /// Reads a byte range of one segment. It holds the shard streams and replica state that the
 /// segment's stripe readers share.
 final class SegmentReader {
-  private final DataPathContext context;
+  private final ObjectReaderFactory factory;
   private final FindObject lookupRequest;
   private final Segment segment;
   private final WriteId writeId;
@@ -35,15 +35,15 @@ final class SegmentReader {
   private boolean closed;
 
   SegmentReader(
-      DataPathContext context,
+      ObjectReaderFactory factory,
       ObjectEntry entry,
-      SegmentRangeResolver.SegmentSlice slice,
+      SegmentSlice slice,
       ReadDamageReporter damageReporter) {
-    this.context = context;
+    this.factory = factory;
     this.damageReporter = damageReporter;
     segment = slice.segment();
     var segmentRange =
-        new RequestedRange(segment.offset(), segment.offset() + segment.sizeBytes() - 1, null);
+        new ByteRange(segment.offset(), segment.offset() + segment.sizeBytes() - 1, null);
     lookupRequest = new FindObject(entry.bucket(), entry.key(), entry.versionId(), segmentRange);
     writeId = WriteId.parse(segment.writeId());
     var geometry = new ErasureGeometry(segment.layout().k(), segment.layout().m());
@@ -68,15 +68,15 @@ final class SegmentReader {
   boolean isReadable(ShardReplica replica) {
     return replica.location().durable()
         && replica.failureStatus() == null
-        && !context.origins().isFromPreviousIncarnation(replica.location());
+        && !factory.origins().isFromPreviousIncarnation(replica.location());
   }
 
   boolean isInFlight(ShardReplica replica, int stripe) {
     return replica.streams().stream().anyMatch(stream -> stream.covers(stripe));
   }
 
-  Future<List<io.vertx.core.buffer.Buffer>> read(int stripe) {
-    return new StripeReader(context, this, stripe).read();
+  Future<List<Buffer>> read(int stripe) {
+    return new StripeReader(factory.env(), factory.hedging(), this, stripe).read();
   }
 
   /// Reads an unverified block. A failure is recorded on the replica before it is returned.
@@ -106,7 +106,7 @@ final class SegmentReader {
         StoragePaths.shardPath(writeId, location.index(), WriteId.parse(location.attemptId()));
     var blocks = new ShardBlockStream.BlockRange(stripe, Math.max(last, stripe), lastResort);
     var stream =
-        new ShardBlockStream(context.env(), segment, range.layout(), location, name, blocks);
+        new ShardBlockStream(factory.env(), segment, range.layout(), location, name, blocks);
     replica.streams().add(stream);
     return stream;
   }
@@ -159,7 +159,7 @@ final class SegmentReader {
     var pending = pendingLookup;
     if (pending == null) {
       pending =
-          context
+          factory
               .env()
               .bus()
               .request(CatalogContract.FIND_OBJECT, lookupRequest)

@@ -8,7 +8,6 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.object.support.DataPathContext;
 import io.kintsugi.object.support.OrderedComputeQueue;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -74,16 +73,17 @@ final class StripeReader {
   /// @param openedStream true if no existing stream covered the block
   private record BlockRequest(long startNanos, boolean openedStream) {}
 
-  StripeReader(DataPathContext context, SegmentReader segment, int stripe) {
-    this.env = context.env();
-    this.hedging = context.hedging();
+  StripeReader(
+      RuntimeEnvironment env, HedgedReadController hedging, SegmentReader segment, int stripe) {
+    this.env = env;
+    this.hedging = hedging;
     this.segment = segment;
     this.stripe = stripe;
     firstShard = segment.range().firstShard(stripe);
     lastShard = segment.range().lastShard(stripe);
     k = segment.range().layout().geometry().k();
     explore = env.random().nextInt(OriginRouter.EXPLORE_ONE_IN) == 0;
-    slowNanos = context.config().slowReadMillis() * 1_000_000;
+    slowNanos = hedging.slowNanos();
     startedNanos = env.nanos();
   }
 
@@ -248,7 +248,8 @@ final class StripeReader {
 
   private void hedge(ShardReplica replica) {
     var decision = hedging.decide(k, pendingReplicas().size(), requests.size());
-    if (decision == HedgeDecision.ALL_DAWDLE || decision == HedgeDecision.POOL_IS_ILL) {
+    if (decision == HedgeDecision.MOST_READS_LATE
+        || decision == HedgeDecision.MOST_ORIGINS_IMPAIRED) {
       return;
     }
     late.add(replica);

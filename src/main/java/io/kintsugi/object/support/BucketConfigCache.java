@@ -1,44 +1,40 @@
 package io.kintsugi.object.support;
 
+import com.github.benmanes.caffeine.cache.Cache;
+import com.github.benmanes.caffeine.cache.Caffeine;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
-import java.util.HashMap;
-import java.util.Map;
+import java.time.Duration;
 
 /// Caches bucket settings for one second. Stale entries are safe, because the commit checks the
 /// bucket again.
 public final class BucketConfigCache {
-  private static final long TTL_NANOS = 1_000_000_000;
+  private static final Duration TTL = Duration.ofSeconds(1);
   private static final int MAX_ENTRIES = 1_000;
 
-  private final RuntimeEnvironment env;
-  private final Map<String, Cached> cached = new HashMap<>();
-
-  private record Cached(Bucket bucket, long requestedNanos) {}
+  private final MessageBus bus;
+  private final Cache<String, Bucket> cache;
 
   public BucketConfigCache(RuntimeEnvironment env) {
-    this.env = env;
+    bus = env.bus();
+    cache =
+        Caffeine.newBuilder()
+            .ticker(env::nanos)
+            .executor(Runnable::run)
+            .expireAfterWrite(TTL)
+            .maximumSize(MAX_ENTRIES)
+            .build();
   }
 
   public Future<Bucket> get(String name) {
-    long nowNanos = env.nanos();
-    var entry = cached.get(name);
-    if (entry != null && nowNanos - entry.requestedNanos() < TTL_NANOS) {
-      return Future.succeededFuture(entry.bucket());
-    }
-    return env.bus()
-        .request(CatalogContract.GET_BUCKET, new GetBucket(name))
-        .onSuccess(bucket -> put(new Cached(bucket, nowNanos)))
-        .onFailure(_ -> cached.remove(name));
-  }
-
-  private void put(Cached entry) {
-    if (cached.size() >= MAX_ENTRIES) {
-      cached.clear();
-    }
-    cached.put(entry.bucket().name(), entry);
+    var cached = cache.getIfPresent(name);
+    return cached != null
+        ? Future.succeededFuture(cached)
+        : bus.request(CatalogContract.GET_BUCKET, new GetBucket(name))
+            .onSuccess(bucket -> cache.put(name, bucket));
   }
 }

@@ -1,6 +1,7 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.common.WriteSession;
+import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.DamageReported;
 import io.kintsugi.contract.ObjectContract.ObjectStored;
@@ -16,8 +17,9 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
+import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.CrashPoint;
-import io.kintsugi.object.support.DataPathContext;
+import io.kintsugi.object.support.DataPathConfig;
 import io.vertx.core.Future;
 import java.util.Objects;
 import java.util.function.BooleanSupplier;
@@ -30,10 +32,15 @@ public final class ObjectCommitter {
   private static final Logger LOG = LoggerFactory.getLogger(ObjectCommitter.class);
   private static final long MAX_REQUEST_TIMEOUT_MILLIS = 10_000;
 
-  private final DataPathContext context;
+  private final RuntimeEnvironment env;
+  private final DataPathConfig config;
+  private final WriteSessionManager sessions;
 
-  public ObjectCommitter(DataPathContext context) {
-    this.context = context;
+  public ObjectCommitter(
+      RuntimeEnvironment env, DataPathConfig config, WriteSessionManager sessions) {
+    this.env = env;
+    this.config = config;
+    this.sessions = sessions;
   }
 
   public Future<ObjectStored> commitObject(
@@ -63,11 +70,7 @@ public final class ObjectCommitter {
             job,
             reservation,
             callerWaiting,
-            () ->
-                context
-                    .env()
-                    .bus()
-                    .request(CatalogContract.COMMIT_OBJECT, request, requestTimeoutMillis()))
+            () -> env.bus().request(CatalogContract.COMMIT_OBJECT, request, requestTimeoutMillis()))
         .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(committed ->
             new ObjectStored(committed.versionId(), committed.info(), committed.publicId(), null));
@@ -94,9 +97,7 @@ public final class ObjectCommitter {
             reservation,
             callerWaiting,
             () ->
-                context
-                    .env()
-                    .bus()
+                env.bus()
                     .request(CatalogMultipartContract.COMMIT_PART, request, requestTimeoutMillis()))
         .onSuccess(_ -> notifyHealerIfDegraded(result))
         .map(part -> new PartStored(part.etag(), part.sizeBytes()));
@@ -110,12 +111,11 @@ public final class ObjectCommitter {
       WriteSession.Reservation reservation,
       BooleanSupplier callerWaiting,
       Supplier<Future<A>> commit) {
-    CrashPoint.WRITE_LANDED.hit();
+    CrashPoint.WRITE_DURABLE.hit();
     var session = reservation.session();
     var committed =
         callerWaiting.getAsBoolean()
-            ? RetryPolicy.runWithDeadline(
-                context.env(), context.config().commitMillis(), callerWaiting, commit)
+            ? RetryPolicy.runWithDeadline(env, config.commitMillis(), callerWaiting, commit)
             : Future.<A>failedFuture(abandonedError());
     return committed
         .recover(cause -> {
@@ -129,7 +129,7 @@ public final class ObjectCommitter {
                     "Commit outcome unknown write={} error={}",
                     reservation.writeId(),
                     failure.text());
-            context.sessions().retire(session);
+            sessions.retire(session);
             return Future.failedFuture(
                 KintsugiException.of(
                     FailureCode.TIMEOUT,
@@ -137,7 +137,7 @@ public final class ObjectCommitter {
           }
           reservation.release();
           if (failure.is(FailureReason.SESSION)) {
-            context.sessions().invalidate(session, failure.text());
+            sessions.invalidate(session, failure.text());
             return Future.failedFuture(
                 KintsugiException.of(
                     FailureCode.UNAVAILABLE,
@@ -158,14 +158,12 @@ public final class ObjectCommitter {
   }
 
   private long requestTimeoutMillis() {
-    return Math.min(MAX_REQUEST_TIMEOUT_MILLIS, context.config().commitMillis() / 2);
+    return Math.min(MAX_REQUEST_TIMEOUT_MILLIS, config.commitMillis() / 2);
   }
 
   private void notifyHealerIfDegraded(ObjectDataWriter.WriteResult result) {
     if (result.degradedSegmentCount() > 0) {
-      context
-          .env()
-          .bus()
+      env.bus()
           .publish(
               HealContract.DAMAGE_REPORTED,
               new DamageReported(HealCause.WRITE, result.degradedSegmentCount()));

@@ -17,7 +17,6 @@ import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.object.support.DataPathContext;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
@@ -27,7 +26,7 @@ import org.jspecify.annotations.Nullable;
 /// Writes the data of one object or part, segment by segment. The data stays invisible until the
 /// result of [#finish] is committed.
 public final class ObjectDataWriter {
-  private final DataPathContext context;
+  private final SegmentWriterContext context;
   private final WriteJob job;
   private final WriteSession session;
   private final WriteId versionId;
@@ -52,7 +51,10 @@ public final class ObjectDataWriter {
 
   /// @param reservation supplies the version id, which is also the write id of the first segment
   ObjectDataWriter(
-      DataPathContext context, WriteJob job, Bucket bucket, WriteSession.Reservation reservation) {
+      SegmentWriterContext context,
+      WriteJob job,
+      Bucket bucket,
+      WriteSession.Reservation reservation) {
     this.context = context;
     this.job = job;
     this.bucket = bucket;

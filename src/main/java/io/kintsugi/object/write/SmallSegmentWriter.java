@@ -19,7 +19,6 @@ import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
-import io.kintsugi.object.support.DataPathContext;
 import io.kintsugi.object.support.OrderedComputeQueue;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
@@ -30,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 /// Writes a small segment to packs. The data is buffered until the body is complete and verified,
 /// and each replica is then sent in a batch with those of other writes.
 public final class SmallSegmentWriter implements SegmentSink {
-  private final DataPathContext context;
+  private final SegmentWriterContext context;
   private final PartialManifest targetManifest;
   private final ShardHeader header;
   private final Bucket bucket;
@@ -57,7 +56,7 @@ public final class SmallSegmentWriter implements SegmentSink {
   /// @param placementHash used if the bucket places by key
   /// @param quorum the minimum number of durable replicas, if above the normal write quorum
   public SmallSegmentWriter(
-      DataPathContext context,
+      SegmentWriterContext context,
       PartialManifest targetManifest,
       Bucket bucket,
       long placementHash,

@@ -14,7 +14,6 @@ import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.PartialManifest;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StripeLayout;
-import io.kintsugi.object.support.DataPathContext;
 import io.kintsugi.object.support.OrderedComputeQueue;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -50,7 +49,7 @@ public final class StripedSegmentWriter implements SegmentSink {
   private @Nullable KintsugiException failure;
 
   public StripedSegmentWriter(
-      DataPathContext context,
+      SegmentWriterContext context,
       PartialManifest draft,
       List<OriginRef> origins,
       int quorum,

@@ -1,11 +1,13 @@
 package io.kintsugi.object.write;
 
+import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.common.WriteSession;
+import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.StripeLayout;
-import io.kintsugi.object.support.DataPathContext;
+import io.kintsugi.object.support.BucketConfigCache;
 import io.vertx.core.Future;
 import java.util.function.Function;
 
@@ -17,10 +19,20 @@ public final class WritePipeline {
 
   private static final int OVERHEAD_BYTES = 16 * 1024;
 
-  private final DataPathContext context;
+  private final SegmentWriterContext context;
+  private final WriteSessionManager sessions;
+  private final BucketConfigCache buckets;
+  private final MemoryLimiter memoryLimiter;
 
-  public WritePipeline(DataPathContext context) {
+  public WritePipeline(
+      SegmentWriterContext context,
+      WriteSessionManager sessions,
+      BucketConfigCache buckets,
+      MemoryLimiter memoryLimiter) {
     this.context = context;
+    this.sessions = sessions;
+    this.buckets = buckets;
+    this.memoryLimiter = memoryLimiter;
   }
 
   /// Supplies the data of a write and commits it.
@@ -38,8 +50,7 @@ public final class WritePipeline {
   }
 
   public <A> Future<A> write(WriteJob job, Body<A> body) {
-    var result =
-        context.sessions().acquire().compose(session -> write(job, body, session.reserve()));
+    var result = sessions.acquire().compose(session -> write(job, body, session.reserve()));
     if (job.sizeBytes() <= context.config().maxPackedBytes()) {
       context.packBatcher().onWriteStarted();
       result.onComplete(_ -> context.packBatcher().onWriteFinished());
@@ -48,9 +59,8 @@ public final class WritePipeline {
   }
 
   private <A> Future<A> write(WriteJob job, Body<A> body, WriteSession.Reservation reservation) {
-    CrashPoint.WRITE_BEGUN.hit();
-    return context
-        .buckets()
+    CrashPoint.WRITE_STARTED.hit();
+    return buckets
         .get(job.bucket())
         .compose(
             bucket -> writeWithPermit(job, body, bucket, writer -> send(body, writer), reservation))
@@ -65,8 +75,7 @@ public final class WritePipeline {
       Function<ObjectDataWriter, Future<ObjectDataWriter.WriteResult>> send,
       WriteSession.Reservation reservation) {
     long costBytes = body.memoryBytes() + memoryBytes(job, bucket);
-    return context
-        .memoryLimiter()
+    return memoryLimiter
         .acquire(costBytes)
         .compose(permit ->
             // Starting from a future ensures that a thrown exception also releases the permit.

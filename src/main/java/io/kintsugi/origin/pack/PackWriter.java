@@ -230,7 +230,7 @@ final class PackWriter {
 
   /// The state of the written data is unknown, so no record of the batch is acknowledged.
   private Future<Void> abandonPack(ActivePack pack, List<Allocation> batch, Throwable cause) {
-    CrashPoint.PACK_POISONED.hit();
+    CrashPoint.PACK_FAILED.hit();
     if (pack == activePack) {
       activePack = null;
     }

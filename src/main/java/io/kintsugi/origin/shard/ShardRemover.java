@@ -72,7 +72,7 @@ public final class ShardRemover {
           long size = sizeOf(driver, path);
           boolean found = size >= 0;
           if (found) {
-            CrashPoint.CLEAR_REMOVE.hit();
+            CrashPoint.CLEANUP_DELETING.hit();
           }
           driver.remove(path);
           if (found) {
@@ -83,7 +83,7 @@ public final class ShardRemover {
   }
 
   private static void passRemovalCrashPoints(String name) {
-    CrashPoint.CLEAR_REMOVED.hit();
+    CrashPoint.CLEANUP_DELETED.hit();
     if (PackName.parse(name).isPresent()) {
       CrashPoint.PACK_REMOVED.hit();
     }
@@ -145,10 +145,10 @@ public final class ShardRemover {
 
   private static PathResult moveToQuarantine(StorageDriver driver, String name)
       throws DriverException {
-    CrashPoint.CLEAR_MOVE.hit();
+    CrashPoint.CLEANUP_QUARANTINING.hit();
     var moved = move(driver, name, name, quarantinePath(name));
     if (moved.found()) {
-      CrashPoint.CLEAR_MOVED.hit();
+      CrashPoint.CLEANUP_QUARANTINED.hit();
       if (PackName.parse(name).isPresent()) {
         CrashPoint.PACK_QUARANTINED.hit();
       }
@@ -160,7 +160,7 @@ public final class ShardRemover {
       throws DriverException {
     var moved = move(driver, name, quarantinePath(name), name);
     if (moved.found()) {
-      CrashPoint.CLEAR_RESTORED.hit();
+      CrashPoint.CLEANUP_RESTORED.hit();
     }
     return moved;
   }
@@ -240,7 +240,7 @@ public final class ShardRemover {
     return done.compose(
             _ -> {
               if (results.stream().anyMatch(PathResult::found)) {
-                CrashPoint.CLEAR_FLUSHED.hit();
+                CrashPoint.CLEANUP_FLUSHED.hit();
               }
               return origin.verifyOwnership();
             })

@@ -182,7 +182,7 @@ public final class ShardWriter {
     for (var buffer : bytes) {
       file.write(ZeroCopyBuffers.view(buffer));
       BufferLease.release(buffer);
-      CrashPoint.SHARD_BEGUN.hit();
+      CrashPoint.SHARD_STARTED.hit();
     }
   }
 
@@ -231,7 +231,7 @@ public final class ShardWriter {
       abort(e);
       return;
     }
-    CrashPoint.SHARD_LANDED.hit();
+    CrashPoint.SHARD_DURABLE.hit();
     end();
     origin.recordSuccess(IoOperationType.WRITE, flushNanos);
     origin.recordBytesWritten(receivedBytes);

@@ -11,6 +11,7 @@ import io.kintsugi.contract.TreeWriteContract.DeleteEntry;
 import io.kintsugi.contract.TreeWriteContract.PutEntry;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ListWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -40,14 +41,6 @@ public final class TreeContentResource {
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d{0,18})-(\\d{0,18})");
   private static final int PARTIAL_CONTENT = 206;
   private static final int MAX_PAGE_SIZE = 1000;
-
-  private record Range(@Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
-    static final Range ALL = new Range(null, null, null);
-
-    boolean isAll() {
-      return equals(ALL);
-    }
-  }
 
   private final RuntimeEnvironment env;
 
@@ -92,10 +85,7 @@ public final class TreeContentResource {
     var bytes = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     bytes.pause();
     return env.bus()
-        .request(
-            TreeContract.READ_ENTRY,
-            new ReadEntry(
-                name, key, range.first(), range.last(), range.suffixBytes(), bytes.ticket()))
+        .request(TreeContract.READ_ENTRY, new ReadEntry(name, key, range, bytes.ticket()))
         .onFailure(cause -> bytes.cancel(KintsugiException.from(cause)))
         .map(opened -> {
           var headers = headers(opened.entry(), opened.unreachable());
@@ -104,26 +94,26 @@ public final class TreeContentResource {
             headers.put("X-Kintsugi-Cached-At", ResponseEnvelope.time(opened.asOf()));
           }
           headers.put("Content-Length", Long.toString(opened.lengthBytes()));
-          if (!range.isAll()) {
+          if (range.hasBounds()) {
             long last = opened.offset() + opened.lengthBytes() - 1;
             headers.put(
                 "Content-Range",
                 "bytes " + opened.offset() + "-" + last + "/" + opened.entry().stamp().sizeBytes());
           }
           return new RestResponse.Stream(
-              range.isAll() ? RestResponse.OK : PARTIAL_CONTENT, bytes, headers);
+              range.hasBounds() ? PARTIAL_CONTENT : RestResponse.OK, bytes, headers);
         });
   }
 
   /// Parses a single byte range. Any other header selects the whole file, as HTTP permits.
-  private static Range parseRange(@Nullable String header) {
+  private static ByteRange parseRange(@Nullable String header) {
     var match = header == null ? null : RANGE.matcher(header.strip());
     if (match == null || !match.matches()) {
-      return Range.ALL;
+      return ByteRange.ALL;
     }
     var first = number(match.group(1));
     var last = number(match.group(2));
-    return first == null ? new Range(null, null, last) : new Range(first, last, null);
+    return first == null ? new ByteRange(null, null, last) : new ByteRange(first, last, null);
   }
 
   private static @Nullable Long number(String digits) {

@@ -1,5 +1,6 @@
 package io.kintsugi.rest.support;
 
+import io.kintsugi.common.MemoryLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -7,9 +8,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.http.HttpHeaders;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.ext.web.RoutingContext;
-import java.time.Duration;
-import java.util.ArrayDeque;
-import java.util.Deque;
 import java.util.Map;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
@@ -17,8 +15,6 @@ import org.jspecify.annotations.Nullable;
 /// Bounds the memory used by concurrent block requests, which buffer whole blocks. A request that
 /// does not fit waits briefly in FIFO order before its body is read, and is then rejected.
 public final class BlockMemoryLimiter {
-  private static final Duration MAX_WAIT = Duration.ofSeconds(2);
-  private static final int MAX_WAITERS = 1_000;
 
   /// Covers buffer growth, the read-back and any previously stored content.
   private static final int COPIES_PER_PUT = 4;
@@ -32,43 +28,15 @@ public final class BlockMemoryLimiter {
   private static final long MAX_BUDGET_BYTES = 512L << 20;
   private static final int HEAP_DIVISOR = 8;
 
-  private final RuntimeEnvironment env;
+  private final MemoryLimiter limiter;
   private final long budgetBytes;
   private final BiConsumer<RoutingContext, KintsugiException> rejectHandler;
-  private final Deque<Reservation> waiting = new ArrayDeque<>();
-  private long reservedBytes;
-
-  private final class Reservation {
-    private final RoutingContext context;
-    private final long costBytes;
-    private RuntimeEnvironment.@Nullable Timer timer;
-    private boolean held;
-    private boolean ended;
-
-    Reservation(RoutingContext context, long costBytes) {
-      this.context = context;
-      this.costBytes = costBytes;
-    }
-
-    void end() {
-      ended = true;
-      if (timer != null) {
-        timer.cancel();
-      }
-      if (held) {
-        held = false;
-        reservedBytes -= costBytes;
-      }
-      waiting.remove(this);
-      admitWaiting();
-    }
-  }
 
   public BlockMemoryLimiter(
       RuntimeEnvironment env,
       long budgetBytes,
       BiConsumer<RoutingContext, KintsugiException> rejectHandler) {
-    this.env = env;
+    limiter = new MemoryLimiter(env, budgetBytes, 0);
     this.budgetBytes = budgetBytes;
     this.rejectHandler = rejectHandler;
   }
@@ -85,18 +53,19 @@ public final class BlockMemoryLimiter {
       context.next();
       return;
     }
-    var request = new Reservation(context, Math.min(cost, budgetBytes));
-    context.addEndHandler(_ -> request.end());
-    if (waiting.isEmpty() && fits(request)) {
-      reserve(request);
+    var permit = limiter.acquire(cost);
+    context.addEndHandler(_ -> limiter.cancel(permit));
+    if (permit.succeeded()) {
       context.next();
-    } else if (waiting.size() >= MAX_WAITERS) {
-      reject(request);
-    } else {
-      context.request().pause();
-      waiting.add(request);
-      request.timer = env.after(MAX_WAIT, () -> reject(request));
+      return;
     }
+    context.request().pause();
+    permit
+        .onSuccess(_ -> {
+          context.next();
+          context.request().resume();
+        })
+        .onFailure(_ -> reject(context));
   }
 
   private static long costBytes(RoutingContext context) {
@@ -116,35 +85,10 @@ public final class BlockMemoryLimiter {
     return header != null && header.matches("[0-9]{1,15}") ? Long.parseLong(header) : limit;
   }
 
-  private boolean fits(Reservation request) {
-    return reservedBytes + request.costBytes <= budgetBytes;
-  }
-
-  private void reserve(Reservation request) {
-    request.held = true;
-    reservedBytes += request.costBytes;
-  }
-
-  private void admitWaiting() {
-    while (!waiting.isEmpty() && fits(waiting.element())) {
-      var request = waiting.remove();
-      if (request.timer != null) {
-        request.timer.cancel();
-      }
-      reserve(request);
-      request.context.next();
-      request.context.request().resume();
-    }
-  }
-
-  private void reject(Reservation request) {
-    waiting.remove(request);
-    if (request.ended) {
-      return;
-    }
-    request.context.request().resume();
+  private void reject(RoutingContext context) {
+    context.request().resume();
     rejectHandler.accept(
-        request.context,
+        context,
         KintsugiException.of(
                 FailureCode.UNAVAILABLE,
                 "Too many concurrent block requests",

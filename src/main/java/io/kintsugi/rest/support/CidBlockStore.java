@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -162,7 +163,7 @@ public final class CidBlockStore {
     var cid = info.cid();
     var source = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     source.pause();
-    var request = new GetObject(BUCKET, cid.toBase32(), null, null, null, null, source.ticket());
+    var request = new GetObject(BUCKET, cid.toBase32(), null, ByteRange.ALL, source.ticket());
     return env.bus()
         .request(ObjectContract.GET_OBJECT, request)
         .onFailure(cause -> source.cancel(KintsugiException.from(cause)))

@@ -1,6 +1,7 @@
 package io.kintsugi.s3.federation;
 
 import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -13,9 +14,9 @@ import io.kintsugi.s3.handler.PutHandlers;
 import io.kintsugi.s3.handler.ShardedObjectSource;
 import io.kintsugi.s3.http.KeepAliveResponse;
 import io.kintsugi.s3.http.S3RequestContext;
-import io.kintsugi.s3.protocol.ByteRange;
 import io.kintsugi.s3.protocol.CopySource;
 import io.kintsugi.s3.protocol.ObjectHeaders;
+import io.kintsugi.s3.protocol.RangeHeader;
 import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -66,7 +67,7 @@ public final class TreeCopyHandlers {
             : transfer(
                 context,
                 source,
-                null,
+                ByteRange.ALL,
                 (opened, sink) -> writeTarget(context, copy, info, opened, sink));
     return keepAlive.respond(
         context.exchange(),
@@ -123,8 +124,7 @@ public final class TreeCopyHandlers {
       S3RequestContext context, S3Operation.UploadPartCopy copy, String bucket, String key) {
     var head = context.head();
     ObjectHeaders.rejectUnsupported(head);
-    var text = head.header("x-amz-copy-source-range");
-    var range = text == null ? null : ByteRange.parseCopyRange(text);
+    var range = RangeHeader.parseCopyRange(head);
     Future<CopyResult> copied =
         transfer(
             context,
@@ -154,7 +154,7 @@ public final class TreeCopyHandlers {
   private Future<CopyResult> transfer(
       S3RequestContext context,
       CopySource source,
-      @Nullable ByteRange range,
+      ByteRange range,
       BiFunction<ObjectContract.ObjectOpened, ByteStreamSink, Future<CopyResult>> store) {
     var stream = env.streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
     stream.pause();
@@ -166,13 +166,7 @@ public final class TreeCopyHandlers {
         .open(
             context.exchange(),
             new ObjectContract.GetObject(
-                source.bucket(),
-                source.key(),
-                source.versionId(),
-                range == null ? null : range.first(),
-                range == null ? null : range.last(),
-                null,
-                stream.ticket()))
+                source.bucket(), source.key(), source.versionId(), range, stream.ticket()))
         .compose(opened -> {
           var result =
               ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX)
@@ -180,9 +174,7 @@ public final class TreeCopyHandlers {
           if (result != ReadPreconditions.Result.GO_ON) {
             return Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED));
           }
-          if (range != null) {
-            range.requireWithin(opened.info().sizeBytes());
-          }
+          range.requireWithin(opened.info().sizeBytes());
           return pipe(
               stream,
               sink -> {

@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
 import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
 import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
 import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -163,7 +164,7 @@ public final class TreeMultipartHandlers {
         .request(
             ObjectContract.GET_OBJECT,
             new ObjectContract.GetObject(
-                STAGING_BUCKET, stagingKey, null, null, null, null, stream.ticket()))
+                STAGING_BUCKET, stagingKey, null, ByteRange.ALL, stream.ticket()))
         .recover(cause ->
             Future.failedFuture(
                 KintsugiException.from(cause).is(FailureCode.NOT_FOUND)

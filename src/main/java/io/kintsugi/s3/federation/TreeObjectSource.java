@@ -54,13 +54,7 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
     return env.bus()
         .request(
             TreeContract.READ_ENTRY,
-            new ReadEntry(
-                request.bucket(),
-                request.key(),
-                request.first(),
-                request.last(),
-                request.suffixBytes(),
-                request.destination()))
+            new ReadEntry(request.bucket(), request.key(), request.range(), request.destination()))
         .map(opened -> {
           addCompletenessHeaders(exchange, opened.unreachable());
           exchange.addResponseHeader("x-kintsugi-served-from", opened.servedFrom());

@@ -12,9 +12,9 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.s3.http.KeepAliveResponse;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
-import io.kintsugi.s3.protocol.ByteRange;
 import io.kintsugi.s3.protocol.CopySource;
 import io.kintsugi.s3.protocol.ObjectHeaders;
+import io.kintsugi.s3.protocol.RangeHeader;
 import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
@@ -93,8 +93,7 @@ public final class CopyHandlers {
   public Future<Void> copyPart(S3RequestContext context, S3Operation.UploadPartCopy copy) {
     var head = context.head();
     ObjectHeaders.rejectUnsupported(head);
-    var text = head.header("x-amz-copy-source-range");
-    var range = text == null ? null : ByteRange.parseCopyRange(text);
+    var range = RangeHeader.parseCopyRange(head);
     var source = copy.source();
     var response =
         checkSourceConditions(head, source)
@@ -107,8 +106,7 @@ public final class CopyHandlers {
                         source.key(),
                         source.versionId(),
                         condition,
-                        range == null ? null : range.first(),
-                        range == null ? null : range.last(),
+                        range,
                         copy.bucket(),
                         copy.key(),
                         copy.uploadId(),

@@ -2,6 +2,7 @@ package io.kintsugi.s3.handler;
 
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -12,9 +13,9 @@ import io.kintsugi.s3.auth.SigV4Signature;
 import io.kintsugi.s3.http.ResponseBodyStreamer;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
-import io.kintsugi.s3.protocol.ByteRange;
 import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.ObjectHeaders;
+import io.kintsugi.s3.protocol.RangeHeader;
 import io.kintsugi.s3.protocol.ReadPreconditions;
 import io.kintsugi.s3.protocol.RunningChecksum;
 import io.kintsugi.s3.protocol.S3ErrorCode;
@@ -39,12 +40,12 @@ public final class GetHandlers {
   /// @param partCount the object's number of parts, if one part is requested
   private record ReadPlan(
       S3Operation.GetObject get,
-      @Nullable ByteRange range,
+      ByteRange range,
       @Nullable String expectedVersionId,
       @Nullable Integer partCount) {
     /// An empty part has no range, but must not be treated as a read of the entire object.
     boolean isEmptyPart() {
-      return get.partNumber() != null && range == null;
+      return get.partNumber() != null && !range.hasBounds();
     }
   }
 
@@ -134,9 +135,10 @@ public final class GetHandlers {
   }
 
   private Future<Void> read(S3RequestContext context, S3Operation.GetObject get, int attempt) {
-    var range = ByteRange.parse(context.head().header("range"));
+    var range = RangeHeader.parse(context.head().header("range"));
     boolean needsMetadata =
-        get.partNumber() != null || (range != null && context.head().header("if-range") != null);
+        get.partNumber() != null
+            || (range.hasBounds() && context.head().header("if-range") != null);
     return needsMetadata
         ? find(context, get)
             .compose(object -> {
@@ -151,7 +153,7 @@ public final class GetHandlers {
   private static ReadPlan planRead(
       S3RequestHead head,
       S3Operation.GetObject get,
-      @Nullable ByteRange range,
+      ByteRange range,
       CatalogContract.ObjectHead object) {
     var number = get.partNumber();
     if (number != null) {
@@ -161,17 +163,17 @@ public final class GetHandlers {
           get, part, object.versionId(), partCount == 0 ? null : Integer.valueOf(partCount));
     }
     return new ReadPlan(
-        get, matchesIfRange(head, object.info()) ? range : null, object.versionId(), null);
+        get, matchesIfRange(head, object.info()) ? range : ByteRange.ALL, object.versionId(), null);
   }
 
-  /// Returns the byte range of a part, or null if it is empty.
-  private static @Nullable ByteRange partRange(List<Long> sizes, long sizeBytes, int number) {
+  /// Returns the byte range of a part, which has no bounds if the part is empty.
+  private static ByteRange partRange(List<Long> sizes, long sizeBytes, int number) {
     if (number > Math.max(1, sizes.size())) {
       throw S3GatewayException.of(S3ErrorCode.INVALID_PART_NUMBER);
     }
     long offset = sizes.stream().limit(number - 1L).mapToLong(Long::longValue).sum();
     long length = sizes.isEmpty() ? sizeBytes : sizes.get(number - 1);
-    return length == 0 ? null : new ByteRange(offset, offset + length - 1, null);
+    return length == 0 ? ByteRange.ALL : new ByteRange(offset, offset + length - 1, null);
   }
 
   private static boolean matchesIfRange(S3RequestHead head, ObjectInfo info) {
@@ -195,13 +197,7 @@ public final class GetHandlers {
     var range = plan.range();
     var request =
         new ObjectContract.GetObject(
-            get.bucket(),
-            get.key(),
-            get.versionId(),
-            range == null ? null : range.first(),
-            range == null ? null : range.last(),
-            range == null ? null : range.suffixBytes(),
-            source.ticket());
+            get.bucket(), get.key(), get.versionId(), range, source.ticket());
     return objectSource
         .open(exchange, request)
         .compose(opened -> {
@@ -233,7 +229,7 @@ public final class GetHandlers {
       return;
     }
     var slice = new ByteRange.Slice(opened.offset(), opened.lengthBytes());
-    var headers = responseHeaders(context.head(), opened.info(), plan.range() != null, slice);
+    var headers = responseHeaders(context.head(), opened.info(), plan.range().hasBounds(), slice);
     if (plan.partCount() != null) {
       headers.put("x-amz-mp-parts-count", plan.partCount().toString());
     }
@@ -242,7 +238,7 @@ public final class GetHandlers {
       headers.put("x-kintsugi-cached-at", HttpHeaderFormat.formatDate(opened.cachedAt()));
     }
     new ResponseBodyStreamer(
-            exchange, source, plan.range() == null ? 200 : 206, headers, slice.lengthBytes())
+            exchange, source, plan.range().hasBounds() ? 206 : 200, headers, slice.lengthBytes())
         .start();
   }
 
@@ -257,17 +253,15 @@ public final class GetHandlers {
       return null;
     }
     var plan =
-        planRead(context.head(), get, ByteRange.parse(context.head().header("range")), object);
+        planRead(context.head(), get, RangeHeader.parse(context.head().header("range")), object);
     var range = plan.range();
-    long totalBytes = plan.isEmptyPart() ? 0 : info.sizeBytes();
-    var slice =
-        range == null ? new ByteRange.Slice(0, totalBytes) : range.resolve(info.sizeBytes());
-    var headers = responseHeaders(context.head(), info, range != null, slice);
+    var slice = range.resolve(plan.isEmptyPart() ? 0 : info.sizeBytes());
+    var headers = responseHeaders(context.head(), info, range.hasBounds(), slice);
     headers.put("content-length", Long.toString(slice.lengthBytes()));
     if (plan.partCount() != null) {
       headers.put("x-amz-mp-parts-count", plan.partCount().toString());
     }
-    exchange.respond(range == null ? 200 : 206, headers);
+    exchange.respond(range.hasBounds() ? 206 : 200, headers);
     return null;
   }
 

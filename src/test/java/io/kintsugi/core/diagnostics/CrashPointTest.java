@@ -18,7 +18,7 @@ class CrashPointTest {
   @ParameterizedTest
   @EnumSource
   void everyPointIsUsedAndDocumented(CrashPoint point) throws IOException {
-    assertThat(Files.readString(Path.of("docs/design/fault-testing.md")))
+    assertThat(Files.readString(Path.of("docs/reference/crash-points.md")))
         .contains("| `" + point.externalName() + "` |");
     try (var files = Files.walk(Path.of("src/main/java"))) {
       var usages =

@@ -33,7 +33,7 @@ class ByteStreamFailureTest {
 
   /// A stream endpoint that sends only the frames the test specifies.
   private final class ScriptedPeer {
-    private final String address = "blob.puppet." + TraceContext.newId();
+    private final String address = "stream." + TraceContext.newId();
     private final ArrayDeque<StreamFrame> received = new ArrayDeque<>();
     private final List<Promise<StreamFrame>> waiting = new ArrayList<>();
 
@@ -106,10 +106,10 @@ class ByteStreamFailureTest {
     var collector =
         right.call(() ->
             StreamCollector.from(
-                right.multiplexer().accept(new StreamOffer("blob.gone", 1), WINDOW)));
+                right.multiplexer().accept(new StreamOffer("stream.gone", 1), WINDOW)));
     assertThat(awaitFailure(collector.ended()).code()).isEqualTo(FailureCode.UNAVAILABLE);
     var sink =
-        right.call(() -> right.multiplexer().connect(new StreamTicket("blob.gone", 1, WINDOW)));
+        right.call(() -> right.multiplexer().connect(new StreamTicket("stream.gone", 1, WINDOW)));
     assertThat(awaitFailure(sink.done()).code()).isEqualTo(FailureCode.UNAVAILABLE);
     assertThat(right.call(() -> right.multiplexer().openStreamCount())).isZero();
   }

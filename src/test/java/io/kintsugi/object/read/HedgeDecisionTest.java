@@ -17,10 +17,11 @@ class HedgeDecisionTest {
 
   @Test
   void doesNotHedgeWhenMostReadsOrOriginsAreImpaired() {
-    assertThat(HedgeDecision.decide(6, 4, 6, 0, 8, 8)).isEqualTo(HedgeDecision.ALL_DAWDLE);
+    assertThat(HedgeDecision.decide(6, 4, 6, 0, 8, 8)).isEqualTo(HedgeDecision.MOST_READS_LATE);
     assertThat(HedgeDecision.decide(6, 3, 6, 0, 8, 8)).isEqualTo(HedgeDecision.READ_ANOTHER);
     assertThat(HedgeDecision.decide(6, 1, 1, 0, 8, 8)).isEqualTo(HedgeDecision.READ_ANOTHER);
-    assertThat(HedgeDecision.decide(6, 1, 6, 5, 8, 8)).isEqualTo(HedgeDecision.POOL_IS_ILL);
+    assertThat(HedgeDecision.decide(6, 1, 6, 5, 8, 8))
+        .isEqualTo(HedgeDecision.MOST_ORIGINS_IMPAIRED);
     assertThat(HedgeDecision.decide(6, 1, 6, 4, 8, 8)).isEqualTo(HedgeDecision.READ_ANOTHER);
   }
 

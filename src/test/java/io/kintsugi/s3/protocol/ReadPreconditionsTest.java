@@ -3,7 +3,9 @@ package io.kintsugi.s3.protocol;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.core.KintsugiException;
 import java.time.Instant;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -63,23 +65,23 @@ class ReadPreconditionsTest {
     "bytes=-99, 0, 10"
   })
   void resolvesRange(String header, long offset, long length) {
-    var range = ByteRange.parse(header);
-    assertThat(range).isNotNull();
+    var range = RangeHeader.parse(header);
+
     assertThat(range.resolve(10)).isEqualTo(new ByteRange.Slice(offset, length));
   }
 
   @ParameterizedTest
   @ValueSource(strings = {"bytes=10-", "bytes=10-11", "bytes=-0"})
   void rejectsRangeBeyondEnd(String header) {
-    var range = ByteRange.parse(header);
-    assertThat(range).isNotNull();
-    assertThatThrownBy(() -> range.resolve(10)).isInstanceOf(S3GatewayException.class);
+    var range = RangeHeader.parse(header);
+
+    assertThatThrownBy(() -> range.resolve(10)).isInstanceOf(KintsugiException.class);
   }
 
   @ParameterizedTest
   @ValueSource(
       strings = {"bytes=5-2", "bytes=-", "bytes=a-b", "bytes=0-1,3-4", "items=0-1", "bytes=0"})
   void ignoresMalformedRange(String header) {
-    assertThat(ByteRange.parse(header)).isNull();
+    assertThat(RangeHeader.parse(header)).isEqualTo(ByteRange.ALL);
   }
 }

@@ -1,26 +1,16 @@
-package io.kintsugi.object.support;
+package io.kintsugi.common;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.VertxEnvironment;
-import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
-import org.junit.jupiter.api.AfterEach;
+import io.kintsugi.core.SimulatedTime;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
 class MemoryLimiterTest {
   private static final long MIB = 1 << 20;
 
-  private final Vertx vertx = Vertx.vertx();
-  private final RuntimeEnvironment env = VertxEnvironment.of(vertx, new JsonObject());
-  private final MemoryLimiter limiter = new MemoryLimiter(env, 64 * MIB);
-
-  @AfterEach
-  void close() {
-    vertx.close().toCompletionStage().toCompletableFuture().join();
-  }
+  private final MemoryLimiter limiter =
+      new MemoryLimiter(new SimulatedTime(null), 64 * MIB, 4 * MIB);
 
   @Test
   @DisplayName("F2: slow readers of large objects do not starve small requests")
@@ -33,6 +23,26 @@ class MemoryLimiterTest {
     for (int i = 0; i < 100; i++) {
       assertThat(limiter.acquire(4096).succeeded()).as("small request " + i).isTrue();
     }
+  }
+
+  @Test
+  void cancelledWaiterUnblocksTheQueue() {
+    var running = limiter.acquire(40 * MIB);
+    var cancelled = limiter.acquire(40 * MIB);
+    var next = limiter.acquire(10 * MIB);
+    assertThat(next.isComplete()).isFalse();
+    limiter.cancel(cancelled);
+    assertThat(next.succeeded()).isTrue();
+    limiter.cancel(running);
+    assertThat(limiter.usedBytes()).isEqualTo(10 * MIB);
+  }
+
+  @Test
+  void rejectsImmediatelyWhenQueueIsFull() {
+    for (int i = 0; i <= 1_000; i++) {
+      assertThat(limiter.acquire(40 * MIB).failed()).isFalse();
+    }
+    assertThat(limiter.acquire(40 * MIB).failed()).isTrue();
   }
 
   @Test

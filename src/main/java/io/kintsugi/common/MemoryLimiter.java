@@ -1,4 +1,4 @@
-package io.kintsugi.object.support;
+package io.kintsugi.common;
 
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
@@ -21,19 +21,22 @@ public final class MemoryLimiter {
   /// A request is small if it needs at most 1/64 of the budget.
   private static final int SMALL_REQUEST_DIVISOR = 64;
 
-  private static final int RESERVE_DIVISOR = 16;
+  private static final int MAX_WAITERS = 1_000;
 
   private final RuntimeEnvironment env;
   private final long budgetBytes;
+  private final long smallReserveBytes;
   private final ArrayDeque<Waiter> queue = new ArrayDeque<>();
   private long usedBytes;
   private long smallRequestBytes;
 
   private record Waiter(long costBytes, Promise<Permit> granted) {}
 
-  public MemoryLimiter(RuntimeEnvironment env, long budgetBytes) {
+  /// @param smallReserveBytes the part of the budget reserved for small requests; 0 for strict FIFO
+  public MemoryLimiter(RuntimeEnvironment env, long budgetBytes, long smallReserveBytes) {
     this.env = env;
     this.budgetBytes = budgetBytes;
+    this.smallReserveBytes = smallReserveBytes;
   }
 
   /// A memory reservation. Releasing it is idempotent.
@@ -59,9 +62,12 @@ public final class MemoryLimiter {
 
   public Future<Permit> acquire(long requestedBytes) {
     // Cap oversized requests so that they can run alone.
-    long costBytes = Math.min(requestedBytes, budgetBytes - budgetBytes / RESERVE_DIVISOR);
+    long costBytes = Math.min(requestedBytes, budgetBytes - smallReserveBytes);
     if (fits(costBytes) && (queue.isEmpty() || mayBypassQueue(costBytes))) {
       return Future.succeededFuture(new Permit(costBytes));
+    }
+    if (queue.size() >= MAX_WAITERS) {
+      return Future.failedFuture(slowDown());
     }
     Promise<Permit> granted = Promise.promise();
     var waiter = new Waiter(costBytes, granted);
@@ -70,11 +76,22 @@ public final class MemoryLimiter {
         env.after(
             MAX_WAIT,
             () -> {
-              queue.remove(waiter);
-              granted.tryFail(slowDown());
-              admitWaiting();
+              if (queue.remove(waiter)) {
+                granted.fail(slowDown());
+                admitWaiting();
+              }
             });
     return granted.future().onSuccess(_ -> timer.cancel());
+  }
+
+  /// Releases the permit of an [#acquire] call, or removes the call from the queue if it still
+  /// waits.
+  public void cancel(Future<Permit> acquisition) {
+    if (acquisition.succeeded()) {
+      acquisition.result().release();
+    } else if (queue.removeIf(waiter -> waiter.granted().future().equals(acquisition))) {
+      admitWaiting();
+    }
   }
 
   private static KintsugiException slowDown() {
@@ -86,7 +103,7 @@ public final class MemoryLimiter {
 
   /// Small requests bypass the queue only up to the reserve, so that large ones are not starved.
   private boolean mayBypassQueue(long costBytes) {
-    return isSmall(costBytes) && smallRequestBytes + costBytes <= budgetBytes / RESERVE_DIVISOR;
+    return isSmall(costBytes) && smallRequestBytes + costBytes <= smallReserveBytes;
   }
 
   private boolean isSmall(long costBytes) {
@@ -94,7 +111,7 @@ public final class MemoryLimiter {
   }
 
   private boolean fits(long costBytes) {
-    long reservedBytes = isSmall(costBytes) ? 0 : budgetBytes / RESERVE_DIVISOR;
+    long reservedBytes = isSmall(costBytes) ? 0 : smallReserveBytes;
     return usedBytes + costBytes <= budgetBytes - reservedBytes;
   }
 

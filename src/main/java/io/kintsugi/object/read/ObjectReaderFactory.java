@@ -1,0 +1,27 @@
+package io.kintsugi.object.read;
+
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.core.RuntimeEnvironment;
+/// Looks up objects and opens readers that share one view of origin health and latency.
+import io.kintsugi.object.support.OriginStateCache;
+import io.vertx.core.Future;
+import org.jspecify.annotations.Nullable;
+
+public record ObjectReaderFactory(
+    RuntimeEnvironment env, OriginStateCache origins, HedgedReadController hedging) {
+  /// Looks up a version. Segments outside a non-null `range` may be omitted.
+  public Future<ObjectEntry> find(
+      String bucket, String key, @Nullable String versionId, @Nullable ByteRange range) {
+    var request = new FindObject(bucket, key, versionId, range);
+    return origins
+        .ensureLoaded()
+        .compose(_ -> env.bus().request(CatalogContract.FIND_OBJECT, request));
+  }
+
+  public ObjectDataReader open(ObjectEntry entry, long offset, long lengthBytes) {
+    return new ObjectDataReader(this, entry, offset, lengthBytes);
+  }
+}

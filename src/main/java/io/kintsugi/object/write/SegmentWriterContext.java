@@ -1,0 +1,13 @@
+package io.kintsugi.object.write;
+
+import io.kintsugi.core.RuntimeEnvironment;
+/// The settings and pack batching state shared by the segment writers of one verticle instance.
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.object.support.DataPathConfig;
+
+public record SegmentWriterContext(
+    RuntimeEnvironment env,
+    DataPathConfig config,
+    ClusterKey clusterKey,
+    PackPlacementCache packPlacements,
+    PackWriteBatcher packBatcher) {}
