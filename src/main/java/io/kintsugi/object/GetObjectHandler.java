@@ -10,7 +10,6 @@ import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.origin.OriginKind;
-import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.BufferLease;
