@@ -1,5 +1,7 @@
 package io.kintsugi.contract;
 
+import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
@@ -36,13 +38,12 @@ public final class JournalContract {
 
   /// Replication state of the journal.
   ///
-  /// @param state `free`, or the reason the catalog is fenced
   /// @param durableSeq the last change that is durable on enough origins; 0 before the first
   /// @param copies the number of origins that should hold each change
   /// @param origins the origins currently written to
   /// @param rebuild the latest rebuild since the node started, or null
   public record JournalView(
-      String state,
+      FenceCode state,
       @Nullable String reason,
       long durableSeq,
       int copies,
@@ -61,9 +62,18 @@ public final class JournalContract {
   /// @param fromEmpty discard the current catalog contents first
   public record StartRebuild(boolean dryRun, boolean acceptGap, boolean fromEmpty) {}
 
+  public enum RebuildPhase implements LabeledEnum {
+    READING,
+    LOADING,
+    REPLAYING,
+    ADOPTING,
+    FINISHING,
+    DONE,
+    FAILED
+  }
+
   /// Progress and result of a catalog rebuild.
   ///
-  /// @param phase reading, loading, replaying, adopting, finishing, done or failed
   /// @param fromSeq the catalog's last change before the rebuild
   /// @param toSeq the last change found on the origins
   /// @param seq the last change applied so far
@@ -77,7 +87,7 @@ public final class JournalContract {
   /// @param error the failure message, or null
   public record RebuildView(
       boolean dryRun,
-      String phase,
+      RebuildPhase phase,
       long fromSeq,
       long toSeq,
       long seq,

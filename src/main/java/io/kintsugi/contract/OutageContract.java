@@ -1,5 +1,6 @@
 package io.kintsugi.contract;
 
+import io.kintsugi.contract.model.OutageState;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
@@ -27,10 +28,8 @@ public final class OutageContract {
 
   /// An ongoing outage.
   ///
-  /// @param state `away` (down), `absent` (out: down for longer than `rebuild_after`), `lost`
-  ///   (marked by an operator) or `returning` (up, but not yet stable)
   /// @param since when the origin was first found down
-  public record OriginOutage(String originId, String state, Instant since) {}
+  public record OriginOutage(String originId, OutageState state, Instant since) {}
 
   /// All ongoing outages and the state of their backfill.
   ///

@@ -5,6 +5,7 @@ import com.fasterxml.jackson.annotation.JsonValue;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.bus.Topic;
@@ -247,7 +248,7 @@ public final class TreeContract {
   }
 
   /// Selects the content to serve when the replicas of a key differ.
-  public enum ConflictPolicy {
+  public enum ConflictPolicy implements LabeledEnum {
     /// The replica on the preferred source.
     PRIORITY,
     /// The most recently modified replica.
@@ -255,10 +256,14 @@ public final class TreeContract {
     /// Like [#PRIORITY], and also lists the other contents as `<key> (from <origin>)`.
     KEEP_BOTH;
 
-    @JsonValue
+    @Override
+    public String label() {
+      return name().toLowerCase(Locale.ROOT);
+    }
+
     @Override
     public String toString() {
-      return name().toLowerCase(Locale.ROOT);
+      return label();
     }
   }
 

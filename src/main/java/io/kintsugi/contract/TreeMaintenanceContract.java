@@ -2,6 +2,7 @@ package io.kintsugi.contract;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.annotation.JsonValue;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
@@ -195,7 +196,7 @@ public final class TreeMaintenanceContract {
       @Nullable String reason) {}
 
   /// The repairs that background maintenance may make.
-  public enum MirrorMode {
+  public enum MirrorMode implements LabeledEnum {
     /// Only report corruption.
     OFF,
     /// Repair corrupt replicas from intact ones.
@@ -203,10 +204,9 @@ public final class TreeMaintenanceContract {
     /// Also synchronize missing and differing replicas with the primary.
     EQUAL;
 
-    @JsonValue
     @Override
     public String toString() {
-      return name().toLowerCase(Locale.ROOT);
+      return label();
     }
   }
 

@@ -21,7 +21,6 @@ import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -181,12 +180,7 @@ final class GarbageCollector {
   private Future<PoolSnapshot> loadSnapshot() {
     var stats = env.bus().request(CatalogGcContract.GET_GARBAGE_STATS, new GetGarbageStats());
     var list = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
-    return Future.all(stats, list)
-        .map(_ -> {
-          var origins = new HashMap<String, OriginState>();
-          list.result().origins().forEach(origin -> origins.put(origin.id(), origin));
-          return new PoolSnapshot(stats.result(), origins);
-        });
+    return Future.all(stats, list).map(_ -> new PoolSnapshot(stats.result(), list.result().byId()));
   }
 
   private Future<Void> collectOrigins(
@@ -208,7 +202,8 @@ final class GarbageCollector {
         case GcEligibility.TooManyOrphans exceeded -> onOrphanLimitExceeded(id, exceeded);
         case GcEligibility.Eligible(var incarnation) -> {
           overOrphanLimit.remove(id);
-          tasks.add(collectOrigin(id, new GcTaskContext(incarnation, epoch, this::shouldContinue)));
+          tasks.add(
+              collectOrigin(id, new GcTaskContext(env, incarnation, epoch, this::shouldContinue)));
         }
       }
     }

@@ -26,7 +26,7 @@ final class GcLease {
 
   GcLease(RuntimeEnvironment env) {
     this.env = env;
-    holder = env.node() + "/collect/" + HexFormat.of().toHexDigits(env.random().nextLong());
+    holder = env.node() + "/gc/" + HexFormat.of().toHexDigits(env.random().nextLong());
   }
 
   boolean isHeld() {

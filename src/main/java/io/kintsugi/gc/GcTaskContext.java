@@ -5,6 +5,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.util.function.BooleanSupplier;
 
 /// The fencing tokens and cancellation check for one origin in one GC pass.
@@ -12,11 +13,18 @@ import java.util.function.BooleanSupplier;
 /// @param incarnation the origin's incarnation when the pass started
 /// @param epoch the epoch of the GC lease
 /// @param shouldContinue once false, further requests fail with CANCELLED
-record GcTaskContext(String incarnation, long epoch, BooleanSupplier shouldContinue) {
-  <Q extends Record, A extends Record> Future<A> request(
-      RuntimeEnvironment env, RpcMethod<Q, A> call, Q request) {
+record GcTaskContext(
+    RuntimeEnvironment env, String incarnation, long epoch, BooleanSupplier shouldContinue) {
+  <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> call, Q request) {
     return shouldContinue.getAsBoolean()
         ? env.bus().request(call, request)
         : Future.failedFuture(KintsugiException.of(FailureCode.CANCELLED, "GC pass was stopped"));
+  }
+
+  /// Waits as long as the throttle requires after processing `items` since `startNanos`.
+  Future<Void> pause(GcThrottle throttle, int items, long startNanos) {
+    Promise<Void> elapsed = Promise.promise();
+    env.after(throttle.pauseAfter(items, env.nanos() - startNanos), elapsed::complete);
+    return elapsed.future();
   }
 }

@@ -19,12 +19,12 @@ import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
 import io.kintsugi.contract.origin.OriginGcContract.PathResult;
 import io.kintsugi.contract.origin.OriginGcContract.PathResults;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -69,7 +69,8 @@ final class OriginGcTask {
 
   /// @param failed the number of leading entries to skip because their deletion failed in this pass
   private Future<Void> deleteGarbage(int failed) {
-    return request(
+    return context
+        .request(
             CatalogGcContract.LIST_GARBAGE_SHARDS,
             new ListGarbageShards(
                 context.epoch(), originId, context.incarnation(), failed, FILES_PER_PAGE))
@@ -82,7 +83,8 @@ final class OriginGcTask {
           long startNanos = env.nanos();
           return deletePage(garbage)
               .compose(deleted ->
-                  pause(countFiles(garbage), startNanos)
+                  context
+                      .pause(throttle, countFiles(garbage), startNanos)
                       .compose(_ -> deleteGarbage(failed + garbage.size() - deleted)));
         });
   }
@@ -113,7 +115,8 @@ final class OriginGcTask {
           CrashPoint.GC_DELETED.hit();
           return deleted.isEmpty()
               ? Future.succeededFuture(0)
-              : request(
+              : context
+                  .request(
                       CatalogGcContract.CONFIRM_DELETED,
                       new ConfirmDeleted(originId, context.incarnation(), deleted, bytes))
                   .map(_ -> deleted.size());
@@ -126,32 +129,31 @@ final class OriginGcTask {
   }
 
   private Future<Void> recordPacks() {
-    return request(OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
+    return context
+        .request(OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
         .compose(response -> {
           var sealed =
               response.packs().stream()
                   .filter(pack -> !pack.open())
                   .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
                   .toList();
-          Future<Void> done = Future.succeededFuture();
-          for (int from = 0; from < sealed.size(); from += INVENTORY_PAGE_SIZE) {
-            var batch = sealed.subList(from, Math.min(sealed.size(), from + INVENTORY_PAGE_SIZE));
-            done =
-                done.compose(_ ->
-                        request(CatalogGcContract.RECORD_PACKS, new RecordPacks(originId, batch)))
-                    .mapEmpty();
-          }
-          return done;
+          return SequentialFutures.forEach(
+              SequentialFutures.partition(sealed, INVENTORY_PAGE_SIZE),
+              batch ->
+                  context.request(
+                      CatalogGcContract.RECORD_PACKS, new RecordPacks(originId, batch)));
         });
   }
 
   private Future<Void> recordQuarantine(@Nullable String after) {
-    return request(
+    return context
+        .request(
             OriginGcContract.LIST_QUARANTINE.at(originId),
             new ListQuarantine(context.incarnation(), after, INVENTORY_PAGE_SIZE))
         .compose(page -> {
           var next = page.nextAfter();
-          return request(
+          return context
+              .request(
                   CatalogGcContract.RECORD_QUARANTINE, new RecordQuarantine(originId, page.names()))
               .compose(_ -> next == null ? Future.succeededFuture() : recordQuarantine(next));
         });
@@ -159,7 +161,8 @@ final class OriginGcTask {
 
   private Future<Void> processOrphans(@Nullable String after) {
     var request = new ClassifyOrphans(context.epoch(), originId, after, FILES_PER_PAGE);
-    return request(CatalogGcContract.CLASSIFY_ORPHANS, request)
+    return context
+        .request(CatalogGcContract.CLASSIFY_ORPHANS, request)
         .compose(decisions -> {
           long startNanos = env.nanos();
           int fileCount =
@@ -170,8 +173,10 @@ final class OriginGcTask {
             CrashPoint.GC_CLASSIFIED.hit();
           }
           return applyDecisions(decisions)
-              .compose(
-                  _ -> fileCount == 0 ? Future.succeededFuture() : pause(fileCount, startNanos))
+              .compose(_ ->
+                  fileCount == 0
+                      ? Future.succeededFuture()
+                      : context.pause(throttle, fileCount, startNanos))
               .compose(_ -> {
                 var next = decisions.nextAfter();
                 return next == null ? Future.succeededFuture() : processOrphans(next);
@@ -213,7 +218,8 @@ final class OriginGcTask {
     freedBytes += bytes;
     return moved.isEmpty() && resolved.isEmpty()
         ? Future.succeededFuture()
-        : request(
+        : context
+            .request(
                 CatalogGcContract.RECORD_ORPHAN_RESULTS,
                 new RecordOrphanResults(originId, moved, resolved, fileCount, bytes))
             .mapEmpty();
@@ -223,17 +229,8 @@ final class OriginGcTask {
       RpcMethod<PathBatch, PathResults> call, List<String> names, boolean quarantined) {
     return names.isEmpty()
         ? Future.succeededFuture(List.of())
-        : request(call.at(originId), new PathBatch(context.incarnation(), names, quarantined))
+        : context
+            .request(call.at(originId), new PathBatch(context.incarnation(), names, quarantined))
             .map(PathResults::results);
-  }
-
-  private Future<Void> pause(int fileCount, long startNanos) {
-    Promise<Void> elapsed = Promise.promise();
-    env.after(throttle.pauseAfter(fileCount, env.nanos() - startNanos), elapsed::complete);
-    return elapsed.future();
-  }
-
-  private <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> call, Q request) {
-    return context.request(env, call, request);
   }
 }

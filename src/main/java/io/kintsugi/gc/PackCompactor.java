@@ -33,12 +33,10 @@ import io.kintsugi.contract.origin.OriginGcContract.RecordsCopied;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -92,8 +90,8 @@ final class PackCompactor {
 
   Future<Void> run(GcTaskContext context) {
     long before = movedRecords;
-    return request(
-            context, OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
+    return context
+        .request(OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
         .compose(packs ->
             findSparsePacks(
                 context,
@@ -128,7 +126,8 @@ final class PackCompactor {
     var request =
         new FindSparsePacks(
             originId, context.incarnation(), packs.subList(0, batchSize), livePercent);
-    return request(context, CatalogGcContract.FIND_SPARSE_PACKS, request)
+    return context
+        .request(CatalogGcContract.FIND_SPARSE_PACKS, request)
         .compose(result -> {
           sparse.addAll(result.packs());
           return findSparsePacks(context, packs.subList(batchSize, packs.size()), sparse);
@@ -156,7 +155,8 @@ final class PackCompactor {
 
   private Future<Void> compactPack(GcTaskContext context, String sourcePack, long after) {
     var request = new ListRecords(originId, sourcePack, after, RECORDS_PER_PAGE, EVERYTHING);
-    return request(context, CatalogPackContract.LIST_RECORDS, request)
+    return context
+        .request(CatalogPackContract.LIST_RECORDS, request)
         .compose(page -> {
           var rows =
               page.records().stream()
@@ -185,7 +185,7 @@ final class PackCompactor {
     return sessions
         .acquire()
         .compose(session -> copyBatch(context, session, sourcePack, batch))
-        .compose(_ -> pause(batch.size(), startNanos))
+        .compose(_ -> context.pause(throttle, batch.size(), startNanos))
         .compose(_ -> copyInBatches(context, sourcePack, remaining));
   }
 
@@ -202,7 +202,8 @@ final class PackCompactor {
       copies.add(new RecordCopy(name, row.offset(), row.sizeBytes(), row.footerSha256()));
     }
     var request = new CopyRecords(context.incarnation(), sourcePack, copies);
-    return request(context, OriginGcContract.COPY_RECORDS.at(originId), request)
+    return context
+        .request(OriginGcContract.COPY_RECORDS.at(originId), request)
         .compose(copied ->
             Future.all(
                     commitMoves(context, session, sourcePack, toMoves(rows, attempts, copied)),
@@ -244,11 +245,12 @@ final class PackCompactor {
             context.incarnation(),
             sourcePack,
             moves);
-    return request(context, CatalogGcContract.MOVE_RECORDS, request)
+    return context
+        .request(CatalogGcContract.MOVE_RECORDS, request)
         // The call is idempotent, so retry once in case the response was lost.
         .recover(cause ->
             KintsugiException.from(cause).is(FailureCode.TIMEOUT)
-                ? request(context, CatalogGcContract.MOVE_RECORDS, request)
+                ? context.request(CatalogGcContract.MOVE_RECORDS, request)
                 : Future.failedFuture(cause))
         .onSuccess(response -> updateStats(response, moves));
   }
@@ -316,16 +318,5 @@ final class PackCompactor {
                 KintsugiException.of(
                     FailureCode.UNAVAILABLE, "Cannot copy pack record: " + record.detail())))
         .orElse(Future.succeededFuture());
-  }
-
-  private Future<Void> pause(int records, long startNanos) {
-    Promise<Void> elapsed = Promise.promise();
-    env.after(throttle.pauseAfter(records, env.nanos() - startNanos), elapsed::complete);
-    return elapsed.future();
-  }
-
-  private <Q extends Record, A extends Record> Future<A> request(
-      GcTaskContext context, RpcMethod<Q, A> call, Q request) {
-    return context.request(env, call, request);
   }
 }

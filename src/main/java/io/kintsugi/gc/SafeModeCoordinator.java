@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
@@ -64,13 +65,7 @@ final class SafeModeCoordinator {
   }
 
   private Future<Map<String, OriginState>> fetchOrigins() {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(list -> {
-          var origins = new TreeMap<String, OriginState>();
-          list.origins().forEach(origin -> origins.put(origin.id(), origin));
-          return origins;
-        });
+    return env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()).map(Origins::byId);
   }
 
   /// Never fails. An unreachable origin is updated by a later [#syncOrigins].

@@ -13,8 +13,6 @@ import java.util.List;
 public final class JournalBodyCodec {
   record BodyHeader(String cluster) {}
 
-  record Body<T>(String clusterId, List<T> entries) {}
-
   private JournalBodyCodec() {}
 
   public static String encodeChanges(String clusterId, List<Change> changes) {

@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -62,7 +63,8 @@ final class JournalCoordinator {
   private final JournalMaintenance maintenance;
   private final ConcurrentWriterDetector writerDetector;
   private CatalogConsistencyResult consistency =
-      new CatalogConsistencyResult("unexamined", "the consistency check has not run yet", null);
+      new CatalogConsistencyResult(
+          FenceCode.UNEXAMINED, "the consistency check has not run yet", null);
   private @Nullable CatalogRebuilder rebuilder;
 
   /// Origins whose journals could not be read and that may hold all copies of the latest changes.
@@ -156,14 +158,15 @@ final class JournalCoordinator {
         inventory.journals().stream().map(JournalInventory.OriginJournal::origin).toList();
     int copies = JournalPlacementPolicy.targetCopies(catalog.maxParity(), origins);
     long durableSeq =
-        JournalCoverage.durableSeq(floor, inventory.filter(catalog.clusterId()), copies);
-    maintenance.trackReplicas(inventory.filter(catalog.clusterId()));
+        JournalCoverage.durableSeq(floor, inventory.journalsOf(catalog.clusterId()), copies);
+    maintenance.trackReplicas(inventory.journalsOf(catalog.clusterId()));
     return checkOrigins(inventory)
         .compose(_ -> {
           var caughtUp =
               replicator.start(catalog.clusterId(), durableSeq, catalog.maxParity(), copies);
           if (floor
-              > JournalCoverage.durableSnapshotSeq(inventory.filter(catalog.clusterId()), copies)) {
+              > JournalCoverage.durableSnapshotSeq(
+                  inventory.journalsOf(catalog.clusterId()), copies)) {
             replicator.markUnderReplicated();
           }
           caughtUp.onFailure(cause ->
@@ -220,8 +223,8 @@ final class JournalCoordinator {
       return;
     }
     replicator.pause();
-    var behind = new CatalogConsistencyResult("behind", failure.text(), null);
-    consistency = new CatalogConsistencyResult("unexamined", failure.text(), null);
+    var behind = new CatalogConsistencyResult(FenceCode.BEHIND, failure.text(), null);
+    consistency = new CatalogConsistencyResult(FenceCode.UNEXAMINED, failure.text(), null);
     setFence(consistency).onComplete(_ -> recheckAfterRollback(behind));
   }
 
@@ -263,7 +266,7 @@ final class JournalCoordinator {
                     .load()
                     .compose(all ->
                         compareConcurrentWriter(
-                            all.withoutInstance(replicator.instanceId()).filter(origins))));
+                            all.withoutInstance(replicator.instanceId()).restrictTo(origins))));
   }
 
   private Future<?> compareConcurrentWriter(JournalInventory inventory) {
@@ -296,7 +299,7 @@ final class JournalCoordinator {
   }
 
   private Future<Void> recheckLateOrigins(JournalState catalog, JournalInventory inventory) {
-    var lateInventory = inventory.filter(uncheckedOrigins);
+    var lateInventory = inventory.restrictTo(uncheckedOrigins);
     var stillUnchecked = new TreeSet<>(findUncheckedOrigins(catalog, inventory));
     stillUnchecked.retainAll(uncheckedOrigins);
     if (lateInventory.lastSeq(catalog.clusterId()) == 0) {
@@ -381,8 +384,8 @@ final class JournalCoordinator {
 
   private void requireRebuildable(StartRebuild request) {
     switch (consistency.code()) {
-      case "lost", "behind", "rebuilding" -> {}
-      case "forked" -> {
+      case LOST, BEHIND, REBUILDING -> {}
+      case FORKED -> {
         if (!request.fromEmpty()) {
           throw KintsugiException.of(
               FailureCode.CONFLICT,
@@ -391,7 +394,7 @@ final class JournalCoordinator {
               FailureReason.CATALOG_FORKED);
         }
       }
-      case "free" ->
+      case FREE ->
           throw KintsugiException.of(
               FailureCode.CONFLICT,
               "There is nothing to rebuild: the catalog is in use and has every change found on the"
@@ -402,7 +405,7 @@ final class JournalCoordinator {
               FailureCode.CONFLICT,
               "Cannot rebuild the catalog in state " + consistency.code(),
               FailureReason.DETAIL_NAME,
-              consistency.code());
+              consistency.code().label());
     }
   }
 
@@ -425,7 +428,8 @@ final class JournalCoordinator {
 
   private String fenceMessage() {
     var text = "the catalog is fenced (" + consistency.code() + "): " + consistency.reason();
-    return List.of("lost", "behind", "rebuilding", "forked").contains(consistency.code())
+    return List.of(FenceCode.LOST, FenceCode.BEHIND, FenceCode.REBUILDING, FenceCode.FORKED)
+            .contains(consistency.code())
         ? text + "; run 'bin/kintsugi rebuild-catalog'"
         : text;
   }

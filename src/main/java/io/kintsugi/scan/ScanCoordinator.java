@@ -373,7 +373,8 @@ final class ScanCoordinator {
         failure.is(FailureCode.UNAVAILABLE)
             || failure.is(FailureCode.TIMEOUT)
             || failure.is(FailureCode.CANCELLED);
-    int failures = run.setFailures(run.failures() + 1);
+    int failures = run.failures() + 1;
+    run.setFailures(failures);
     lastError = failure.text();
     run.warn("Scan step failed failures=" + failures, failure);
     if (!isTransient && failures >= MAX_CONSECUTIVE_FAILURES) {

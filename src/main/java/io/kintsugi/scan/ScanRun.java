@@ -157,9 +157,8 @@ final class ScanRun {
     planning = value;
   }
 
-  int setFailures(int value) {
+  void setFailures(int value) {
     failures = value;
-    return failures;
   }
 
   int failures() {

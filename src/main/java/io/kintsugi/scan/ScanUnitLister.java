@@ -12,6 +12,7 @@ import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.task.DamageClassifier;
 import io.kintsugi.scan.task.ScanCheckpoint;
 import io.kintsugi.scan.task.ScanSpec;
@@ -102,25 +103,22 @@ final class ScanUnitLister {
       byOrigin.computeIfAbsent(pack.originId(), _ -> new ArrayList<>()).add(pack.pack());
     }
     var priorityUnits = new TreeSet<String>();
-    Future<Void> done = Future.succeededFuture();
-    for (var origin : byOrigin.entrySet()) {
-      var names = origin.getValue();
-      for (int offset = 0; offset < names.size(); offset += PACKS_PER_REQUEST) {
-        var batch = names.subList(offset, Math.min(names.size(), offset + PACKS_PER_REQUEST));
-        var request = new SummarizePacks(origin.getKey(), batch, scope);
-        done =
-            done.compose(_ -> env.bus().request(CatalogPackContract.SUMMARIZE_PACKS, request))
-                .map(response -> {
-                  response
-                      .packs()
-                      .forEach(summary ->
-                          priorityUnits.add(
-                              unitId(spec, new PackRef(request.originId(), summary.pack()))));
-                  return null;
-                });
-      }
-    }
-    return done.map(_ -> priorityUnits);
+    var requests = new ArrayList<SummarizePacks>();
+    byOrigin.forEach((originId, names) ->
+        SequentialFutures.partition(names, PACKS_PER_REQUEST)
+            .forEach(batch -> requests.add(new SummarizePacks(originId, batch, scope))));
+    return SequentialFutures.forEach(
+            requests,
+            request ->
+                env.bus()
+                    .request(CatalogPackContract.SUMMARIZE_PACKS, request)
+                    .onSuccess(response -> {
+                      for (var summary : response.packs()) {
+                        priorityUnits.add(
+                            unitId(spec, new PackRef(request.originId(), summary.pack())));
+                      }
+                    }))
+        .map(_ -> priorityUnits);
   }
 
   /// Ignores unresponsive origins, because the catalog already lists every partition with live
@@ -159,18 +157,12 @@ final class ScanUnitLister {
   private Future<List<String>> findPriorityPartitions(
       List<String> partitions, Set<String> buckets) {
     var priorityUnits = new ArrayList<String>();
-    Future<Void> done = Future.succeededFuture();
-    for (String partition : partitions) {
-      done =
-          done.compose(_ -> containsBucket(partition, null, buckets))
-              .map(matches -> {
-                if (matches) {
-                  priorityUnits.add(partition);
-                }
-                return null;
-              });
-    }
-    return done.map(_ -> priorityUnits);
+    return SequentialFutures.forEach(
+            partitions,
+            partition ->
+                containsBucket(partition, null, buckets)
+                    .map(matches -> matches && priorityUnits.add(partition)))
+        .map(_ -> priorityUnits);
   }
 
   private Future<Boolean> containsBucket(

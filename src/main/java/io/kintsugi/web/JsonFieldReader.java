@@ -2,7 +2,7 @@ package io.kintsugi.web;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
-import io.kintsugi.contract.model.EnumLabels;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.KintsugiException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -126,9 +126,9 @@ public final class JsonFieldReader {
     return text == null ? null : choice(name, allowed, text);
   }
 
-  public <E extends Enum<E>> @Nullable E choice(String name, Class<E> type) {
-    var label = choice(name, EnumLabels.all(type));
-    return label == null ? null : EnumLabels.parse(type, label);
+  public <E extends Enum<E> & LabeledEnum> @Nullable E choice(String name, Class<E> type) {
+    var label = choice(name, LabeledEnum.labels(type));
+    return label == null ? null : LabeledEnum.parse(type, label);
   }
 
   private @Nullable String choice(String name, List<String> allowed, String text) {

@@ -1,6 +1,6 @@
 package io.kintsugi.web;
 
-import io.kintsugi.contract.model.EnumLabels;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.MultiMap;
 import java.util.Arrays;
@@ -68,9 +68,9 @@ public final class QueryParameterReader {
     return null;
   }
 
-  public <E extends Enum<E>> @Nullable E choice(String name, Class<E> type) {
-    var label = choice(name, EnumLabels.all(type));
-    return label == null ? null : EnumLabels.parse(type, label);
+  public <E extends Enum<E> & LabeledEnum> @Nullable E choice(String name, Class<E> type) {
+    var label = choice(name, LabeledEnum.labels(type));
+    return label == null ? null : LabeledEnum.parse(type, label);
   }
 
   public long longValue(String name, long min, long max, long defaultValue) {

@@ -68,6 +68,7 @@ import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
@@ -643,7 +644,7 @@ class CatalogGcIT {
       assertThat(withJournal.expectFailure(CLASSIFY_ORPHANS, request).code())
           .as("the catalog is fenced")
           .isEqualTo(FailureCode.UNAVAILABLE);
-      withJournal.call(SET_FENCE, new SetFence("free", null, null));
+      withJournal.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
       assertThat(withJournal.expectFailure(CLASSIFY_ORPHANS, request).code())
           .as("the journal does not respond")
           .isEqualTo(FailureCode.TIMEOUT);

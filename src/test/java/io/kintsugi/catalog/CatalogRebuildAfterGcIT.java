@@ -54,6 +54,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.contract.catalog.CatalogOutageContract.ListOutages;
 import io.kintsugi.contract.catalog.CatalogOutageContract.MarkLost;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.Segment;
@@ -251,7 +252,7 @@ class CatalogRebuildAfterGcIT {
   }
 
   private static void unfence(CatalogFixture catalog) {
-    catalog.call(SET_FENCE, new SetFence("free", null, null));
+    catalog.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
     catalog.bus.handle(JournalContract.SYNC, _ -> Future.succeededFuture(new JournalSynced(1)));
   }
 
@@ -358,7 +359,7 @@ class CatalogRebuildAfterGcIT {
       rebuilt.call(SET_SAFE_MODE, new SetSafeMode("o0", "too much is bad"));
       rebuilt.call(MARK_LOST, new MarkLost("o1", true, Instant.EPOCH));
 
-      rebuilt.call(SET_FENCE, new SetFence("forked", "histories differ", null));
+      rebuilt.call(SET_FENCE, new SetFence(FenceCode.FORKED, "histories differ", null));
       rebuilt.call(BEGIN_REBUILD, new BeginRebuild(true));
       rebuilt.call(FINISH_REBUILD, new FinishRebuild());
       unfence(rebuilt);

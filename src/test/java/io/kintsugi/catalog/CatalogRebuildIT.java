@@ -78,6 +78,7 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
 import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
@@ -538,7 +539,7 @@ class CatalogRebuildIT {
       for (var catalog : List.of(fromChanges, fromSnapshot)) {
         assertThat(catalog.call(FINISH_REBUILD, new FinishRebuild()).seq()).isEqualTo(last);
         assertThat(dumpTables(catalog)).isEqualTo(rows);
-        catalog.call(SET_FENCE, new SetFence("free", null, null));
+        catalog.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
         catalog.bus.handle(
             JournalContract.SYNC, _ -> Future.succeededFuture(new JournalSynced(last)));
         catalog.createBucket("after");
@@ -743,7 +744,7 @@ class CatalogRebuildIT {
   @DisplayName("G1: a rejected write is journaled before the caller gets the failure")
   void rejectionIsJournaledBeforeResponse() {
     try (var catalog = new CatalogFixture(FENCED_CONFIG)) {
-      catalog.call(SET_FENCE, new SetFence("free", null, null));
+      catalog.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
       var journalCalls = new AtomicInteger();
       catalog.bus.handle(
           JournalContract.SYNC,
@@ -771,10 +772,10 @@ class CatalogRebuildIT {
               CREATE_UPLOAD, new CreateUpload("bbb", "k", CatalogFixture.info(0, "")));
       assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
       assertThat(failure.detail("what")).isEqualTo("catalog");
-      fenced.call(SET_FENCE, new SetFence("lost", "it is empty", null));
+      fenced.call(SET_FENCE, new SetFence(FenceCode.LOST, "it is empty", null));
       assertThat(fenced.expectFailure(DELETE_BUCKET, new DeleteBucket("b")).detail("hint"))
           .contains("rebuild-catalog");
-      fenced.call(SET_FENCE, new SetFence("free", null, null));
+      fenced.call(SET_FENCE, new SetFence(FenceCode.FREE, null, null));
       assertThat(fenced.expectFailure(BEGIN_REBUILD, new BeginRebuild(true)).code())
           .isEqualTo(FailureCode.CONFLICT);
     }

@@ -17,6 +17,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.vertx.core.Future;
@@ -30,7 +31,7 @@ import org.junit.jupiter.api.Timeout;
 @Timeout(60)
 class DatabaseRollbackIT {
   private static final String BUCKET = "older";
-  private static final SetFence UNFENCE = new SetFence("free", null, null);
+  private static final SetFence UNFENCE = new SetFence(FenceCode.FREE, null, null);
   private CatalogFixture catalog;
   private String session;
   private long restoredSeq;
@@ -95,7 +96,7 @@ class DatabaseRollbackIT {
 
   @Test
   void fencedCatalogCanBeInspectedAndRebuilt() {
-    catalog.call(SET_FENCE, new SetFence("behind", "a backup was restored", null));
+    catalog.call(SET_FENCE, new SetFence(FenceCode.BEHIND, "a backup was restored", null));
     terminateConnections();
     assertThat(catalog.call(READ_CHANGES, new ReadChanges(committedSeq, 10, 10_000)).changes())
         .isEmpty();

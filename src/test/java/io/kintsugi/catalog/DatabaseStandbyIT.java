@@ -9,6 +9,7 @@ import io.kintsugi.contract.JournalContract.JournalSynced;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.sql.PgConnectionConfig;
@@ -94,7 +95,7 @@ class DatabaseStandbyIT {
               "127.0.0.1", proxy.port, direct.database(), direct.user(), direct.password());
       try (var catalog = new CatalogFixture(proxied, new JsonObject().put("journal", true))) {
         catalog.bus.handle(JournalContract.SYNC, _ -> Future.succeededFuture(new JournalSynced(0)));
-        catalog.call(CatalogJournalContract.SET_FENCE, new SetFence("free", null, null));
+        catalog.call(CatalogJournalContract.SET_FENCE, new SetFence(FenceCode.FREE, null, null));
         catalog.createBucket(BUCKET);
         var session = catalog.openSession();
         catalog.put(session, BUCKET, "early");

@@ -97,7 +97,7 @@ final class GcFakeStore {
         100,
         unhealthy.contains(id) ? HealthStatus.UNHEALTHY : HealthStatus.HEALTHY,
         MarkerState.OURS,
-        "life-of-" + id,
+        "incarnation-" + id,
         true,
         1,
         1,
@@ -173,7 +173,7 @@ final class GcFakeStore {
         CatalogGcContract.RECORD_ORPHAN_RESULTS,
         request -> {
           log.add(
-              "%s settled quarantined=%s forgotten=%s freed=%d"
+              "%s recorded quarantined=%s resolved=%s freed=%d"
                   .formatted(
                       request.originId(),
                       request.quarantined().stream().map(moved -> moved.name()).toList(),
@@ -255,7 +255,7 @@ final class GcFakeStore {
         call.at(id),
         request -> {
           requireUp(id);
-          if (!request.incarnation().equals("life-of-" + id)) {
+          if (!request.incarnation().equals("incarnation-" + id)) {
             throw KintsugiException.of(
                 FailureCode.UNAVAILABLE, "origin " + id + " has another incarnation");
           }

@@ -45,7 +45,7 @@ class GcPolicyTest {
   @Test
   void leavingSafeModeRequiresNewVerification() {
     var before = new VerifySample("o", 1000, 500);
-    assertThat(SafeModePolicy.reasonToStay(new VerifyStats(List.of(before), "rot", 0, 1000)))
+    assertThat(SafeModePolicy.reasonToStay(new VerifyStats(List.of(before), "corruption", 0, 1000)))
         .isEqualTo("a scan must verify 1000 shards first, but only 0 were verified");
     assertThat(reasonToStay(1000, new VerifySample("o", 999, 0), before)).contains("999 were");
     assertThat(reasonToStay(1000, new VerifySample("o", 1000, 50), before)).isNull();
@@ -60,7 +60,7 @@ class GcPolicyTest {
   private static @Nullable String reasonToStay(
       long files, VerifySample inSafeMode, VerifySample before) {
     return SafeModePolicy.reasonToStay(
-        new VerifyStats(List.of(inSafeMode, before), "rot", 1, files));
+        new VerifyStats(List.of(inSafeMode, before), "corruption", 1, files));
   }
 
   @Test
@@ -85,8 +85,8 @@ class GcPolicyTest {
     }
     assertThat(
             GcEligibility.evaluate(
-                origin(HealthStatus.HEALTHY, MarkerState.OURS), stats(0, 0, "rot"), true))
-        .isEqualTo(new GcEligibility.Ineligible("origin is in safe mode: rot"));
+                origin(HealthStatus.HEALTHY, MarkerState.OURS), stats(0, 0, "corruption"), true))
+        .isEqualTo(new GcEligibility.Ineligible("origin is in safe mode: corruption"));
     for (var health : List.of(HealthStatus.HEALTHY, HealthStatus.DEGRADED)) {
       assertThat(GcEligibility.evaluate(origin(health, MarkerState.OURS), stats(0, 0, null), false))
           .isEqualTo(new GcEligibility.Eligible("aa"));

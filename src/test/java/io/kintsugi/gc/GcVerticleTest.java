@@ -211,7 +211,7 @@ class GcVerticleTest {
             "a restore " + name(2),
             "a quarantine " + name(1),
             "a remove " + name(3),
-            "a settled quarantined=[%s] forgotten=[%s, %s] freed=100"
+            "a recorded quarantined=[%s] resolved=[%s, %s] freed=100"
                 .formatted(name(1), name(2), name(3)));
   }
 
@@ -265,7 +265,7 @@ class GcVerticleTest {
 
   @Test
   void forceLeavesSafeMode() {
-    store.storedSafeModes.put("a", "rot");
+    store.storedSafeModes.put("a", "corruption");
     store.unhealthy.add("a");
     deploy();
     assertThat(leaveSafeMode(true)).isEqualTo(new SafeModeState("a", null));
@@ -274,15 +274,15 @@ class GcVerticleTest {
 
   @Test
   void restoresSafeModeAtStartup() {
-    store.storedSafeModes.put("a", "rot");
+    store.storedSafeModes.put("a", "corruption");
     deploy();
-    assertThat(store.originSafeModes).containsEntry("a", "rot");
+    assertThat(store.originSafeModes).containsEntry("a", "corruption");
     assertThat(store.log).isEmpty();
   }
 
   @Test
   void downOriginInSafeModeDoesNotAffectOthers() {
-    store.storedSafeModes.put("a", "rot");
+    store.storedSafeModes.put("a", "corruption");
     store.down.add("a");
     store.verifyStats.put("b", List.of(new VerifySample("b", 1000, 10)));
     addGarbage("b", 3);
@@ -294,7 +294,7 @@ class GcVerticleTest {
     assertThat(store.originSafeModes).containsKey("b");
     store.down.clear();
     run();
-    assertThat(store.originSafeModes).containsEntry("a", "rot");
+    assertThat(store.originSafeModes).containsEntry("a", "corruption");
   }
 
   @Test
@@ -326,7 +326,7 @@ class GcVerticleTest {
   @Test
   void skipsPassWhileAnotherNodeHoldsLease() {
     addGarbage("a", 3);
-    store.otherLeaseHolder = "node-2/collect/1";
+    store.otherLeaseHolder = "node-2/gc/1";
     deploy();
     run();
     assertThat(store.log).isEmpty();
@@ -342,7 +342,7 @@ class GcVerticleTest {
     for (int i = 0; i < records; i++) {
       rows.add(
           new RecordRow(
-              id(i), 0, id(5000 + i), "life-of-a", 64L * i, 60, "ab".repeat(32), true, 10));
+              id(i), 0, id(5000 + i), "incarnation-a", 64L * i, 60, "ab".repeat(32), true, 10));
     }
     store.packs.liveRecords.put(OLD_PACK, rows);
   }

@@ -12,7 +12,6 @@ import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.RestripeResult;
 import io.kintsugi.contract.ObjectContract.RestripeSegment;
 import io.kintsugi.contract.OutageContract;
-import io.kintsugi.contract.OutageContract.OriginOutage;
 import io.kintsugi.contract.OutageContract.OutageReport;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
@@ -156,9 +155,9 @@ class HealOutageTest {
   private static String stateOf(OutageReport report, String origin) {
     return report.origins().stream()
         .filter(outage -> outage.originId().equals(origin))
-        .map(OriginOutage::state)
+        .map(outage -> outage.state().label())
         .findFirst()
-        .orElse("here");
+        .orElse("up");
   }
 
   private void setRebuildAfter(Duration time) {
@@ -338,7 +337,7 @@ class HealOutageTest {
     assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.RETRY);
     services.origins.disk("disk-d").flipBit(stored.name(3), 100_000);
     services.origins.disk("disk-c").down = false;
-    advanceUntil("disk-c", "here");
+    advanceUntil("disk-c", "up");
     queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 0, 3, 5));
     assertThat(awaitResult().outcome())
         .as("corruption exceeds parity")
@@ -502,7 +501,7 @@ class HealOutageTest {
         .as("the intact copy's origin may fail again")
         .isEqualTo(HealOutcome.RETRY);
     assertThat(services.catalog.outages.trims).isEmpty();
-    advanceUntil("disk-h", "here");
+    advanceUntil("disk-h", "up");
     queueTask(stored, HealCause.SCAN, damage);
     assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.HEALTHY);
     assertThat(services.catalog.segment(stored).locations())
@@ -523,7 +522,7 @@ class HealOutageTest {
     queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
     assertThat(awaitResult().outcome()).as("one shard unreachable").isEqualTo(HealOutcome.RETRY);
     services.origins.disk("disk-f").down = false;
-    advanceUntil("disk-f", "here");
+    advanceUntil("disk-f", "up");
     queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
     assertThat(awaitResult().outcome()).as("all shards reachable").isEqualTo(HealOutcome.RETRY);
     assertThat(services.catalog.outages.trims).hasSize(2);

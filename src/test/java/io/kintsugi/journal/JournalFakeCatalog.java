@@ -15,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotCreated;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotPage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.kintsugi.contract.catalog.CatalogJournalContract.UnknownWrites;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -28,7 +29,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 
 /// A fake catalog that consists only of its change log. Its snapshot has one row per change.
 final class JournalFakeCatalog {
-  final List<String> fenceStates = new CopyOnWriteArrayList<>();
+  final List<FenceCode> fenceStates = new CopyOnWriteArrayList<>();
 
   /// The `afterSeq` of every read.
   final List<Long> readPositions = new CopyOnWriteArrayList<>();
@@ -43,26 +44,21 @@ final class JournalFakeCatalog {
   JournalFakeCatalog(MessageBus bus, String clusterId) {
     this.clusterId = clusterId;
     bus.handle(CatalogJournalContract.GET_JOURNAL_STATE, _ -> succeeded(state()));
-    bus.handle(
-        CatalogJournalContract.READ_CHANGES, readPositions -> succeeded(read(readPositions)));
-    bus.handle(
-        CatalogJournalContract.SET_FENCE, readPositions -> succeeded(setFence(readPositions)));
+    bus.handle(CatalogJournalContract.READ_CHANGES, request -> succeeded(read(request)));
+    bus.handle(CatalogJournalContract.SET_FENCE, request -> succeeded(setFence(request)));
     bus.handle(
         CatalogJournalContract.BEGIN_REBUILD,
-        readPositions -> succeeded(beginRebuild(readPositions.fromEmpty())));
-    bus.handle(
-        CatalogJournalContract.LOAD_SNAPSHOT, readPositions -> succeeded(load(readPositions)));
-    bus.handle(
-        CatalogJournalContract.REPLAY_CHANGES, readPositions -> succeeded(replay(readPositions)));
+        request -> succeeded(beginRebuild(request.fromEmpty())));
+    bus.handle(CatalogJournalContract.LOAD_SNAPSHOT, request -> succeeded(load(request)));
+    bus.handle(CatalogJournalContract.REPLAY_CHANGES, request -> succeeded(replay(request)));
     bus.handle(
         CatalogJournalContract.FIND_UNKNOWN_WRITES,
-        readPositions -> succeeded(new UnknownWrites(readPositions.writeIds())));
+        request -> succeeded(new UnknownWrites(request.writeIds())));
     bus.handle(CatalogJournalContract.CREATE_SNAPSHOT, _ -> succeeded(createSnapshot()));
     bus.handle(
         CatalogJournalContract.READ_SNAPSHOT, _ -> succeeded(new SnapshotPage(snapshot, null)));
     bus.handle(
-        CatalogJournalContract.TRUNCATE_CHANGES,
-        readPositions -> succeeded(prune(readPositions.upToSeq())));
+        CatalogJournalContract.TRUNCATE_CHANGES, request -> succeeded(prune(request.upToSeq())));
     bus.handle(
         CatalogJournalContract.FINISH_REBUILD,
         _ -> {
@@ -121,7 +117,7 @@ final class JournalFakeCatalog {
   }
 
   private JournalState state() {
-    var last = fenceStates.isEmpty() ? "unexamined" : fenceStates.getLast();
+    var last = fenceStates.isEmpty() ? FenceCode.UNEXAMINED : fenceStates.getLast();
     return new JournalState(
         clusterId, seq, prunedSeq + 1, 2, rebuilding, new FenceState(last, null));
   }

@@ -9,6 +9,7 @@ import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.RebuildView;
 import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.JournalContract.SyncJournal;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -138,7 +139,7 @@ class JournalVerticleTest {
     assertThat(sync()).isEqualTo(5);
     assertThat(disks.withJournal()).hasSize(3);
     assertThat(view().origins()).isEqualTo(disks.withJournal());
-    assertThat(catalog.fenceStates).containsExactly("free");
+    assertThat(catalog.fenceStates).containsExactly(FenceCode.FREE);
   }
 
   @Test
@@ -177,7 +178,7 @@ class JournalVerticleTest {
     var replicas = disks.withJournal();
     disks.down.addAll(replicas.subList(0, 2));
     start();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo("lost");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.LOST);
     assertThat(KintsugiException.from(catchThrowable(this::sync)).is(FailureCode.UNAVAILABLE))
         .isTrue();
     var health = bus.request(JournalContract.STATUS, new SubsystemStatus.GetStatus()).await();
@@ -188,7 +189,7 @@ class JournalVerticleTest {
     assertThat(result.sources()).containsExactly(replicas.get(2));
     assertThat(catalog.seqs()).isEqualTo(upTo(7));
     assertThat(catalog.cluster()).isEqualTo(CLUSTER);
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
     // Replication returns to three copies.
     catalog.commitChanges(1);
     // Wait until replication has started again.
@@ -204,7 +205,7 @@ class JournalVerticleTest {
     var result = rebuild(new StartRebuild(true, false, false));
     assertThat(result.counts()).containsEntry("changes", 4L).containsEntry("open_uploads", 4L);
     assertThat(catalog.seqs()).isEmpty();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo("lost");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.LOST);
   }
 
   @Test
@@ -216,11 +217,11 @@ class JournalVerticleTest {
     stop();
     catalog.rollBackTo(4);
     start();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo("behind");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.BEHIND);
     var result = rebuild(new StartRebuild(false, false, false));
     assertThat(result.fromSeq()).isEqualTo(4);
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
   }
 
   @Test
@@ -230,10 +231,10 @@ class JournalVerticleTest {
     catalog.commitChanges(9);
     sync();
     catalog.rollBackTo(4);
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.BEHIND);
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
     catalog.commitChanges(1);
     awaitCondition(() -> view().durableSeq() == 10);
   }
@@ -246,7 +247,7 @@ class JournalVerticleTest {
     sync();
     catalog.fork(4);
     catalog.rollBackTo(4);
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("forked"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FORKED);
   }
 
   @Test
@@ -257,7 +258,7 @@ class JournalVerticleTest {
     sync();
     disks.down.addAll(disks.withJournal());
     catalog.rollBackTo(4);
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.BEHIND);
     assertThat(errorMessage()).contains("is fenced");
   }
 
@@ -277,9 +278,9 @@ class JournalVerticleTest {
     catalog.rollBackTo(3);
     before.forEach((id, files) -> disks.files(id).keySet().retainAll(files.keySet()));
     start();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo("free");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FREE);
     others.forEach((id, files) -> disks.files(id).putAll(files));
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.BEHIND);
     assertThat(errorMessage()).contains("ANOTHER NODE");
   }
 
@@ -309,7 +310,7 @@ class JournalVerticleTest {
     catalog.rollBackTo(kept);
     disks.down.addAll(disks.withJournal());
     start();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo("free");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FREE);
     assertThat(errorMessage()).contains("until these origins respond").contains("disk-");
   }
 
@@ -324,10 +325,10 @@ class JournalVerticleTest {
   void detectsOutdatedCatalogWhenJournalsReturn() {
     startWithJournalsDown(9, 4);
     disks.down.clear();
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.BEHIND);
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
     catalog.commitChanges(1);
     assertThat(sync()).isEqualTo(10);
     assertThat(errorMessage()).isNull();
@@ -341,7 +342,7 @@ class JournalVerticleTest {
     catalog.commitChanges(7);
     assertThat(sync()).isEqualTo(11);
     disks.down.clear();
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("forked"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FORKED);
     assertThat(errorMessage()).contains("forked");
   }
 
@@ -362,7 +363,7 @@ class JournalVerticleTest {
     start();
     assertThat(errorMessage()).contains("until these origins respond").doesNotContain(early);
     disks.down.clear();
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("behind"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.BEHIND);
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
   }
@@ -376,7 +377,7 @@ class JournalVerticleTest {
     catalog.commitChanges(7);
     assertThat(sync()).isEqualTo(11);
     disks.down.clear();
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("forked"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FORKED);
     var rejected = rebuild(new StartRebuild(false, false, true));
     assertThat(rejected.error()).contains("Change 9 differs").contains(disks.withJournal());
     assertThat(catalog.seqs()).isEqualTo(upTo(11));
@@ -385,7 +386,7 @@ class JournalVerticleTest {
         .filter(d -> !originalReplicas.contains(d))
         .forEach(d -> disks.files(d).clear());
     assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNull();
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
     assertThat(catalog.seqs()).isEqualTo(upTo(9));
   }
 
@@ -396,8 +397,8 @@ class JournalVerticleTest {
     assertThat(sync()).isEqualTo(7);
     disks.down.clear();
     awaitCondition(() -> errorMessage() == null);
-    assertThat(catalog.fenceStates).doesNotContain("behind", "forked");
-    assertThat(catalog.fenceStates.getLast()).isEqualTo("free");
+    assertThat(catalog.fenceStates).doesNotContain(FenceCode.BEHIND, FenceCode.FORKED);
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FREE);
   }
 
   @Test
@@ -408,7 +409,7 @@ class JournalVerticleTest {
     stop();
     catalog.fork();
     start();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo("forked");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FORKED);
     var rejected = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
     assertThat(KintsugiException.from(rejected).is(FailureCode.CONFLICT)).isTrue();
     assertThat(rebuild(new StartRebuild(false, false, true)).error()).isNull();
@@ -424,7 +425,7 @@ class JournalVerticleTest {
     catalog.rollBackTo(5);
     catalog.fork();
     start();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo("forked");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FORKED);
     var rejected = catchThrowable(() -> rebuild(new StartRebuild(false, false, false)));
     assertThat(KintsugiException.from(rejected).is(FailureCode.CONFLICT)).isTrue();
   }
@@ -450,7 +451,7 @@ class JournalVerticleTest {
     assertThat(disks.withJournal()).doesNotContain("disk-8");
     disks.files("disk-8").putAll(before);
     start();
-    assertThat(view().state()).isEqualTo("forked");
+    assertThat(view().state()).isEqualTo(FenceCode.FORKED);
     assertThat(view().reason()).contains("not those of disk-8");
   }
 
@@ -476,7 +477,7 @@ class JournalVerticleTest {
     sync();
     assertThat(view().origins()).contains("disk-1");
     restart();
-    assertThat(view().state()).isEqualTo("forked");
+    assertThat(view().state()).isEqualTo(FenceCode.FORKED);
     assertThat(view().reason()).contains("not those of disk-1");
   }
 
@@ -574,7 +575,7 @@ class JournalVerticleTest {
     loseCatalogAfter(4);
     start();
     rebuild(new StartRebuild(false, false, false));
-    awaitCondition(() -> catalog.fenceStates.getLast().equals("free"));
+    awaitCondition(() -> catalog.fenceStates.getLast() == FenceCode.FREE);
     // Write a second file, then truncate the first on every origin.
     stop();
     var before = disks.copy();
@@ -625,7 +626,7 @@ class JournalVerticleTest {
     disks.full.clear();
     assertThat(sync()).isEqualTo(1);
     restart();
-    assertThat(catalog.fenceStates.getLast()).isEqualTo("free");
+    assertThat(catalog.fenceStates.getLast()).isEqualTo(FenceCode.FREE);
     assertThat(view().durableSeq()).isEqualTo(1);
   }
 

@@ -9,6 +9,7 @@ import io.kintsugi.contract.GcContract.SafeModeState;
 import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.JournalView;
+import io.kintsugi.contract.JournalContract.RebuildPhase;
 import io.kintsugi.contract.JournalContract.RebuildView;
 import io.kintsugi.contract.MemberContract;
 import io.kintsugi.contract.MemberContract.LogLevels;
@@ -62,12 +63,14 @@ import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.contract.model.OutageState;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.ScanMode;
@@ -248,7 +251,7 @@ public final class RestBusStubs {
     var rebuild =
         new RebuildView(
             false,
-            "done",
+            RebuildPhase.DONE,
             0,
             42,
             42,
@@ -262,12 +265,12 @@ public final class RestBusStubs {
             AT,
             LATER,
             null);
-    return new JournalView("free", null, 42, 3, List.of("disk-1"), null, rebuild);
+    return new JournalView(FenceCode.FREE, null, 42, 3, List.of("disk-1"), null, rebuild);
   }
 
   private static final OutageReport OUTAGES =
       new OutageReport(
-          List.of(new OriginOutage("disk-2", "absent", AT)),
+          List.of(new OriginOutage("disk-2", OutageState.OUT, AT)),
           "NO_SPARE_DOMAIN",
           12,
           "NO_SPARE_DOMAIN: 12 segments wait",

@@ -92,6 +92,27 @@ class RestErrorsTest extends RestFixture {
         bad("POST", scan, "{\"strategy\":", 400, "INVALID_REQUEST", "line 1, column"),
         bad("POST", scan, "[]", 400, "INVALID_REQUEST", "JSON object"),
         bad("POST", scan, "{}", 400, "INVALID_REQUEST", "strategy is missing"),
+        bad(
+            "POST",
+            scan,
+            "{\"strategy\":{\"type\":\"Sideways\"}}",
+            400,
+            "INVALID_REQUEST",
+            "Sideways"),
+        bad(
+            "POST",
+            "/admin/heal/request",
+            "{\"bucket\":\"b-1\",\"object\":\"o\",\"mode\":\"Sometime\"}",
+            400,
+            "INVALID_REQUEST",
+            "Sometime"),
+        bad(
+            "PUT",
+            "/admin/policy/scan",
+            "{\"default_scan_mode\":\"Slow\"}",
+            400,
+            "INVALID_REQUEST",
+            "Slow"),
         bad("POST", scan, "{\"strategy\":{}}", 400, "INVALID_REQUEST", "strategy.type is missing"),
         bad(
             "POST",

@@ -6,13 +6,13 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.util.Map;
-import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,8 +21,6 @@ import org.slf4j.LoggerFactory;
 /// writes.
 public final class CatalogFence {
   private static final Logger LOG = LoggerFactory.getLogger(CatalogFence.class);
-  private static final Set<String> CODES =
-      Set.of("free", "unexamined", "lost", "behind", "forked", "other-cluster", "rebuilding");
 
   private final Database db;
   private final RuntimeEnvironment env;
@@ -41,13 +39,13 @@ public final class CatalogFence {
     this.rollbackDetector = rollbackDetector;
     state =
         startFenced
-            ? new FenceState("unexamined", "it has not been compared with the origins yet")
-            : new FenceState("free", null);
+            ? new FenceState(FenceCode.UNEXAMINED, "it has not been compared with the origins yet")
+            : new FenceState(FenceCode.FREE, null);
   }
 
   public FenceState state() {
     var rollbackReason = rollbackDetector.rollbackReason();
-    return rollbackReason == null ? state : new FenceState("behind", rollbackReason);
+    return rollbackReason == null ? state : new FenceState(FenceCode.BEHIND, rollbackReason);
   }
 
   /// Throws UNAVAILABLE if the catalog is fenced.
@@ -58,7 +56,8 @@ public final class CatalogFence {
               FailureCode.UNAVAILABLE,
               "The catalog is fenced (" + current.code() + "): " + current.reason(),
               FailureReason.CATALOG)
-          .withDetails(Map.of("code", current.code(), "hint", recoveryHint(current.code())));
+          .withDetails(
+              Map.of("code", current.code().label(), "hint", recoveryHint(current.code())));
     }
   }
 
@@ -69,11 +68,11 @@ public final class CatalogFence {
     }
   }
 
-  private static String recoveryHint(String code) {
+  private static String recoveryHint(FenceCode code) {
     return switch (code) {
-      case "unexamined" -> "The node is starting. Try again shortly.";
-      case "other-cluster" -> "Restore this cluster's database, or remove the wrong one.";
-      case "forked" ->
+      case UNEXAMINED -> "The node is starting. Try again shortly.";
+      case OTHER_CLUSTER -> "Restore this cluster's database, or remove the wrong one.";
+      case FORKED ->
           "Run 'bin/kintsugi rebuild-catalog --from-empty' to discard this catalog and rebuild it"
               + " from the origins.";
       default ->
@@ -83,9 +82,7 @@ public final class CatalogFence {
   }
 
   public Future<FenceState> set(SetFence request) {
-    if (!CODES.contains(request.code())) {
-      throw SqlIds.invalid("Unknown fence state: " + request.code());
-    }
+
     rollbackDetector.disable();
     var clusterId = request.clusterId();
     Future<?> adopted = clusterId == null ? Future.succeededFuture() : adoptClusterId(clusterId);

@@ -18,7 +18,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.EnumLabels;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
@@ -420,7 +420,7 @@ public final class WriteIntentRepository {
         SqlIds.hex(row.getUUID(0)),
         row.getString(1),
         row.getString(2),
-        EnumLabels.parse(IntentKind.class, row.getString(3)),
+        LabeledEnum.parse(IntentKind.class, row.getString(3)),
         row.getString(4),
         row.getLong(5),
         row.getOffsetDateTime(6).toInstant(),

@@ -6,9 +6,9 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
-import io.kintsugi.contract.model.EnumLabels;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.util.ArrayList;
@@ -52,8 +52,8 @@ public final class ActiveHealQuery {
         row.getString("key"),
         version == null ? null : SqlIds.hex(version),
         PriorityCodec.decodePriority(row.getInteger("priority")),
-        EnumLabels.parse(HealMode.class, row.getString("mode")),
-        EnumLabels.parse(HealCause.class, row.getString("cause")),
+        LabeledEnum.parse(HealMode.class, row.getString("mode")),
+        LabeledEnum.parse(HealCause.class, row.getString("cause")),
         row.getOffsetDateTime("claimed").toInstant());
   }
 }

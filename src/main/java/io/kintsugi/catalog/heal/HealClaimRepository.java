@@ -17,7 +17,6 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.EnumLabels;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.LabeledEnum;
@@ -310,8 +309,8 @@ public final class HealClaimRepository {
         segment,
         knownDamage,
         PriorityCodec.decodePriority(row.getInteger("priority")),
-        EnumLabels.parse(HealMode.class, row.getString("mode")),
-        EnumLabels.parse(HealCause.class, row.getString("cause")),
+        LabeledEnum.parse(HealMode.class, row.getString("mode")),
+        LabeledEnum.parse(HealCause.class, row.getString("cause")),
         row.getString("strategy") == null
             ? null
             : LabeledEnum.parse(PlacementStrategy.class, row.getString("strategy")));

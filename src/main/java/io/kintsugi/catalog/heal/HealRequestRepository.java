@@ -9,9 +9,9 @@ import io.kintsugi.contract.catalog.CatalogHealContract.FindHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListHealRequests;
-import io.kintsugi.contract.model.EnumLabels;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealStatus;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.KintsugiException;
@@ -154,7 +154,7 @@ public final class HealRequestRepository {
   }
 
   private static HealRequest toRequest(Row row) {
-    var status = EnumLabels.parse(HealStatus.class, row.getString("current_status"));
+    var status = LabeledEnum.parse(HealStatus.class, row.getString("current_status"));
     boolean queued = status == HealStatus.QUEUED;
     var position = row.getLong("queue_position");
     var version = row.getUUID("version_id");
@@ -164,7 +164,7 @@ public final class HealRequestRepository {
         row.getString("key"),
         version == null ? null : SqlIds.hex(version),
         PriorityCodec.decodePriority(row.getInteger("priority")),
-        EnumLabels.parse(HealMode.class, row.getString("mode")),
+        LabeledEnum.parse(HealMode.class, row.getString("mode")),
         status,
         queued && position != null ? position.intValue() : null,
         row.getInteger("failures"),

@@ -90,7 +90,7 @@ public final class OriginRepository {
               row.getString(0),
               row.getOffsetDateTime(1).toInstant(),
               row.getBoolean(2),
-              fence.state().isUnfenced() ? null : fence.state().code());
+              fence.state().isUnfenced() ? null : fence.state().code().label());
         });
   }
 

@@ -13,8 +13,8 @@ import io.kintsugi.contract.catalog.CatalogScanContract.ListScans;
 import io.kintsugi.contract.catalog.CatalogScanContract.SaveScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ScanRows;
-import io.kintsugi.contract.model.EnumLabels;
 import io.kintsugi.contract.model.IssueType;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -224,7 +224,7 @@ public final class ScanRepository {
         "scan-" + row.getLong("scan_id"),
         row.getString("definition"),
         PriorityCodec.decodePriority(row.getInteger("priority")),
-        EnumLabels.parse(ScanState.class, row.getString("status")),
+        LabeledEnum.parse(ScanState.class, row.getString("status")),
         row.getString("state"),
         row.getOffsetDateTime("created").toInstant(),
         ended == null ? null : ended.toInstant(),

@@ -100,13 +100,10 @@ public final class CatalogJournalContract {
 
   /// Whether the catalog is fenced, and why.
   ///
-  /// @param code `free` (not fenced), `unexamined` (not yet compared with the origins), `lost`
-  ///   (empty although the origins are not), `behind` (the origins have later changes), `forked`
-  ///   (the origins have different changes), `other-cluster` or `rebuilding`
   /// @param reason an explanation for operators; null if not fenced
-  public record FenceState(String code, @Nullable String reason) {
+  public record FenceState(FenceCode code, @Nullable String reason) {
     public boolean isUnfenced() {
-      return code.equals("free");
+      return code == FenceCode.FREE;
     }
   }
 
@@ -114,7 +111,7 @@ public final class CatalogJournalContract {
   ///
   /// @param clusterId the id for an empty catalog to adopt, or null. Fails with CONFLICT
   ///   (`what=cluster`) if a non-empty catalog has a different id.
-  public record SetFence(String code, @Nullable String reason, @Nullable String clusterId) {}
+  public record SetFence(FenceCode code, @Nullable String reason, @Nullable String clusterId) {}
 
   /// Reads 1 to 10,000 changes in order. `maxBytes` is a soft limit; the first change may exceed
   /// it.

@@ -1,14 +1,13 @@
 package io.kintsugi.contract.catalog;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
-import com.fasterxml.jackson.annotation.JsonValue;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
 import java.util.List;
-import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /// Catalog RPCs for write intents: writes and deletes in federated buckets that have not reached
@@ -164,14 +163,13 @@ public final class CatalogWriteIntentContract {
   }
 
   /// The operation that a write intent records.
-  public enum IntentKind {
+  public enum IntentKind implements LabeledEnum {
     WRITTEN,
     DELETED;
 
-    @JsonValue
     @Override
     public String toString() {
-      return name().toLowerCase(Locale.ROOT);
+      return label();
     }
   }
 

@@ -1,9 +1,7 @@
 package io.kintsugi.contract.model;
 
-import com.fasterxml.jackson.annotation.JsonValue;
-
 /// Why a heal task was queued.
-public enum HealCause {
+public enum HealCause implements LabeledEnum {
   SCAN("scan"),
   READ("read"),
   WRITE("write"),
@@ -37,7 +35,11 @@ public enum HealCause {
     return this == DRAIN || this == REBALANCE;
   }
 
-  @JsonValue
+  @Override
+  public String label() {
+    return label;
+  }
+
   @Override
   public String toString() {
     return label;

@@ -1,9 +1,7 @@
 package io.kintsugi.contract.model;
 
-import com.fasterxml.jackson.annotation.JsonValue;
-
 /// How a heal was initiated, which determines its urgency and thoroughness.
-public enum HealMode {
+public enum HealMode implements LabeledEnum {
   /// A client read or write found the damage.
   REAL_TIME("RealTime"),
   BACKGROUND("Background"),
@@ -18,7 +16,11 @@ public enum HealMode {
     this.label = label;
   }
 
-  @JsonValue
+  @Override
+  public String label() {
+    return label;
+  }
+
   @Override
   public String toString() {
     return label;

@@ -1,30 +1,21 @@
 package io.kintsugi.contract.model;
 
-import com.fasterxml.jackson.annotation.JsonValue;
-
 /// How one attempt at a heal task ended.
-public enum HealOutcome {
-  HEALED("healed"),
+public enum HealOutcome implements LabeledEnum {
+  HEALED,
   /// No damage was found.
-  HEALTHY("healthy"),
-  RETRY("retry"),
-  UNRECOVERABLE("unrecoverable"),
+  HEALTHY,
+  RETRY,
+  UNRECOVERABLE,
   /// The segment was deleted.
-  GONE("gone"),
+  GONE,
   /// The task is requeued immediately, without counting a failure.
-  INTERRUPTED("interrupted"),
+  INTERRUPTED,
   /// The worker no longer holds the claim. This outcome is never stored.
-  CLAIM_LOST("lost");
+  CLAIM_LOST;
 
-  private final String label;
-
-  HealOutcome(String label) {
-    this.label = label;
-  }
-
-  @JsonValue
   @Override
   public String toString() {
-    return label;
+    return label();
   }
 }

@@ -1,9 +1,7 @@
 package io.kintsugi.contract.model;
 
-import com.fasterxml.jackson.annotation.JsonValue;
-
 /// The state of an on-demand heal request.
-public enum HealStatus {
+public enum HealStatus implements LabeledEnum {
   QUEUED("Queued"),
   RUNNING("Running"),
   COMPLETED("Completed"),
@@ -17,7 +15,11 @@ public enum HealStatus {
     this.label = label;
   }
 
-  @JsonValue
+  @Override
+  public String label() {
+    return label;
+  }
+
   @Override
   public String toString() {
     return label;

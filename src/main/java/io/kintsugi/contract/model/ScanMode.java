@@ -1,9 +1,7 @@
 package io.kintsugi.contract.model;
 
-import com.fasterxml.jackson.annotation.JsonValue;
-
 /// How thoroughly a scan checks each shard.
-public enum ScanMode {
+public enum ScanMode implements LabeledEnum {
   /// Name and size.
   QUICK("Quick"),
   /// Also header and footer.
@@ -17,7 +15,11 @@ public enum ScanMode {
     this.label = label;
   }
 
-  @JsonValue
+  @Override
+  public String label() {
+    return label;
+  }
+
   @Override
   public String toString() {
     return label;

@@ -1,9 +1,7 @@
 package io.kintsugi.contract.model;
 
-import com.fasterxml.jackson.annotation.JsonValue;
-
 /// The life-cycle state of a scan.
-public enum ScanState {
+public enum ScanState implements LabeledEnum {
   STARTED("Started"),
   SCANNING("Scanning"),
   PAUSED("Paused"),
@@ -21,7 +19,11 @@ public enum ScanState {
     return this == COMPLETED || this == CANCELLED || this == FAILED;
   }
 
-  @JsonValue
+  @Override
+  public String label() {
+    return label;
+  }
+
   @Override
   public String toString() {
     return label;

@@ -1,9 +1,7 @@
 package io.kintsugi.contract.model;
 
-import com.fasterxml.jackson.annotation.JsonValue;
-
 /// How a scan selects its data. The API defines four strategies; only [#FULL] is implemented.
-public enum ScanStrategy {
+public enum ScanStrategy implements LabeledEnum {
   FULL("Full"),
   INCREMENTAL("Incremental"),
   SMART("Smart"),
@@ -15,7 +13,11 @@ public enum ScanStrategy {
     this.label = label;
   }
 
-  @JsonValue
+  @Override
+  public String label() {
+    return label;
+  }
+
   @Override
   public String toString() {
     return label;

@@ -11,6 +11,8 @@ import io.kintsugi.core.stream.StreamOffer;
 import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API for shard origins: state, placement, and reading, writing and verifying shards.
@@ -109,6 +111,12 @@ public final class OriginContract {
   public record Origins(List<OriginState> origins) {
     public Origins {
       origins = List.copyOf(origins);
+    }
+
+    public Map<String, OriginState> byId() {
+      var byId = new TreeMap<String, OriginState>();
+      origins.forEach(origin -> byId.put(origin.id(), origin));
+      return byId;
     }
   }
 

@@ -29,6 +29,10 @@ public final class InlineBytes {
     return ByteBuffer.wrap(bytes).asReadOnlyBuffer();
   }
 
+  public byte[] toByteArray() {
+    return bytes.clone();
+  }
+
   @JsonValue
   byte[] toJson() {
     return bytes;

@@ -15,6 +15,7 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.MarkLost;
 import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
 import io.kintsugi.contract.catalog.CatalogOutageContract.RecordOutages;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.OutageState;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -25,7 +26,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.heal.backfill.OutagePolicy.Availability;
 import io.kintsugi.heal.backfill.OutagePolicy.Decision;
-import io.kintsugi.heal.backfill.OutagePolicy.State;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
@@ -33,7 +33,6 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
@@ -67,8 +66,8 @@ public final class OutageMonitor {
   private final BackfillBlockReason blockReason = new BackfillBlockReason();
   private Map<String, Availability> observed = Map.of();
   private Map<String, Outage> storedOutages = Map.of();
-  private Map<String, State> states = Map.of();
-  private Map<String, State> publishedStates = Map.of();
+  private Map<String, OutageState> states = Map.of();
+  private Map<String, OutageState> publishedStates = Map.of();
   private List<OriginState> origins = List.of();
   private @Nullable HealPolicy policy;
   private @Nullable SweepInputs lastSweepInputs;
@@ -133,8 +132,7 @@ public final class OutageMonitor {
         .forEach((id, state) -> {
           var outage = storedOutages.get(id);
           if (outage != null) {
-            outages.add(
-                new OriginOutage(id, state.name().toLowerCase(Locale.ROOT), outage.since()));
+            outages.add(new OriginOutage(id, state, outage.since()));
           }
         });
     return new OutageReport(
@@ -281,10 +279,10 @@ public final class OutageMonitor {
 
   private void applyDecision(Decision decision, HealPolicy currentPolicy) {
     states = decision.states();
-    var reportable = new TreeMap<String, State>();
+    var reportable = new TreeMap<String, OutageState>();
     // Treat RETURNING as down so that a flapping origin publishes only one event.
-    states.forEach(
-        (id, state) -> reportable.put(id, state == State.RETURNING ? State.AWAY : state));
+    states.forEach((id, state) ->
+        reportable.put(id, state == OutageState.RETURNING ? OutageState.DOWN : state));
     if (!reportable.equals(publishedStates)) {
       LOG.info("Origin outages changed states={}", reportable);
       publishedStates = reportable;

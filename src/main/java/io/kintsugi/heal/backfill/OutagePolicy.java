@@ -2,6 +2,7 @@ package io.kintsugi.heal.backfill;
 
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
+import io.kintsugi.contract.model.OutageState;
 import io.kintsugi.core.Pure;
 import java.time.Duration;
 import java.time.Instant;
@@ -29,19 +30,6 @@ final class OutagePolicy {
 
   private OutagePolicy() {}
 
-  /// Outage state: AWAY is down, ABSENT is out, LOST was marked by an operator, and RETURNING is up
-  /// but not yet stable.
-  enum State {
-    AWAY,
-    ABSENT,
-    LOST,
-    RETURNING;
-
-    boolean isOut() {
-      return this == ABSENT || this == LOST;
-    }
-  }
-
   /// An uninterrupted period of uptime or downtime.
   record Availability(boolean up, Instant since) {}
 
@@ -49,7 +37,7 @@ final class OutagePolicy {
   ///
   /// @param ongoing outages to store
   /// @param recovered origins whose stored outage should be deleted
-  record Decision(Map<String, State> states, List<Outage> ongoing, List<String> recovered) {
+  record Decision(Map<String, OutageState> states, List<Outage> ongoing, List<String> recovered) {
     Decision {
       states = Map.copyOf(states);
       ongoing = List.copyOf(ongoing);
@@ -79,7 +67,7 @@ final class OutagePolicy {
       Map<String, Availability> observed,
       Map<String, Outage> storedOutages,
       Instant now) {
-    var states = new TreeMap<String, State>();
+    var states = new TreeMap<String, OutageState>();
     var ongoing = new ArrayList<Outage>();
     var recovered = new ArrayList<String>();
     var ids = new HashSet<>(observed.keySet());
@@ -107,19 +95,19 @@ final class OutagePolicy {
     return new Decision(states, ongoing, recovered);
   }
 
-  private static State classify(
+  private static OutageState classify(
       HealPolicy policy, Availability availability, @Nullable Outage stored, Instant now) {
     if (availability.up()) {
-      return State.RETURNING;
+      return OutageState.RETURNING;
     }
     if (stored == null) {
-      return State.AWAY;
+      return OutageState.DOWN;
     }
     if (stored.markedLost()) {
-      return State.LOST;
+      return OutageState.LOST;
     }
     if (policy.effectiveRebuildAfterMillis() == HealPolicy.NEVER) {
-      return State.AWAY;
+      return OutageState.DOWN;
     }
     var rebuildAfter = Duration.ofMillis(policy.effectiveRebuildAfterMillis());
     var requiredDowntime =
@@ -129,7 +117,7 @@ final class OutagePolicy {
     boolean out =
         hasElapsed(stored.since(), rebuildAfter, now)
             && hasElapsed(availability.since(), requiredDowntime, now);
-    return out ? State.ABSENT : State.AWAY;
+    return out ? OutageState.OUT : OutageState.DOWN;
   }
 
   private static Duration stabilizationTime(HealPolicy policy) {

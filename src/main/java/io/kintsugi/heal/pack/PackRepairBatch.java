@@ -86,9 +86,7 @@ public final class PackRepairBatch {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(response -> {
-          var originsById = new HashMap<String, OriginState>();
-          response.origins().forEach(origin -> originsById.put(origin.id(), origin));
-          origins = originsById;
+          origins = response.byId();
           return repairAll();
         })
         .recover(cause -> {

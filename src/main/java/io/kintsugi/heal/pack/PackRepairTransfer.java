@@ -76,9 +76,7 @@ final class PackRepairTransfer {
         })
         .map(response -> {
           for (int i = 0; i < response.records().size(); i++) {
-            var record = new byte[response.records().get(i).sizeBytes()];
-            response.records().get(i).view().get(record);
-            recordsByItem.put(items.get(i), record);
+            recordsByItem.put(items.get(i), response.records().get(i).toByteArray());
           }
           return null;
         });

@@ -23,7 +23,6 @@ import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -43,7 +42,7 @@ final class SegmentShardSet {
   private final Map<Integer, List<ShardLocation>> locations = new TreeMap<>();
   private final Map<Integer, ShardObservation> observations = new TreeMap<>();
   private final Map<Integer, List<ShardObservation>> copies = new TreeMap<>();
-  private final Map<String, OriginState> origins = new HashMap<>();
+  private Map<String, OriginState> origins = Map.of();
 
   /// Attempt ids of the copies that the task reported as ABSENT.
   private final Set<String> outAttemptIds = new HashSet<>();
@@ -225,8 +224,7 @@ final class SegmentShardSet {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .map(response -> {
-          origins.clear();
-          response.origins().forEach(origin -> origins.put(origin.id(), origin));
+          origins = response.byId();
           return null;
         });
   }

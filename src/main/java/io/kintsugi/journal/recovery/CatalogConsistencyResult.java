@@ -1,6 +1,7 @@
 package io.kintsugi.journal.recovery;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
+import io.kintsugi.contract.catalog.FenceCode;
 import io.kintsugi.core.Pure;
 import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
 import java.util.Comparator;
@@ -16,12 +17,12 @@ import org.jspecify.annotations.Nullable;
 /// @param clusterId the origins' cluster id if an empty catalog must adopt it, otherwise null
 @Pure
 public record CatalogConsistencyResult(
-    String code, @Nullable String reason, @Nullable String clusterId) {
+    FenceCode code, @Nullable String reason, @Nullable String clusterId) {
   static final CatalogConsistencyResult CONSISTENT =
-      new CatalogConsistencyResult("free", null, null);
+      new CatalogConsistencyResult(FenceCode.FREE, null, null);
 
   public boolean isConsistent() {
-    return code.equals("free");
+    return code == FenceCode.FREE;
   }
 
   public CatalogConsistencyResult withConcurrentWriterWarning() {
@@ -43,35 +44,35 @@ public record CatalogConsistencyResult(
   public static CatalogConsistencyResult evaluate(
       JournalState catalog, JournalInventory inventory, HistoryComparison comparison) {
     if (catalog.rebuilding()) {
-      return new CatalogConsistencyResult("rebuilding", "a rebuild was interrupted", null);
+      return new CatalogConsistencyResult(FenceCode.REBUILDING, "a rebuild was interrupted", null);
     }
     var withData =
         inventory.journals().stream().filter(journal -> journal.clusterId() != null).toList();
-    var clusterJournals = inventory.filter(catalog.clusterId());
+    var clusterJournals = inventory.journalsOf(catalog.clusterId());
     if (catalog.seq() == 0 && !withData.isEmpty()) {
       return new CatalogConsistencyResult(
-          "lost",
+          FenceCode.LOST,
           "it is empty, but %d of %d origins hold data (%s)"
               .formatted(withData.size(), inventory.journals().size(), originIds(withData)),
           clusterJournals.isEmpty() ? mostCommonClusterId(withData) : null);
     }
     if (clusterJournals.isEmpty() && !withData.isEmpty()) {
       return new CatalogConsistencyResult(
-          "other-cluster",
+          FenceCode.OTHER_CLUSTER,
           "the origins (%s) belong to cluster %s"
               .formatted(originIds(withData), mostCommonClusterId(withData)),
           null);
     }
     // Check for a fork first: changes of a different history must never be replayed.
     if (!comparison.diverging().isEmpty()) {
-      return new CatalogConsistencyResult("forked", describeFork(comparison), null);
+      return new CatalogConsistencyResult(FenceCode.FORKED, describeFork(comparison), null);
     }
     long lastSeq = inventory.lastSeq(catalog.clusterId());
     if (lastSeq > catalog.seq()) {
       var ahead =
           clusterJournals.stream().filter(journal -> journal.lastSeq() > catalog.seq()).toList();
       return new CatalogConsistencyResult(
-          "behind",
+          FenceCode.BEHIND,
           "it ends at change %d, but the journal reaches %d (%s): an older state was restored"
               .formatted(catalog.seq(), lastSeq, originIds(ahead)),
           null);

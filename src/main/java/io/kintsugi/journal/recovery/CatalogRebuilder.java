@@ -1,5 +1,6 @@
 package io.kintsugi.journal.recovery;
 
+import io.kintsugi.contract.JournalContract.RebuildPhase;
 import io.kintsugi.contract.JournalContract.RebuildView;
 import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -17,8 +18,8 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.journal.SequentialFutures;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.vertx.core.Future;
 import java.time.Instant;
@@ -48,7 +49,7 @@ public final class CatalogRebuilder {
   private final RebuildDryRunCounter dryRunCounter = new RebuildDryRunCounter();
   private final List<String> adopted = new ArrayList<>();
   private final List<String> notAdopted = new ArrayList<>();
-  private String phase = "reading";
+  private RebuildPhase phase = RebuildPhase.READING;
   private @Nullable JournalInventory loadedInventory;
   private @Nullable CatalogRebuildPlan chosenPlan;
   private long fromSeq;
@@ -87,7 +88,7 @@ public final class CatalogRebuilder {
         .onComplete(result -> {
           ended = env.clock().instant();
           if (result.succeeded()) {
-            phase = "done";
+            phase = RebuildPhase.DONE;
             LOG.info(
                 "Catalog rebuild completed seq={} counts={} adopted={}",
                 seq,
@@ -96,7 +97,7 @@ public final class CatalogRebuilder {
           } else {
             error = KintsugiException.from(result.cause()).text();
             LOG.warn("Catalog rebuild stopped phase={} error={}", phase, error);
-            phase = "failed";
+            phase = RebuildPhase.FAILED;
           }
         });
   }
@@ -132,7 +133,7 @@ public final class CatalogRebuilder {
   }
 
   private static String clusterId(JournalState catalog, JournalInventory inventory) {
-    return inventory.filter(catalog.clusterId()).isEmpty() && catalog.seq() == 0
+    return inventory.journalsOf(catalog.clusterId()).isEmpty() && catalog.seq() == 0
         ? inventory.journals().stream()
             .map(JournalInventory.OriginJournal::clusterId)
             .filter(Objects::nonNull)
@@ -165,16 +166,16 @@ public final class CatalogRebuilder {
         .request(CatalogJournalContract.BEGIN_REBUILD, new BeginRebuild(fromEmpty))
         .compose(_ -> loadSnapshot(plan))
         .compose(_ -> {
-          phase = "replaying";
+          phase = RebuildPhase.REPLAYING;
           return SequentialFutures.forEach(plan.replayPath(), this::replay);
         })
         .compose(_ -> checkOrigins())
         .compose(_ -> {
-          phase = "adopting";
+          phase = RebuildPhase.ADOPTING;
           return new UnjournaledVersionFinder(env, keys).adopt(adopted, notAdopted);
         })
         .compose(_ -> {
-          phase = "finishing";
+          phase = RebuildPhase.FINISHING;
           return env.bus().request(CatalogJournalContract.FINISH_REBUILD, new FinishRebuild());
         })
         .map(contents -> {
@@ -189,7 +190,7 @@ public final class CatalogRebuilder {
     if (records.isEmpty()) {
       return Future.succeededFuture();
     }
-    phase = "loading";
+    phase = RebuildPhase.LOADING;
     return SequentialFutures.forEach(
             records, record -> reader.readRows(record).compose(rows -> loadRows(rows, null)))
         .compose(_ -> loadRows(List.of(), plan.snapshotSeq()))

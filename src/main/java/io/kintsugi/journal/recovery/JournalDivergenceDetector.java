@@ -8,8 +8,8 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.journal.SequentialFutures;
 import io.kintsugi.journal.recovery.CatalogConsistencyResult.HistoryComparison;
 import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
@@ -74,7 +74,7 @@ public final class JournalDivergenceDetector {
     var matching = new ArrayList<String>();
     var diverging = new ArrayList<String>();
     var comparisons =
-        inventory.filter(catalog.clusterId()).stream()
+        inventory.journalsOf(catalog.clusterId()).stream()
             .map(journal ->
                 matchesCatalog(catalog, journal)
                     .onSuccess(result ->

@@ -67,9 +67,7 @@ final class JournalFileScanner {
             OriginJournalContract.READ_JOURNAL.at(originId),
             new ReadJournal(file.name(), offset, length))
         .map(response -> {
-          var view = response.bytes().view();
-          var bytes = new byte[view.remaining()];
-          view.get(bytes);
+          var bytes = response.bytes().toByteArray();
           if (JournalRecord.decode(bytes, 0, bytes.length, keys)
                   instanceof Decoded.Ok(var trailer, _)
               && trailer.instanceId() == name.instanceId()
@@ -89,9 +87,7 @@ final class JournalFileScanner {
             OriginJournalContract.READ_JOURNAL.at(originId),
             new ReadJournal(file.name(), offset, length))
         .compose(response -> {
-          var view = response.bytes().view();
-          var bytes = new byte[view.remaining()];
-          view.get(bytes);
+          var bytes = response.bytes().toByteArray();
           // A short read means that the file shrank after it was listed.
           boolean endOfFile = bytes.length < length || offset + bytes.length >= file.sizeBytes();
           return env.compute(() -> parse(bytes, endOfFile))

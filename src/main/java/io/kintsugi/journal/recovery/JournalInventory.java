@@ -90,7 +90,7 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
             .collect(Collectors.toUnmodifiableSet());
   }
 
-  public JournalInventory filter(Set<String> originIds) {
+  public JournalInventory restrictTo(Set<String> originIds) {
     return new JournalInventory(
         journals.stream().filter(journal -> originIds.contains(journal.origin().id())).toList(),
         rejections);
@@ -108,23 +108,23 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
         journals.stream().map(journal -> journal.withoutInstance(instanceId)).toList(), rejections);
   }
 
-  public List<OriginJournal> filter(String clusterId) {
+  public List<OriginJournal> journalsOf(String clusterId) {
     return journals.stream().filter(journal -> clusterId.equals(journal.clusterId())).toList();
   }
 
   List<RecordLocation> records(String clusterId) {
-    return filter(clusterId).stream().flatMap(journal -> journal.records().stream()).toList();
+    return journalsOf(clusterId).stream().flatMap(journal -> journal.records().stream()).toList();
   }
 
   /// Sorted from oldest to newest.
   List<Snapshot> snapshots(String clusterId) {
-    return filter(clusterId).stream()
+    return journalsOf(clusterId).stream()
         .flatMap(journal -> journal.snapshots().stream())
         .sorted(java.util.Comparator.comparingLong(Snapshot::seq))
         .toList();
   }
 
   public long lastSeq(String clusterId) {
-    return filter(clusterId).stream().mapToLong(OriginJournal::lastSeq).max().orElse(0);
+    return journalsOf(clusterId).stream().mapToLong(OriginJournal::lastSeq).max().orElse(0);
   }
 }

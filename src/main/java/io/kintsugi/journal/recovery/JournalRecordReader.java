@@ -38,9 +38,7 @@ final class JournalRecordReader {
             OriginJournalContract.READ_JOURNAL.at(location.originId()),
             new ReadJournal(location.file(), location.offset(), location.bytes()))
         .compose(response -> {
-          var view = response.bytes().view();
-          var bytes = new byte[view.remaining()];
-          view.get(bytes);
+          var bytes = response.bytes().toByteArray();
           return env.compute(() -> decode(location, bytes, type));
         });
   }

@@ -11,8 +11,8 @@ import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.journal.SequentialFutures;
 import io.kintsugi.journal.recovery.JournalCoverage;
 import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.journal.recovery.JournalInventoryLoader;
@@ -100,7 +100,7 @@ public final class JournalMaintenance {
     return Future.all(state, inventory)
         .compose(_ -> {
           var catalog = state.result();
-          var all = inventory.result().filter(catalog.clusterId());
+          var all = inventory.result().journalsOf(catalog.clusterId());
           var journals =
               all.stream()
                   .filter(journal -> JournalPlacementPolicy.isUsable(journal.origin()))
@@ -145,7 +145,7 @@ public final class JournalMaintenance {
           return env.bus()
               .request(CatalogJournalContract.TRUNCATE_CHANGES, new TruncateChanges(retainedSeq))
               .compose(_ -> new JournalInventoryLoader(env, keys, false).load())
-              .compose(inventory -> prune(inventory.filter(catalog.clusterId()), retainedSeq));
+              .compose(inventory -> prune(inventory.journalsOf(catalog.clusterId()), retainedSeq));
         });
   }
 

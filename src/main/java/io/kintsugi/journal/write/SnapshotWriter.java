@@ -116,15 +116,12 @@ final class SnapshotWriter {
   private static <T> Future<T> writeFailure(OriginState origin, Throwable cause) {
     return Future.failedFuture(
         KintsugiException.of(
-            FailureCode.UNAVAILABLE,
-            "Cannot write journal snapshot to origin "
-                + origin.id()
-                + ": "
-                + KintsugiException.from(cause).text()));
-  }
-
-  long seq() {
-    return seq;
+                FailureCode.UNAVAILABLE,
+                "Cannot write journal snapshot to origin "
+                    + origin.id()
+                    + ": "
+                    + KintsugiException.from(cause).text())
+            .withCause(cause));
   }
 
   long sizeBytes() {

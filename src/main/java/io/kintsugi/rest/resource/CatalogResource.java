@@ -55,7 +55,7 @@ public final class CatalogResource {
   private static JsonObject toJson(JournalView view) {
     var rebuild = view.rebuild();
     return new JsonObject()
-        .put("state", view.state())
+        .put("state", view.state().label())
         .put("reason", view.reason())
         .put("journal_seq", view.durableSeq())
         .put("copies", view.copies())
@@ -70,7 +70,7 @@ public final class CatalogResource {
     var ended = rebuild.ended();
     return new JsonObject()
         .put("dry_run", rebuild.dryRun())
-        .put("phase", rebuild.phase())
+        .put("phase", rebuild.phase().label())
         .put("from_seq", rebuild.fromSeq())
         .put("to_seq", rebuild.toSeq())
         .put("seq", rebuild.seq())

@@ -74,7 +74,7 @@ public final class OriginResource {
       origins.add(
           new JsonObject()
               .put("id", origin.originId())
-              .put("state", origin.state())
+              .put("state", origin.state().label())
               .put("since", ResponseEnvelope.time(origin.since())));
     }
     return new JsonObject()

@@ -11,7 +11,7 @@ import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.Issue;
 import io.kintsugi.contract.catalog.CatalogScanContract.IssuePage;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListIssues;
-import io.kintsugi.contract.model.EnumLabels;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanState;
@@ -74,7 +74,8 @@ public final class ScanResource {
     if (!strategy.has("type")) {
       strategy.reject(
           "type",
-          "is missing; expected one of " + String.join(", ", EnumLabels.all(ScanStrategy.class)));
+          "is missing; expected one of "
+              + String.join(", ", LabeledEnum.labels(ScanStrategy.class)));
     }
     var mode = strategy.choice("mode", ScanMode.class);
     var scope = strategy.object("scope");

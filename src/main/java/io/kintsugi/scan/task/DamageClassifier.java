@@ -224,17 +224,13 @@ public final class DamageClassifier {
     for (var location : current.segment().locations()) {
       var previous =
           assessment.shards().stream()
-              .filter(shard -> isSameLocation(shard.location(), location))
+              .filter(shard -> shard.location().equals(location))
               .findFirst();
       shards.add(
           previous.orElseGet(
               () -> assess(location, ShardStatus.UNKNOWN, "shard was moved during the scan")));
     }
     return new SegmentAssessment(current, shards);
-  }
-
-  private static boolean isSameLocation(ShardLocation observed, ShardLocation current) {
-    return observed.equals(current);
   }
 
   private static ShardAssessment assess(ShardLocation location, ShardStatus status, String detail) {

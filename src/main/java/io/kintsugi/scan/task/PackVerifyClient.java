@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyRecords;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.SequentialFutures;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -50,16 +51,13 @@ final class PackVerifyClient {
   /// Returns the findings for unhealthy records, by name. Fails only if cancelled.
   Future<Map<String, ShardFinding>> verify(List<RecordRef> refs, long bytesPerSecond) {
     var findingsByName = new HashMap<String, ShardFinding>();
-    Future<Void> done = Future.succeededFuture();
-    for (var request : splitIntoRequests(refs, bytesPerSecond)) {
-      done =
-          done.compose(_ -> send(request, bytesPerSecond))
-              .map(findings -> {
-                findings.forEach(finding -> findingsByName.put(finding.name(), finding));
-                return null;
-              });
-    }
-    return done.map(_ -> findingsByName);
+    return SequentialFutures.forEach(
+            splitIntoRequests(refs, bytesPerSecond),
+            batch ->
+                send(batch, bytesPerSecond)
+                    .onSuccess(findings ->
+                        findings.forEach(finding -> findingsByName.put(finding.name(), finding))))
+        .map(_ -> findingsByName);
   }
 
   private List<List<RecordRef>> splitIntoRequests(List<RecordRef> refs, long bytesPerSecond) {

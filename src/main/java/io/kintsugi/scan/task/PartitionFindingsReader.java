@@ -93,8 +93,8 @@ final class PartitionFindingsReader {
       }
     } catch (IllegalArgumentException e) {
       source.cancel(
-          KintsugiException.of(
-              FailureCode.INTERNAL_ERROR, "Cannot parse a finding from the origin"));
+          KintsugiException.of(FailureCode.INTERNAL_ERROR, "Cannot parse a finding from the origin")
+              .withCause(e));
       onFailure(e);
     }
   }

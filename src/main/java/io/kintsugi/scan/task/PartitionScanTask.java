@@ -14,6 +14,7 @@ import io.kintsugi.contract.origin.OriginContract.ShardFinding;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.task.DamageClassifier.OriginFindings;
 import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
 import io.kintsugi.scan.task.DamageClassifier.ShardAssessment;
@@ -240,15 +241,13 @@ final class PartitionScanTask implements ScanTask {
             var row = byWriteId.get(segment.row().segment().writeId());
             if (row != null) {
               confirmed.add(
-                  segment.isDamaged() ? recheckMovedShards(segment, row) : unchanged(segment));
+                  segment.isDamaged()
+                      ? recheckMovedShards(segment, row)
+                      : Future.succeededFuture(segment));
             }
           }
           return Future.all(confirmed).map(_ -> confirmed.stream().map(Future::result).toList());
         });
-  }
-
-  private static Future<SegmentAssessment> unchanged(SegmentAssessment segment) {
-    return Future.succeededFuture(segment);
   }
 
   private Future<SegmentAssessment> recheckMovedShards(
@@ -316,8 +315,7 @@ final class PartitionScanTask implements ScanTask {
     Future<Void> done = Future.succeededFuture();
     for (var entry : originResults.entrySet()) {
       var names = DamageClassifier.findUnreferenced(entry.getKey(), rows, entry.getValue());
-      for (int from = 0; from < names.size(); from += NAMES_PER_REQUEST) {
-        var batch = names.subList(from, Math.min(names.size(), from + NAMES_PER_REQUEST));
+      for (var batch : SequentialFutures.partition(names, NAMES_PER_REQUEST)) {
         var request = new RecordOrphanCandidates(entry.getKey(), partition, batch);
         done =
             done.compose(

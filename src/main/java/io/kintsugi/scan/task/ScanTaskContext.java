@@ -14,14 +14,15 @@ import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.scan.task.DamageClassifier.SegmentAssessment;
 import io.vertx.core.Future;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
@@ -45,36 +46,25 @@ public record ScanTaskContext(
   }
 
   Future<Map<String, OriginState>> fetchOrigins() {
-    return env.bus()
-        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .map(response -> {
-          var origins = new HashMap<String, OriginState>();
-          response.origins().forEach(origin -> origins.put(origin.id(), origin));
-          return origins;
-        });
+    return env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins()).map(Origins::byId);
   }
 
   /// Queues the damaged shards for healing.
   Future<Void> reportDamage(List<SegmentAssessment> assessments) {
-    var activeScanner = new ArrayList<List<Damage>>();
+    var pages = new ArrayList<List<Damage>>();
     var page = new ArrayList<Damage>();
     for (var segment : assessments) {
       page.addAll(segment.damages());
       if (page.size() >= DAMAGES_PER_REPORT) {
-        activeScanner.add(List.copyOf(page));
+        pages.add(List.copyOf(page));
         page.clear();
       }
     }
     if (!page.isEmpty()) {
-      activeScanner.add(page);
+      pages.add(page);
     }
-    Future<Void> reported = Future.succeededFuture();
-    for (var damages : activeScanner) {
-      reported =
-          reported.compose(
-              _ -> reportDamage(new ReportDamage(damages, HealCause.SCAN, scanId, null)));
-    }
-    return reported;
+    return SequentialFutures.forEach(
+        pages, damages -> reportDamage(new ReportDamage(damages, HealCause.SCAN, scanId, null)));
   }
 
   private Future<Void> reportDamage(ReportDamage damage) {

@@ -4,9 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogOutageContract.Outage;
+import io.kintsugi.contract.model.OutageState;
 import io.kintsugi.heal.backfill.OutagePolicy.Availability;
 import io.kintsugi.heal.backfill.OutagePolicy.Decision;
-import io.kintsugi.heal.backfill.OutagePolicy.State;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.HashMap;
@@ -43,7 +43,7 @@ class OutagePolicyTest {
   }
 
   /// Returns null if the origin has no outage.
-  private @Nullable State stateAfter(Duration time, boolean up) {
+  private @Nullable OutageState stateAfter(Duration time, boolean up) {
     var deadline = now.plus(time);
     var state = check(up).states().get("disk");
     while (now.isBefore(deadline)) {
@@ -56,24 +56,24 @@ class OutagePolicyTest {
   @Test
   void originIsOutAfterThirtyMinutesByDefault() {
     assertThat(stateAfter(Duration.ofMinutes(5), true)).isNull();
-    assertThat(stateAfter(Duration.ofMinutes(29), false)).isEqualTo(State.AWAY);
-    assertThat(stateAfter(Duration.ofMinutes(2), false)).isEqualTo(State.ABSENT);
+    assertThat(stateAfter(Duration.ofMinutes(29), false)).isEqualTo(OutageState.DOWN);
+    assertThat(stateAfter(Duration.ofMinutes(2), false)).isEqualTo(OutageState.OUT);
     assertThat(storedOutages.get("disk")).extracting(Outage::out).isEqualTo(true);
   }
 
   @Test
   void originIsNeverOutWhenRebuildIsDisabled() {
     policy = policy(HealPolicy.NEVER);
-    assertThat(stateAfter(Duration.ofDays(1), false)).isEqualTo(State.AWAY);
+    assertThat(stateAfter(Duration.ofDays(1), false)).isEqualTo(OutageState.DOWN);
   }
 
   @Test
   void lostMarkTakesEffectImmediately() {
     policy = policy(HealPolicy.NEVER);
-    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(State.AWAY);
+    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(OutageState.DOWN);
     storedOutages.put("disk", new Outage("disk", START, true, false));
-    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(State.LOST);
-    assertThat(stateAfter(CHECK_INTERVAL, true)).isEqualTo(State.RETURNING);
+    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(OutageState.LOST);
+    assertThat(stateAfter(CHECK_INTERVAL, true)).isEqualTo(OutageState.RETURNING);
     assertThat(stateAfter(Duration.ofMinutes(5), true)).isNull();
     assertThat(storedOutages).isEmpty();
   }
@@ -81,23 +81,23 @@ class OutagePolicyTest {
   @Test
   void outageEndsOnlyAfterStableUptime() {
     stateAfter(Duration.ofMinutes(40), false);
-    assertThat(stateAfter(Duration.ofMinutes(4), true)).isEqualTo(State.RETURNING);
+    assertThat(stateAfter(Duration.ofMinutes(4), true)).isEqualTo(OutageState.RETURNING);
     assertThat(stateAfter(CHECK_INTERVAL, false))
         .as("the outage had not ended")
-        .isEqualTo(State.AWAY);
-    assertThat(stateAfter(Duration.ofMinutes(1), false)).isEqualTo(State.ABSENT);
+        .isEqualTo(OutageState.DOWN);
+    assertThat(stateAfter(Duration.ofMinutes(1), false)).isEqualTo(OutageState.OUT);
     stateAfter(Duration.ofMinutes(4), true);
     assertThat(stateAfter(Duration.ofMinutes(2), true)).isNull();
     assertThat(stateAfter(Duration.ofMinutes(20), false))
         .as("a new outage started")
-        .isEqualTo(State.AWAY);
+        .isEqualTo(OutageState.DOWN);
   }
 
   @Test
   void restartedProcessObservesDowntimeFirst() {
     storedOutages.put("disk", new Outage("disk", START.minus(Duration.ofDays(1)), false, true));
-    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(State.AWAY);
-    assertThat(stateAfter(Duration.ofMinutes(1), false)).isEqualTo(State.ABSENT);
+    assertThat(stateAfter(CHECK_INTERVAL, false)).isEqualTo(OutageState.DOWN);
+    assertThat(stateAfter(Duration.ofMinutes(1), false)).isEqualTo(OutageState.OUT);
   }
 
   @ParameterizedTest
@@ -113,14 +113,14 @@ class OutagePolicyTest {
     }
     assertThat(stateAfter(Duration.ofMinutes(2), false))
         .as("continuously down")
-        .isEqualTo(State.ABSENT);
+        .isEqualTo(OutageState.OUT);
   }
 
   @Test
   void unconfiguredOriginCountsAsDown() {
     storedOutages.put("gone", new Outage("gone", START, true, false));
     var decision = OutagePolicy.decide(policy, Map.of(), storedOutages, now);
-    assertThat(decision.states()).containsEntry("gone", State.LOST);
+    assertThat(decision.states()).containsEntry("gone", OutageState.LOST);
     assertThat(decision.differsFrom(storedOutages)).isTrue();
   }
 }

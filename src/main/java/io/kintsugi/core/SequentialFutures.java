@@ -1,4 +1,4 @@
-package io.kintsugi.journal;
+package io.kintsugi.core;
 
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -24,7 +24,12 @@ public final class SequentialFutures {
       List<T> items, int from, AsyncAction<T> action, Promise<Void> promise) {
     int index = from;
     while (index < items.size()) {
-      var done = action.apply(items.get(index++));
+      Future<?> done;
+      try {
+        done = action.apply(items.get(index++));
+      } catch (RuntimeException e) {
+        done = Future.failedFuture(e);
+      }
       if (done.failed()) {
         promise.fail(done.cause());
         return;

@@ -1,0 +1,24 @@
+package io.kintsugi.contract.catalog;
+
+import io.kintsugi.contract.model.LabeledEnum;
+
+/// Whether the catalog is fenced, and for which reason.
+public enum FenceCode implements LabeledEnum {
+  /// Not fenced.
+  FREE,
+  /// Not yet compared with the journal on the origins.
+  UNEXAMINED,
+  /// Empty, although the origins hold data.
+  LOST,
+  /// The journal has later changes.
+  BEHIND,
+  /// The journal has different changes.
+  FORKED,
+  OTHER_CLUSTER,
+  REBUILDING;
+
+  @Override
+  public String toString() {
+    return label();
+  }
+}
