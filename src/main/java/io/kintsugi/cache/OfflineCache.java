@@ -166,8 +166,7 @@ final class OfflineCache {
               FailureReason.CACHE_ENTRY));
     }
     touch(version, entry);
-    return new CacheEntryReader(this, request)
-        .run(entry.storedAt())
+    return CacheEntryReader.start(this, request, entry.storedAt())
         .onSuccess(_ -> hits++)
         .recover(cause -> handleReadFailure(version, cause).compose(Future::failedFuture));
   }

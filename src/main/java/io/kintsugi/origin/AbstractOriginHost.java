@@ -9,8 +9,7 @@ import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.health.HealthOverride;
 import io.kintsugi.origin.registry.HostedOrigin;
-import io.kintsugi.origin.runtime.MonitoredOrigin;
-import io.kintsugi.origin.runtime.OriginContext;
+import io.kintsugi.origin.runtime.AbstractOrigin;
 import io.kintsugi.origin.runtime.OriginIoStats;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -20,13 +19,13 @@ import org.jspecify.annotations.Nullable;
 
 /// Base verticle for one origin. Manages its lifecycle and handles the health and statistics
 /// requests common to shard and file origins.
-abstract class AbstractOriginHost<O extends MonitoredOrigin> extends VerticleBase
+abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
     implements HostedOrigin {
   private final OriginConfig originConfig;
   private final OriginConfig.LiveConfig liveConfig;
   private final StorageDriver driver;
   private final OriginIoStats ioStats = new OriginIoStats();
-  private @Nullable OriginContext originContext;
+
   private @Nullable O hostedOrigin;
 
   AbstractOriginHost(
@@ -37,10 +36,10 @@ abstract class AbstractOriginHost<O extends MonitoredOrigin> extends VerticleBas
   }
 
   /// Creates the origin without probing it.
-  abstract O createOrigin(OriginContext originContext);
+  abstract O createOrigin(OriginConfig config, StorageDriver driver);
 
   /// Runs the first probe and registers the role-specific request handlers.
-  abstract Future<?> startOrigin(OriginContext originContext, O origin);
+  abstract Future<?> startOrigin(O origin);
 
   OriginConfig.LiveConfig liveConfig() {
     return liveConfig;
@@ -52,25 +51,22 @@ abstract class AbstractOriginHost<O extends MonitoredOrigin> extends VerticleBas
 
   @Override
   public final Future<?> start() {
-    var newContext =
-        OriginContext.create(vertx, context, config(), originConfig, liveConfig, driver);
-    originContext = newContext;
-    var origin = createOrigin(newContext);
+
+    var origin = createOrigin(originConfig, driver);
     hostedOrigin = origin;
     // Restore the override before the first state is published.
-    return new HealthOverride(newContext.env(), origin)
+    return new HealthOverride(origin.env(), origin)
         .restore()
         .compose(healthOverride ->
-            startOrigin(newContext, origin)
+            startOrigin(origin)
                 .compose(_ -> {
-                  registerCommonHandlers(newContext, origin, healthOverride);
-                  return newContext.env().bus().registered();
+                  registerCommonHandlers(origin, healthOverride);
+                  return origin.env().bus().registered();
                 }));
   }
 
-  private void registerCommonHandlers(
-      OriginContext originContext, O origin, HealthOverride healthOverride) {
-    var bus = originContext.env().bus();
+  private void registerCommonHandlers(O origin, HealthOverride healthOverride) {
+    var bus = origin.env().bus();
     var id = liveConfig.id();
     bus.handle(
         OriginRegistryContract.GET_IO_COUNTERS.at(id),
@@ -86,10 +82,7 @@ abstract class AbstractOriginHost<O extends MonitoredOrigin> extends VerticleBas
   @Override
   public Future<?> stop() {
     if (hostedOrigin != null) {
-      hostedOrigin.healthTracker().close();
-    }
-    if (originContext != null) {
-      originContext.close();
+      hostedOrigin.close();
     }
     return Future.succeededFuture();
   }

@@ -9,7 +9,6 @@ import io.kintsugi.origin.file.FileLister;
 import io.kintsugi.origin.file.FileRangeReader;
 import io.kintsugi.origin.file.FileWriteHandler;
 import io.kintsugi.origin.runtime.FileOrigin;
-import io.kintsugi.origin.runtime.OriginContext;
 import io.kintsugi.origin.runtime.TempFileSweeper;
 import io.kintsugi.origin.sync.FileSyncRequestHandler;
 import io.vertx.core.Future;
@@ -30,13 +29,13 @@ final class FileOriginHost extends AbstractOriginHost<FileOrigin> {
   }
 
   @Override
-  FileOrigin createOrigin(OriginContext originContext) {
-    return new FileOrigin(originContext, listener);
+  FileOrigin createOrigin(OriginConfig config, StorageDriver driver) {
+    return new FileOrigin(context, config, liveConfig(), driver, listener);
   }
 
   @Override
-  Future<?> startOrigin(OriginContext originContext, FileOrigin origin) {
-    var bus = originContext.env().bus();
+  Future<?> startOrigin(FileOrigin origin) {
+    var bus = origin.env().bus();
     var id = origin.id();
     var lister = new FileLister(origin);
     bus.handle(OriginFileReadContract.LIST_FILES.at(id), lister::list);
@@ -52,7 +51,7 @@ final class FileOriginHost extends AbstractOriginHost<FileOrigin> {
                 .trackRead(request.fingerprint().sizeBytes(), FileHasher.start(origin, request)));
     new FileWriteHandler(origin, ioStats()).registerHandlers(id);
     new FileSyncRequestHandler(origin).registerHandlers();
-    TempFileSweeper.forFileOrigin(origin.env(), origin, originContext.ioExecutor()).start();
+    TempFileSweeper.forFileOrigin(origin).start();
     return bus.registered().compose(_ -> origin.check());
   }
 }

@@ -163,9 +163,10 @@ public final class OriginVerticle extends VerticleBase {
         .recover(cause ->
             Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.INVALID_REQUEST,
-                    "Cannot read the cluster key: " + cause.getMessage(),
-                    FailureReason.KEY_FILE)))
+                        FailureCode.INVALID_REQUEST,
+                        "Cannot read the cluster key: " + cause.getMessage(),
+                        FailureReason.KEY_FILE)
+                    .withCause(cause)))
         .map(OriginVerticle::parseKeyRing);
   }
 

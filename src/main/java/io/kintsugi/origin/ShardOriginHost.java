@@ -24,7 +24,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.KeyRing;
@@ -36,8 +35,8 @@ import io.kintsugi.origin.pack.PackRecordCopier;
 import io.kintsugi.origin.pack.PackRecordLister;
 import io.kintsugi.origin.pack.PackStore;
 import io.kintsugi.origin.runtime.ByteRateLimiter;
+import io.kintsugi.origin.runtime.IoTask;
 import io.kintsugi.origin.runtime.JournalFileStore;
-import io.kintsugi.origin.runtime.OriginContext;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.runtime.TempFileSweeper;
 import io.kintsugi.origin.shard.ShardHandle;
@@ -76,27 +75,25 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   }
 
   @Override
-  ShardOrigin createOrigin(OriginContext originContext) {
-    return new ShardOrigin(originContext, keys, this::onStateChanged);
+  ShardOrigin createOrigin(OriginConfig config, StorageDriver driver) {
+    return new ShardOrigin(context, config, liveConfig(), driver, keys, this::onStateChanged);
   }
 
   @Override
-  Future<?> startOrigin(OriginContext originContext, ShardOrigin origin) {
-    var env = originContext.env();
+  Future<?> startOrigin(ShardOrigin origin) {
+    var env = origin.env();
     return origin
         .start()
         .compose(state -> {
           var selfWrites = new SelfWriteFilter(env);
           var watchConfig = WatchConfig.parse(liveConfig().settings());
-          var newWatcher =
-              new OriginWatcher(
-                  context, origin, originContext.ioExecutor(), watchConfig, selfWrites);
+          var newWatcher = new OriginWatcher(context, origin, watchConfig, selfWrites);
           watcher = newWatcher;
           newWatcher.onStateChanged(state);
           var packStore = new PackStore(origin);
           packs = packStore;
           registerHandlers(env, origin, packStore, selfWrites);
-          TempFileSweeper.forShardOrigin(env, origin, originContext.ioExecutor()).start();
+          TempFileSweeper.forShardOrigin(origin).start();
           return env.bus().registered();
         });
   }
@@ -234,7 +231,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         origin,
         () ->
             origin
-                .runChecked(() -> listPartitions(origin.driver()), _ -> {})
+                .runChecked(() -> listPartitions(origin.driver()))
                 .recover(
                     cause -> Future.failedFuture(origin.recordFailure(IoOperationType.LIST, cause)))
                 .map(Partitions::new));
@@ -249,16 +246,12 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
   }
 
   private static List<String> listPartitions(StorageDriver driver) throws DriverException {
-    try {
-      return driver.list(StoragePaths.OBJECTS).stream()
-          .filter(StoragePaths::isPartition)
-          .sorted()
-          .toList();
-    } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
-        return List.of();
-      }
-      throw e;
-    }
+    return IoTask.unlessMissing(
+        () ->
+            driver.list(StoragePaths.OBJECTS).stream()
+                .filter(StoragePaths::isPartition)
+                .sorted()
+                .toList(),
+        List.of());
   }
 }

@@ -219,13 +219,13 @@ class FileOriginHealthTest {
   @DisplayName("B2: unreadable paths are reported and stop neither listing nor sweep")
   void unreadablePathsAreSkippedAndReported() throws Exception {
     var files = fixture.root("nas");
-    for (var path : List.of("ill", "lost+found/.kintsugi-1.part", "lost+found/x", "z/y")) {
+    for (var path : List.of("failed", "lost+found/.kintsugi-1.part", "lost+found/x", "z/y")) {
       Files.createDirectories(files.resolve(path).getParent());
       Files.write(files.resolve(path), new byte[1]);
     }
     Files.write(files.resolve("z/.kintsugi-2.part"), new byte[1]);
     start();
-    driver().namesWithoutAttributes.add("ill");
+    driver().namesWithoutAttributes.add("failed");
     for (var error :
         List.of(
             new DriverError.AccessDenied("lost+found"),
@@ -237,7 +237,7 @@ class FileOriginHealthTest {
         assertThat(walk(max, unreadable))
             .as("in pages of %d", max)
             .containsExactly("a", "b", "z/y");
-        assertThat(unreadable).contains("ill", "lost+found/").doesNotContain("z/");
+        assertThat(unreadable).contains("failed", "lost+found/").doesNotContain("z/");
       }
       var after = Instant.now().plusSeconds(3600);
       var swept =

@@ -47,13 +47,13 @@ final class FileSyncFixture implements AutoCloseable {
 
   FileSyncFixture(Vertx vertx, Path directory) throws Exception {
     this.directory = directory;
-    origins = new OriginFixture(vertx, Files.createDirectories(directory.resolve("house")));
+    origins = new OriginFixture(vertx, Files.createDirectories(directory.resolve("origins")));
     syncClient = new FileSyncTestClient(origins);
     origins.origin("disk-1").start();
-    for (var id : List.of("right", "local")) {
+    for (var id : List.of("source", "local")) {
       origins.createFileOrigin(id);
     }
-    Files.createDirectories(origins.root("right").resolve("films"));
+    Files.createDirectories(origins.root("source").resolve("films"));
     roots.put("local", origins.root("local"));
     startSftp();
     startSmb();
@@ -142,7 +142,7 @@ final class FileSyncFixture implements AutoCloseable {
   }
 
   Path sourceFile() {
-    return origins.root("right").resolve(NAME);
+    return origins.root("source").resolve(NAME);
   }
 
   /// Returns the target file on the server's disk.
@@ -153,7 +153,7 @@ final class FileSyncFixture implements AutoCloseable {
   Measurement sync(String kind, IndexTrust trust) throws Exception {
     long before = wireBytes(kind);
     long startNanos = System.nanoTime();
-    var result = syncClient.sync(kind, "right", NAME, trust);
+    var result = syncClient.sync(kind, "source", NAME, trust);
     double seconds = (System.nanoTime() - startNanos) / 1e9;
     return new Measurement(result, wireBytes(kind) - before, seconds);
   }

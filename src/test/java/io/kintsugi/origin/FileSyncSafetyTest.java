@@ -55,7 +55,7 @@ class FileSyncSafetyTest {
 
   private void start(Function<Path, StorageDriver> drivers) throws Exception {
     fixture.start(drivers);
-    for (var id : new String[] {"right", "old"}) {
+    for (var id : new String[] {"source", "target"}) {
       fixture.createFileOrigin(id);
       Files.createDirectories(fixture.root(id).resolve("films"));
     }
@@ -66,7 +66,7 @@ class FileSyncSafetyTest {
   }
 
   private void assertFilesEqual() throws Exception {
-    assertThat(Files.mismatch(path("right"), path("old"))).isEqualTo(-1);
+    assertThat(Files.mismatch(path("source"), path("target"))).isEqualTo(-1);
   }
 
   private Fingerprint fingerprint(String id) throws Exception {
@@ -79,30 +79,30 @@ class FileSyncSafetyTest {
   @DisplayName("B10: a target that differs from the expected version is not replaced")
   void unexpectedTargetIsNotReplaced() throws Exception {
     start();
-    Files.write(path("right"), FileSyncTest.random(1, BYTES));
-    Files.write(path("old"), FileSyncTest.random(2, BYTES));
+    Files.write(path("source"), FileSyncTest.random(1, BYTES));
+    Files.write(path("target"), FileSyncTest.random(2, BYTES));
     syncClient.expectedTarget = new ExpectedTarget(null, "", false);
-    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("old", "right", NAME));
-    syncClient.expectedTarget = new ExpectedTarget(fingerprint("old"), "", false);
-    Files.write(path("old"), FileSyncTest.random(3, BYTES));
-    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("old", "right", NAME));
-    assertThat(Files.readAllBytes(path("old"))).isEqualTo(FileSyncTest.random(3, BYTES));
+    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("target", "source", NAME));
+    syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", false);
+    Files.write(path("target"), FileSyncTest.random(3, BYTES));
+    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("target", "source", NAME));
+    assertThat(Files.readAllBytes(path("target"))).isEqualTo(FileSyncTest.random(3, BYTES));
   }
 
   @Test
   @DisplayName("B10: a target that is open for writing is not replaced")
   void targetOpenForWritingIsNotReplaced() throws Exception {
     start();
-    Files.write(path("right"), FileSyncTest.random(1, BYTES));
-    Files.write(path("old"), FileSyncTest.random(2, BYTES));
-    try (var writer = FileChannel.open(path("old"), StandardOpenOption.APPEND)) {
+    Files.write(path("source"), FileSyncTest.random(1, BYTES));
+    Files.write(path("target"), FileSyncTest.random(2, BYTES));
+    try (var writer = FileChannel.open(path("target"), StandardOpenOption.APPEND)) {
       FileSyncTest.assertFails(
-          FailureCode.UNAVAILABLE, () -> syncClient.sync("old", "right", NAME));
+          FailureCode.UNAVAILABLE, () -> syncClient.sync("target", "source", NAME));
       writer.write(ByteBuffer.allocate(10));
     }
-    assertThat(path("old")).hasSize(BYTES + 10);
-    try (var _ = FileChannel.open(path("old"), StandardOpenOption.READ)) {
-      syncClient.sync("old", "right", NAME);
+    assertThat(path("target")).hasSize(BYTES + 10);
+    try (var _ = FileChannel.open(path("target"), StandardOpenOption.READ)) {
+      syncClient.sync("target", "source", NAME);
     }
     assertFilesEqual();
   }
@@ -111,41 +111,42 @@ class FileSyncSafetyTest {
   @DisplayName("B10: replaced content is quarantined and hidden from listings")
   void replacedContentIsQuarantinedAndHidden() throws Exception {
     start(path ->
-        path.endsWith("old") ? FileSyncTest.driverWithoutTags(path) : new LocalDriver(path));
+        path.endsWith("target") ? FileSyncTest.driverWithoutTags(path) : new LocalDriver(path));
     for (var trust : List.of(IndexTrust.SOURCE_ONLY, IndexTrust.BOTH)) {
       var source = FileSyncTest.random(1, BYTES);
       var corrupt = source.clone();
       corrupt[BYTES / 2] ^= 1;
-      Files.write(path("right"), source);
-      Files.write(path("old"), corrupt);
-      syncClient.expectedTarget = new ExpectedTarget(fingerprint("old"), "", true);
-      var result = syncClient.sync("old", "right", NAME, trust);
+      Files.write(path("source"), source);
+      Files.write(path("target"), corrupt);
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true);
+      var result = syncClient.sync("target", "source", NAME, trust);
       assertFilesEqual();
       var quarantined =
-          fixture.root("old").resolve(Objects.requireNonNull(result.quarantinePath()));
+          fixture.root("target").resolve(Objects.requireNonNull(result.quarantinePath()));
       assertThat(Files.readAllBytes(quarantined)).isEqualTo(corrupt);
-      assertThat(result.fingerprint()).isEqualTo(fingerprint("old"));
+      assertThat(result.fingerprint()).isEqualTo(fingerprint("target"));
     }
     var page =
         fixture.request(
-            OriginFileReadContract.LIST_FILES.at("old"), new ListFiles("", "", 100, true));
+            OriginFileReadContract.LIST_FILES.at("target"), new ListFiles("", "", 100, true));
     assertThat(page.files()).extracting(ListedFile::path).containsExactly(NAME);
     assertThat(page.next()).isNull();
     var flat =
         fixture.request(
-            OriginFileReadContract.LIST_FILES.at("old"), new ListFiles("", "", 100, false));
+            OriginFileReadContract.LIST_FILES.at("target"), new ListFiles("", "", 100, false));
     assertThat(flat.files()).extracting(ListedFile::path).containsExactly("films/");
     for (var directory : new String[] {".kintsugi-recipes", ".kintsugi-quarantine"}) {
-      try (var names = Files.list(fixture.root("old").resolve(directory))) {
+      try (var names = Files.list(fixture.root("target").resolve(directory))) {
         var name = directory + "/" + names.findFirst().orElseThrow().getFileName();
         FileSyncTest.assertFails(
             FailureCode.NOT_FOUND,
-            () -> fixture.request(OriginFileReadContract.FIND_FILE.at("old"), new FindFile(name)));
+            () ->
+                fixture.request(OriginFileReadContract.FIND_FILE.at("target"), new FindFile(name)));
       }
       assertThat(
               fixture
                   .request(
-                      OriginFileReadContract.LIST_FILES.at("old"),
+                      OriginFileReadContract.LIST_FILES.at("target"),
                       new ListFiles(directory, "", 9, true))
                   .files())
           .isEmpty();
@@ -156,15 +157,15 @@ class FileSyncSafetyTest {
   @DisplayName("B10: equal size and time do not overwrite a quarantined file")
   void fingerprintCollisionKeepsBothQuarantinedFiles() throws Exception {
     start(FileSyncTest::driverWithoutTags);
-    Files.write(path("right"), FileSyncTest.random(1, BYTES));
+    Files.write(path("source"), FileSyncTest.random(1, BYTES));
     for (int seed : new int[] {2, 3, 2}) {
-      Files.write(path("old"), FileSyncTest.random(seed, BYTES));
-      Files.setLastModifiedTime(path("old"), FileTime.fromMillis(1_000_000_000_000L));
-      syncClient.expectedTarget = new ExpectedTarget(fingerprint("old"), "", true);
-      syncClient.sync("old", "right", NAME, IndexTrust.SOURCE_ONLY);
+      Files.write(path("target"), FileSyncTest.random(seed, BYTES));
+      Files.setLastModifiedTime(path("target"), FileTime.fromMillis(1_000_000_000_000L));
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true);
+      syncClient.sync("target", "source", NAME, IndexTrust.SOURCE_ONLY);
       assertFilesEqual();
     }
-    try (var quarantined = Files.list(fixture.root("old").resolve(".kintsugi-quarantine"))) {
+    try (var quarantined = Files.list(fixture.root("target").resolve(".kintsugi-quarantine"))) {
       assertThat(quarantined.map(FileSyncSafetyTest::bytes))
           .containsExactlyInAnyOrder(FileSyncTest.random(2, BYTES), FileSyncTest.random(3, BYTES));
     }
@@ -191,31 +192,33 @@ class FileSyncSafetyTest {
           }
         });
     for (boolean quarantine : new boolean[] {false, true}) {
-      Files.write(path("right"), FileSyncTest.random(quarantine ? 1 : 2, BYTES));
-      Files.write(path("old"), FileSyncTest.random(3, BYTES));
-      syncClient.expectedTarget = new ExpectedTarget(fingerprint("old"), "", quarantine);
+      Files.write(path("source"), FileSyncTest.random(quarantine ? 1 : 2, BYTES));
+      Files.write(path("target"), FileSyncTest.random(3, BYTES));
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", quarantine);
       flushed.clear();
-      syncClient.sync("old", "right", NAME);
+      syncClient.sync("target", "source", NAME);
     }
-    assertThat(flushed).containsSubsequence("old/", "old/.kintsugi-quarantine", "old/films");
+    assertThat(flushed)
+        .containsSubsequence("target/", "target/.kintsugi-quarantine", "target/films");
   }
 
   @Test
   @DisplayName("B10: missing directories are created only below the required one")
   void missingTargetIsCreatedWithParents() throws Exception {
     start();
-    Files.write(path("right"), FileSyncTest.random(1, BYTES));
-    Files.delete(path("old").getParent());
+    Files.write(path("source"), FileSyncTest.random(1, BYTES));
+    Files.delete(path("target").getParent());
     syncClient.expectedTarget = new ExpectedTarget(null, "films", false);
-    FileSyncTest.assertFails(FailureCode.NOT_FOUND, () -> syncClient.sync("old", "right", NAME));
-    assertThat(path("old").getParent()).doesNotExist();
+    FileSyncTest.assertFails(
+        FailureCode.NOT_FOUND, () -> syncClient.sync("target", "source", NAME));
+    assertThat(path("target").getParent()).doesNotExist();
     syncClient.expectedTarget = new ExpectedTarget(null, "", false);
-    syncClient.sync("old", "right", NAME);
+    syncClient.sync("target", "source", NAME);
     assertFilesEqual();
-    Files.delete(path("old"));
-    Files.delete(path("old").getParent());
-    Files.createSymbolicLink(path("old").getParent(), fixture.root("right").resolve("films"));
-    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("old", "right", NAME));
-    assertThat(Files.readAllBytes(path("right"))).isEqualTo(FileSyncTest.random(1, BYTES));
+    Files.delete(path("target"));
+    Files.delete(path("target").getParent());
+    Files.createSymbolicLink(path("target").getParent(), fixture.root("source").resolve("films"));
+    FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("target", "source", NAME));
+    assertThat(Files.readAllBytes(path("source"))).isEqualTo(FileSyncTest.random(1, BYTES));
   }
 }

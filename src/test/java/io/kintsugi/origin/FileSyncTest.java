@@ -62,7 +62,7 @@ class FileSyncTest {
 
   private void start(Function<Path, StorageDriver> drivers) throws Exception {
     fixture.start(drivers);
-    for (var id : new String[] {"right", "old"}) {
+    for (var id : new String[] {"source", "target"}) {
       fixture.createFileOrigin(id);
       Files.createDirectories(fixture.root(id).resolve("films"));
     }
@@ -87,8 +87,8 @@ class FileSyncTest {
   }
 
   private void assertFilesEqual() throws Exception {
-    assertThat(Files.mismatch(path("right"), path("old"))).isEqualTo(-1);
-    try (var names = Files.list(path("old").getParent())) {
+    assertThat(Files.mismatch(path("source"), path("target"))).isEqualTo(-1);
+    try (var names = Files.list(path("target").getParent())) {
       assertThat(names.map(name -> name.getFileName().toString())).containsExactly("one");
     }
   }
@@ -105,20 +105,20 @@ class FileSyncTest {
     start();
     var bytes = random(1, BYTES);
     var time = Instant.parse("2020-02-03T04:05:06.789Z");
-    Files.write(path("right"), bytes);
-    Files.write(path("old"), random(2, BYTES));
+    Files.write(path("source"), bytes);
+    Files.write(path("target"), random(2, BYTES));
     syncClient.modified = time;
     for (int i = 0; i < 2; i++) {
-      var result = syncClient.sync("old", "right", NAME);
+      var result = syncClient.sync("target", "source", NAME);
       assertFilesEqual();
       assertThat(result.outcome()).isNotEqualTo(SyncOutcome.SAME);
       assertThat(Objects.requireNonNull(result.fingerprint()).modified()).isEqualTo(time);
-      assertThat(Files.getLastModifiedTime(path("old")).toInstant()).isEqualTo(time);
-      var again = syncClient.sync("old", "right", NAME);
+      assertThat(Files.getLastModifiedTime(path("target")).toInstant()).isEqualTo(time);
+      var again = syncClient.sync("target", "source", NAME);
       assertThat(again.outcome()).isEqualTo(SyncOutcome.SAME);
       assertThat(again.targetIndexCached()).isTrue();
       // The next version gets the same size and modification time.
-      Files.write(path("right"), random(3, BYTES));
+      Files.write(path("source"), random(3, BYTES));
     }
   }
 
@@ -127,9 +127,9 @@ class FileSyncTest {
   void insertionTransfersFewChunks() throws Exception {
     start();
     var bytes = random(1, BYTES);
-    Files.write(path("old"), bytes);
-    Files.write(path("right"), withInsertion(bytes, 2));
-    var first = syncClient.sync("old", "right", NAME);
+    Files.write(path("target"), bytes);
+    Files.write(path("source"), withInsertion(bytes, 2));
+    var first = syncClient.sync("target", "source", NAME);
     assertFilesEqual();
     assertThat(first.outcome()).isEqualTo(SyncOutcome.PIECED);
     assertThat(first.sourceIndexCached()).isFalse();
@@ -140,15 +140,15 @@ class FileSyncTest {
     assertThat(first.verifiedBytes()).isPositive();
     assertThat(syncClient.phases).contains("reading the source", "reading the old copy", "writing");
 
-    Files.write(path("right"), withInsertion(Files.readAllBytes(path("right")), 3));
-    var second = syncClient.sync("old", "right", NAME);
+    Files.write(path("source"), withInsertion(Files.readAllBytes(path("source")), 3));
+    var second = syncClient.sync("target", "source", NAME);
     assertFilesEqual();
     assertThat(second.outcome()).isEqualTo(SyncOutcome.PIECED);
     assertThat(second.targetIndexCached()).isTrue();
     assertThat(second.targetReadBytes()).isZero();
     assertThat(second.sentBytes()).isLessThan(BYTES / 4L);
 
-    var third = syncClient.sync("old", "right", NAME);
+    var third = syncClient.sync("target", "source", NAME);
     assertThat(third.outcome()).isEqualTo(SyncOutcome.SAME);
     assertThat(third.sourceIndexCached()).isTrue();
     assertThat(third.targetIndexCached()).isTrue();
@@ -159,40 +159,40 @@ class FileSyncTest {
   @DisplayName("B10: equal files are not rewritten")
   void equalFilesAreNotRewritten() throws Exception {
     start();
-    Files.write(path("old"), random(1, BYTES));
-    Files.write(path("right"), random(1, BYTES));
-    var before = Files.readAttributes(path("old"), "unix:ino,ctime");
+    Files.write(path("target"), random(1, BYTES));
+    Files.write(path("source"), random(1, BYTES));
+    var before = Files.readAttributes(path("target"), "unix:ino,ctime");
     for (var trust : IndexTrust.values()) {
-      assertThat(syncClient.sync("old", "right", NAME, trust).outcome())
+      assertThat(syncClient.sync("target", "source", NAME, trust).outcome())
           .isEqualTo(SyncOutcome.SAME);
     }
-    assertThat(Files.readAttributes(path("old"), "unix:ino,ctime")).isEqualTo(before);
+    assertThat(Files.readAttributes(path("target"), "unix:ino,ctime")).isEqualTo(before);
   }
 
   @Test
   @DisplayName("B10: missing, small, empty and unrelated files are copied in full")
   void fullCopyIsUsedWhenDeltaIsNotWorthwhile() throws Exception {
     start();
-    Files.write(path("right"), random(1, BYTES));
-    var missing = syncClient.sync("old", "right", NAME);
+    Files.write(path("source"), random(1, BYTES));
+    var missing = syncClient.sync("target", "source", NAME);
     assertThat(missing.outcome()).isEqualTo(SyncOutcome.WHOLE);
     assertThat(missing.reason()).isEqualTo("nothing-there");
     assertFilesEqual();
-    Files.write(path("right"), random(2, BYTES));
-    assertThat(syncClient.sync("old", "right", NAME).reason()).isEqualTo("little-in-common");
+    Files.write(path("source"), random(2, BYTES));
+    assertThat(syncClient.sync("target", "source", NAME).reason()).isEqualTo("little-in-common");
     assertFilesEqual();
-    Files.write(path("right"), random(3, 1000));
-    var small = syncClient.sync("old", "right", NAME);
+    Files.write(path("source"), random(3, 1000));
+    var small = syncClient.sync("target", "source", NAME);
     assertThat(small.reason()).isEqualTo("short");
     assertThat(small.fullyVerified()).isTrue();
     assertThat(small.verifiedBytes()).isEqualTo(1000);
     assertFilesEqual();
-    Files.write(path("right"), new byte[0]);
-    assertThat(syncClient.sync("old", "right", NAME).outcome()).isEqualTo(SyncOutcome.WHOLE);
+    Files.write(path("source"), new byte[0]);
+    assertThat(syncClient.sync("target", "source", NAME).outcome()).isEqualTo(SyncOutcome.WHOLE);
     assertFilesEqual();
-    Files.delete(path("right"));
-    assertFails(FailureCode.NOT_FOUND, () -> syncClient.sync("old", "right", NAME));
-    assertThat(path("old")).isEmptyFile();
+    Files.delete(path("source"));
+    assertFails(FailureCode.NOT_FOUND, () -> syncClient.sync("target", "source", NAME));
+    assertThat(path("target")).isEmptyFile();
   }
 
   @Test
@@ -200,14 +200,14 @@ class FileSyncTest {
   void externallyModifiedTargetIsReindexed() throws Exception {
     start();
     var bytes = random(1, BYTES);
-    Files.write(path("right"), bytes);
-    syncClient.sync("old", "right", NAME);
-    var time = Files.getLastModifiedTime(path("old"));
+    Files.write(path("source"), bytes);
+    syncClient.sync("target", "source", NAME);
+    var time = Files.getLastModifiedTime(path("target"));
     var damaged = bytes.clone();
     damaged[BYTES / 3] ^= 1;
-    Files.write(path("old"), damaged);
-    Files.setLastModifiedTime(path("old"), time);
-    var healed = syncClient.sync("old", "right", NAME);
+    Files.write(path("target"), damaged);
+    Files.setLastModifiedTime(path("target"), time);
+    var healed = syncClient.sync("target", "source", NAME);
     assertThat(healed.outcome()).isEqualTo(SyncOutcome.PIECED);
     assertThat(healed.targetIndexCached()).isFalse();
     assertThat(healed.sentBytes()).isLessThan(BYTES / 4L);
@@ -222,20 +222,20 @@ class FileSyncTest {
   @Test
   @DisplayName("B10: source corruption is detected and not propagated")
   void corruptSourceIsDetected() throws Exception {
-    start(path -> path.endsWith("right") ? driverWithoutTags(path) : new LocalDriver(path));
+    start(path -> path.endsWith("source") ? driverWithoutTags(path) : new LocalDriver(path));
     var bytes = random(1, BYTES);
-    Files.write(path("right"), bytes);
-    syncClient.sync("old", "right", NAME);
-    Files.delete(path("old"));
-    var time = Files.getLastModifiedTime(path("right"));
+    Files.write(path("source"), bytes);
+    syncClient.sync("target", "source", NAME);
+    Files.delete(path("target"));
+    var time = Files.getLastModifiedTime(path("source"));
     var corrupt = bytes.clone();
     corrupt[BYTES / 2] ^= 1;
-    Files.write(path("right"), corrupt);
-    Files.setLastModifiedTime(path("right"), time);
-    assertFails(FailureCode.CORRUPT, () -> syncClient.sync("old", "right", NAME));
-    assertThat(path("old")).doesNotExist();
+    Files.write(path("source"), corrupt);
+    Files.setLastModifiedTime(path("source"), time);
+    assertFails(FailureCode.CORRUPT, () -> syncClient.sync("target", "source", NAME));
+    assertThat(path("target")).doesNotExist();
     // Ignoring the cached index accepts the source's current content.
-    syncClient.sync("old", "right", NAME, IndexTrust.NONE);
+    syncClient.sync("target", "source", NAME, IndexTrust.NONE);
     assertFilesEqual();
   }
 
@@ -244,15 +244,15 @@ class FileSyncTest {
   void silentCorruptionIsHealedWhenTargetIsRead() throws Exception {
     start(FileSyncTest::driverWithoutTags);
     var bytes = random(1, BYTES);
-    Files.write(path("right"), bytes);
-    syncClient.sync("old", "right", NAME);
-    var time = Files.getLastModifiedTime(path("old"));
+    Files.write(path("source"), bytes);
+    syncClient.sync("target", "source", NAME);
+    var time = Files.getLastModifiedTime(path("target"));
     var corrupt = bytes.clone();
     corrupt[BYTES / 2] ^= 1;
-    Files.write(path("old"), corrupt);
-    Files.setLastModifiedTime(path("old"), time);
-    assertThat(syncClient.sync("old", "right", NAME).outcome()).isEqualTo(SyncOutcome.SAME);
-    var healed = syncClient.sync("old", "right", NAME, IndexTrust.SOURCE_ONLY);
+    Files.write(path("target"), corrupt);
+    Files.setLastModifiedTime(path("target"), time);
+    assertThat(syncClient.sync("target", "source", NAME).outcome()).isEqualTo(SyncOutcome.SAME);
+    var healed = syncClient.sync("target", "source", NAME, IndexTrust.SOURCE_ONLY);
     assertThat(healed.outcome()).isEqualTo(SyncOutcome.WHOLE);
     assertThat(healed.reason()).isEqualTo("no-copying");
     assertThat(healed.targetReadBytes()).isEqualTo(BYTES);
@@ -264,15 +264,15 @@ class FileSyncTest {
   void cancellationLeavesTargetUnchanged() throws Exception {
     start();
     var bytes = random(1, 4 * BYTES);
-    Files.write(path("old"), bytes);
-    Files.write(path("right"), random(2, 4 * BYTES));
-    for (var phase : new String[] {"looking", "reading the source", "writing"}) {
+    Files.write(path("target"), bytes);
+    Files.write(path("source"), random(2, 4 * BYTES));
+    for (var phase : new String[] {"inspecting", "reading the source", "writing"}) {
       syncClient.cancelAtPhase = phase;
       // Slow enough for the cancellation to arrive first.
       syncClient.bytesPerSecond = 8L * BYTES;
       assertFails(FailureCode.CANCELLED, this::syncWhenIdle);
       awaitNoTempFiles();
-      assertThat(Arrays.equals(Files.readAllBytes(path("old")), bytes)).isTrue();
+      assertThat(Arrays.equals(Files.readAllBytes(path("target")), bytes)).isTrue();
     }
     syncClient.cancelAtPhase = "";
     syncClient.bytesPerSecond = 0;
@@ -284,7 +284,7 @@ class FileSyncTest {
   private void syncWhenIdle() throws Exception {
     for (int i = 0; i < 6000; i++) {
       try {
-        syncClient.sync("old", "right", NAME);
+        syncClient.sync("target", "source", NAME);
         return;
       } catch (KintsugiException e) {
         if (!e.is(FailureCode.CONFLICT)) {
@@ -298,7 +298,7 @@ class FileSyncTest {
 
   private void awaitNoTempFiles() throws Exception {
     for (int i = 0; i < 6000; i++) {
-      try (var names = Files.list(path("old").getParent())) {
+      try (var names = Files.list(path("target").getParent())) {
         if (names.count() == 1) {
           return;
         }
@@ -312,11 +312,11 @@ class FileSyncTest {
   @DisplayName("B10: only one sync runs per path")
   void concurrentSyncOfSamePathIsRejected() throws Exception {
     start();
-    Files.write(path("right"), random(1, BYTES));
+    Files.write(path("source"), random(1, BYTES));
     var outcomes =
         fixture.onContext(() -> {
-          var first = syncClient.startSync("old", "right", NAME, IndexTrust.BOTH);
-          var second = syncClient.startSync("old", "right", NAME, IndexTrust.BOTH);
+          var first = syncClient.startSync("target", "source", NAME, IndexTrust.BOTH);
+          var second = syncClient.startSync("target", "source", NAME, IndexTrust.BOTH);
           return first.compose(one ->
               second.transform(two ->
                   Future.succeededFuture(List.of(one, Objects.requireNonNull(two.cause())))));
@@ -343,9 +343,9 @@ class FileSyncTest {
           ".kintsugi-quarantine/x",
           "a/.kintsugi-0123456789abcdef.part"
         }) {
-      assertFails(FailureCode.INVALID_REQUEST, () -> syncClient.sync("old", "right", name));
+      assertFails(FailureCode.INVALID_REQUEST, () -> syncClient.sync("target", "source", name));
     }
-    assertFails(FailureCode.INVALID_REQUEST, () -> syncClient.sync("old", "old", NAME));
+    assertFails(FailureCode.INVALID_REQUEST, () -> syncClient.sync("target", "target", NAME));
   }
 
   /// Replaces server-side range copies with a faulty implementation.
@@ -409,12 +409,12 @@ class FileSyncTest {
 
   private void startWithFaultyCopy(RangeCopier copy) throws Exception {
     start(path ->
-        path.endsWith("old")
+        path.endsWith("target")
             ? new FaultyCopyDriver(path, delegate -> new FaultyCopyFile(delegate, copy))
             : new LocalDriver(path));
     var bytes = random(1, BYTES);
-    Files.write(path("old"), bytes);
-    Files.write(path("right"), withInsertion(bytes, 2));
+    Files.write(path("target"), bytes);
+    Files.write(path("source"), withInsertion(bytes, 2));
   }
 
   @Test
@@ -422,7 +422,7 @@ class FileSyncTest {
   void faultyServerSideCopyFallsBackToFullCopy() throws Exception {
     startWithFaultyCopy(
         (delegate, position, length) -> delegate.copy(Math.max(0, position - 1), length));
-    var result = syncClient.sync("old", "right", NAME);
+    var result = syncClient.sync("target", "source", NAME);
     assertThat(result.outcome()).isEqualTo(SyncOutcome.WHOLE);
     assertThat(result.reason()).isEqualTo("wrong-when-read");
     assertFilesEqual();
@@ -434,7 +434,7 @@ class FileSyncTest {
     startWithFaultyCopy((_, _, _) -> {
       throw new DriverException(new DriverError.Io(NAME, "not supported"));
     });
-    var result = syncClient.sync("old", "right", NAME);
+    var result = syncClient.sync("target", "source", NAME);
     assertThat(result.reason()).isEqualTo("no-copying");
     assertFilesEqual();
   }
@@ -446,27 +446,27 @@ class FileSyncTest {
     startWithFaultyCopy((delegate, position, length) -> {
       delegate.copy(position, length);
       try {
-        Files.write(path("old"), other);
+        Files.write(path("target"), other);
       } catch (java.io.IOException e) {
         throw new AssertionError(e);
       }
     });
-    assertFails(FailureCode.UNAVAILABLE, () -> syncClient.sync("old", "right", NAME));
+    assertFails(FailureCode.UNAVAILABLE, () -> syncClient.sync("target", "source", NAME));
     awaitNoTempFiles();
-    assertThat(Files.readAllBytes(path("old"))).isEqualTo(other);
+    assertThat(Files.readAllBytes(path("target"))).isEqualTo(other);
   }
 
   @Test
   @DisplayName("B10: old temporary files are swept")
   void oldTempFilesAreSwept() throws Exception {
     start();
-    var stale = path("old").resolveSibling(".kintsugi-0000000000000001.part");
-    var fresh = path("old").resolveSibling(".kintsugi-0000000000000002.part");
+    var stale = path("target").resolveSibling(".kintsugi-0000000000000001.part");
+    var fresh = path("target").resolveSibling(".kintsugi-0000000000000002.part");
     Files.write(stale, new byte[10]);
     Files.write(fresh, new byte[10]);
     Files.setLastModifiedTime(stale, FileTime.from(Instant.now().minus(Duration.ofHours(50))));
     var before = Instant.now().minus(Duration.ofDays(2));
-    try (var driver = new LocalDriver(fixture.root("old"))) {
+    try (var driver = new LocalDriver(fixture.root("target"))) {
       assertThat(TempFileCleanup.sweep(driver, before, Set.of(), _ -> false)).isEqualTo(1);
     }
     assertThat(stale).doesNotExist();

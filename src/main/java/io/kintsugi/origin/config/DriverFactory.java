@@ -117,8 +117,9 @@ public final class DriverFactory {
       return Optional.of(Files.readString(path).strip());
     } catch (IOException | InvalidPathException e) {
       throw invalidDefinition(
-          definition,
-          "credential file " + file + " cannot be read: " + e.getClass().getSimpleName());
+              definition,
+              "credential file " + file + " cannot be read: " + e.getClass().getSimpleName())
+          .withCause(e);
     }
   }
 
@@ -182,7 +183,7 @@ public final class DriverFactory {
       require(definition, path.isAbsolute(), "path must be absolute, not '" + path + "'");
       settings.put("path", path.normalize().toString());
     } catch (InvalidPathException e) {
-      throw invalidDefinition(definition, "path is invalid: " + e.getReason());
+      throw invalidDefinition(definition, "path is invalid: " + e.getReason()).withCause(e);
     }
     return definition.toBuilder().settings(settings).build();
   }

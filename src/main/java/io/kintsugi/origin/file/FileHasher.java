@@ -1,5 +1,6 @@
 package io.kintsugi.origin.file;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
 import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
 import io.kintsugi.core.FailureCode;
@@ -7,12 +8,10 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.FileOrigin;
-import io.kintsugi.origin.sync.ChunkIndexLoader;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.HexFormat;
 
@@ -26,7 +25,7 @@ public final class FileHasher {
   private final FileOrigin origin;
   private final HashFile request;
   private final StorageDriver.ReadHandle file;
-  private final MessageDigest digest;
+  private final MessageDigest digest = Digests.newDigest("SHA-256");
   private final Promise<FileHash> result = Promise.promise();
   private final long startNanos;
   private final long deadlineNanos;
@@ -39,28 +38,15 @@ public final class FileHasher {
     this.file = file;
     this.deadlineNanos = deadlineNanos;
     startNanos = origin.env().nanos();
-    try {
-      digest = MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("SHA-256 is not available", e);
-    }
   }
 
   public static Future<FileHash> start(FileOrigin origin, HashFile request) {
-    if (request.bytesPerSecond() < 0) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "Rate limit must not be negative: " + request.bytesPerSecond());
-    }
+    UserFilePaths.requireRate(request.bytesPerSecond());
     long deadlineNanos =
         origin.env().nanos() + Duration.ofMillis(request.timeoutMillis()).toNanos();
     return awaitStableFingerprint(origin, request)
         .compose(_ -> FileRangeReader.open(origin, request.path(), request.fingerprint()))
-        .compose(opened -> {
-          var file = opened.file;
-          if (file == null) {
-            return Future.failedFuture(FileStat.fileChanged(origin, request.path()));
-          }
+        .compose(file -> {
           var hasher = new FileHasher(origin, request, file, deadlineNanos);
           file.adviseSequentialRead(0, request.fingerprint().sizeBytes());
           hasher.readNext();
@@ -73,7 +59,7 @@ public final class FileHasher {
   private static Future<Void> awaitStableFingerprint(FileOrigin origin, HashFile request) {
     var cutoff = origin.env().clock().instant().minus(RECENT_WRITE_WINDOW);
     return request.fingerprint().modified().isAfter(cutoff)
-        ? ChunkIndexLoader.awaitStableFingerprint(
+        ? FileStat.awaitStableFingerprint(
             origin, UserFilePaths.toFileFingerprint(request.fingerprint()))
         : Future.succeededFuture();
   }

@@ -72,7 +72,7 @@ public final class FileLister {
             () ->
                 (request.recursive()
                         ? listRecursive(request)
-                        : origin.runChecked(() -> listChildren(request), _ -> {}))
+                        : origin.runChecked(() -> listChildren(request)))
                     .recover(cause ->
                         origin.confirmFailure(
                             IoOperationType.LIST, cause, request.requiredDirectory())))
@@ -90,19 +90,18 @@ public final class FileLister {
     walkers.values().removeIf(cached -> cached.expiryNanos() - now < 0);
     var cached = walkers.remove(new ListingCursor(request.directory(), request.after()));
     return origin
-        .runChecked(
-            () -> {
-              var result = readPage(request, cached == null ? newWalker(request) : cached.walker());
-              // If the required directory disappeared during the walk, its files must not appear
-              // deleted.
-              FileStat.requireAvailableDirectory(origin, request.requiredDirectory());
-              return result;
-            },
-            _ -> {})
+        .runChecked(() -> {
+          var result = readPage(request, cached == null ? newWalker(request) : cached.walker());
+          // If the required directory disappeared during the walk, its files must not appear
+          // deleted.
+          FileStat.requireAvailableDirectory(origin, request.requiredDirectory());
+          return result;
+        })
         .map(result -> {
           cacheWalker(request.directory(), result);
           if (result.ioError() != null) {
-            origin.recordIsolatedFailure(IoOperationType.LIST, result.ioError().error());
+            origin.recordIsolatedFailure(
+                IoOperationType.LIST, new DriverException(result.ioError().error()));
           }
           return result.page();
         });
@@ -230,7 +229,7 @@ public final class FileLister {
         IoOperationType.READ,
         () ->
             origin
-                .runChecked(() -> FileStat.fingerprint(origin, path), _ -> {})
+                .runChecked(() -> FileStat.fingerprint(origin, path))
                 .onSuccess(_ ->
                     origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos))
                 .map(FoundFile::new)

@@ -2,6 +2,7 @@ package io.kintsugi.origin.file;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.common.Digests;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.delta.FileFingerprint;
@@ -10,14 +11,11 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.FileOrigin;
-import io.kintsugi.origin.sync.ChunkIndexLoader;
-import io.kintsugi.origin.sync.ChunkIndexStore;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
 import java.util.HexFormat;
 import java.util.function.BooleanSupplier;
-import org.jspecify.annotations.Nullable;
 
 /// Preserves a user file in the origin's quarantine directory before it is replaced or removed,
 /// because content that appears corrupt or stale may be a legitimate edit.
@@ -52,7 +50,7 @@ public final class FileQuarantine {
   /// Returns the deterministic quarantine path for this version of the file.
   static String quarantinePath(String path, FileFingerprint fingerprint) {
     return quarantinePath(
-        path, ChunkIndexStore.sha256Hex(path + "\0" + fingerprint).substring(0, ID_DIGITS));
+        path, Digests.sha256Hex(path + "\0" + fingerprint).substring(0, ID_DIGITS));
   }
 
   /// Moves a file that is being removed to quarantine, which needs no extra space. Blocks.
@@ -203,20 +201,18 @@ public final class FileQuarantine {
   /// Publishes the copy only if the source still has the expected fingerprint.
   private Future<Void> publish(String name, StorageDriver.ReplaceHandle file) {
     return origin
-        .runChecked(
-            () -> {
-              file.flush();
-              if (!ChunkIndexLoader.fingerprintOf(origin, path).equals(fingerprint)) {
-                throw FileStat.fileChanged(origin, path);
-              }
-              if (origin.hasDirectories()) {
-                origin.directories().syncParents(name);
-              }
-              file.publish();
-              origin.driver().flushDirectory(DIRECTORY);
-              return true;
-            },
-            (@Nullable Boolean _) -> {})
+        .runChecked(() -> {
+          file.flush();
+          if (!FileStat.indexFingerprint(origin, path).equals(fingerprint)) {
+            throw FileStat.fileChanged(origin, path);
+          }
+          if (origin.hasDirectories()) {
+            origin.directories().syncParents(name);
+          }
+          file.publish();
+          origin.driver().flushDirectory(DIRECTORY);
+          return true;
+        })
         .mapEmpty();
   }
 }

@@ -4,16 +4,18 @@ import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.delta.FileFingerprint;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.runtime.FileOrigin;
+import io.vertx.core.Future;
 import java.time.Instant;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Blocking metadata operations on user files. Reserved names count as missing, as do paths through
-/// symbolic links, which could escape the root.
+/// Metadata operations on user files. Reserved names count as missing, as do paths through symbolic
+/// links, which could escape the root. Methods that throw [DriverException] block.
 public final class FileStat {
   private static final Logger LOG = LoggerFactory.getLogger(FileStat.class);
 
@@ -65,13 +67,14 @@ public final class FileStat {
         throw e;
       }
       throw KintsugiException.of(
-          FailureCode.UNAVAILABLE,
-          "Origin "
-              + origin.id()
-              + " has no directory "
-              + directory
-              + ". Check that its disk is mounted.",
-          FailureReason.DIRECTORY_MISSING);
+              FailureCode.UNAVAILABLE,
+              "Origin "
+                  + origin.id()
+                  + " has no directory "
+                  + directory
+                  + ". Check that its disk is mounted.",
+              FailureReason.DIRECTORY_MISSING)
+          .withCause(e);
     }
   }
 
@@ -130,5 +133,18 @@ public final class FileStat {
         FailureCode.CONFLICT,
         "File " + path + " on origin " + origin.id() + " was changed concurrently",
         FailureReason.FILE_CHANGED);
+  }
+
+  /// Returns the fingerprint in the form that chunk indexes store.
+  public static FileFingerprint indexFingerprint(FileOrigin origin, String path)
+      throws DriverException {
+    return UserFilePaths.toFileFingerprint(fingerprint(origin, path));
+  }
+
+  /// If the fingerprint has no tag, waits one tick of the backend's clock, so that any later write
+  /// changes the modification time.
+  public static Future<Void> awaitStableFingerprint(
+      FileOrigin origin, FileFingerprint fingerprint) {
+    return fingerprint.tag() == null ? origin.awaitClockTick() : Future.succeededFuture();
   }
 }

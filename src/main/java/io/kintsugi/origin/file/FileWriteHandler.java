@@ -82,7 +82,9 @@ public final class FileWriteHandler {
   /// A missing parent directory is reported as UNAVAILABLE, not as a missing file.
   private KintsugiException recordBeginFailure(Throwable cause) {
     var failure = origin.recordFailure(IoOperationType.WRITE, cause);
-    return failure.is(FailureCode.NOT_FOUND) ? origin.unavailable(failure.text()) : failure;
+    return failure.is(FailureCode.NOT_FOUND)
+        ? origin.unavailable(failure.text()).withCause(cause)
+        : failure;
   }
 
   private StagedFile requireStaged(String id) {

@@ -228,10 +228,7 @@ final class StagedFile {
                     "Received fewer bytes than declared for " + request.path()));
           }
           return origin
-              .run(() -> {
-                file.flush();
-                return true;
-              })
+              .execute(file::flush)
               .recover(
                   cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)));
         })
@@ -264,8 +261,9 @@ final class StagedFile {
       return FileStat.fingerprint(origin, request.path());
     } catch (DriverException e) {
       // The file is already visible, so the failure code must not imply that nothing was written.
-      throw origin.unavailable(
-          "failed after publishing " + request.path() + ": " + e.error().describe());
+      throw origin
+          .unavailable("failed after publishing " + request.path() + ": " + e.error().describe())
+          .withCause(e);
     }
   }
 

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 
 /// Schedules the probes of one origin and maintains its [HealthState], operator override, and
 /// recent errors and transitions.
-final class HealthMonitor {
+public final class HealthMonitor {
   private static final int MAX_ERRORS = 10;
   private static final int MAX_TRANSITIONS = 20;
   private static final double NANOS_PER_MILLI = 1e6;
@@ -44,7 +44,7 @@ final class HealthMonitor {
 
   /// @param interval the time between probes of a healthy origin
   /// @param probe starts a probe, whose result is passed to [#recordProbe]
-  HealthMonitor(
+  public HealthMonitor(
       RuntimeEnvironment env,
       HealthThresholds thresholds,
       Supplier<Duration> interval,

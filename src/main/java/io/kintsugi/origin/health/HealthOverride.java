@@ -9,7 +9,7 @@ import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.origin.runtime.MonitoredOrigin;
+import io.kintsugi.origin.runtime.AbstractOrigin;
 import io.vertx.core.Future;
 import java.time.Duration;
 import org.slf4j.Logger;
@@ -26,12 +26,12 @@ public final class HealthOverride {
   private static final Duration RETRY_DELAY = Duration.ofSeconds(5);
 
   private final RuntimeEnvironment env;
-  private final MonitoredOrigin origin;
+  private final AbstractOrigin origin;
 
   /// Prevents a delayed restore from overwriting a newer override.
   private boolean initialized;
 
-  public HealthOverride(RuntimeEnvironment env, MonitoredOrigin origin) {
+  public HealthOverride(RuntimeEnvironment env, AbstractOrigin origin) {
     this.env = env;
     this.origin = origin;
   }

@@ -24,7 +24,7 @@ public final class OriginCapabilities {
 
   private long lastSuccessNanos;
 
-  OriginCapabilities(
+  public OriginCapabilities(
       OriginIoExecutor ioExecutor, OriginIoExecutor probeExecutor, CircuitBreakerGroup breakers) {
     this.ioExecutor = ioExecutor;
     this.probeExecutor = probeExecutor;

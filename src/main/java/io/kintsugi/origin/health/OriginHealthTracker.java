@@ -3,13 +3,14 @@ package io.kintsugi.origin.health;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginHealthContract.OperationStats;
 import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.origin.config.OriginConfig;
-import io.kintsugi.origin.runtime.OriginContext;
 import io.kintsugi.origin.runtime.OriginIoExecutor;
 import io.vertx.core.Future;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.function.Supplier;
@@ -18,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 /// Feeds the probe and I/O results of one origin into its health monitor, circuit breakers and
 /// latency window, and publishes the resulting state.
 public final class OriginHealthTracker {
+  /// Changes of latency and free space are coalesced for this long.
+  private static final Duration PUBLISH_DELAY = Duration.ofSeconds(1);
+
   private final RuntimeEnvironment env;
   private final OriginConfig.LiveConfig liveConfig;
   private final OriginIoExecutor ioExecutor;
@@ -25,29 +29,27 @@ public final class OriginHealthTracker {
   private final OriginCapabilities capabilities;
   private final HealthMonitor monitor;
   private final LatencyWindow latency = new LatencyWindow();
-  private final OriginStatePublisher publisher;
+  private final Runnable listener;
+  private boolean publishScheduled;
   private Instant lastCheck = Instant.EPOCH;
 
-  /// @param probe starts a probe, whose result is passed to [#recordProbe]
   /// @param listener called when the state may have changed
-  public OriginHealthTracker(OriginContext originContext, Runnable probe, Runnable listener) {
-    env = originContext.env();
-    liveConfig = originContext.liveConfig();
-    ioExecutor = originContext.ioExecutor();
-    breakers = originContext.breakers();
-    capabilities = new OriginCapabilities(ioExecutor, originContext.probeExecutor(), breakers);
-    monitor =
-        new HealthMonitor(
-            env,
-            originContext.thresholds(),
-            () -> liveConfig.probeInterval(originContext.originConfig().checkInterval()),
-            probe);
-    publisher = new OriginStatePublisher(env, listener);
+  public OriginHealthTracker(
+      RuntimeEnvironment env,
+      OriginConfig.LiveConfig liveConfig,
+      OriginIoExecutor ioExecutor,
+      CircuitBreakerGroup breakers,
+      OriginCapabilities capabilities,
+      HealthMonitor monitor,
+      Runnable listener) {
+    this.env = env;
+    this.liveConfig = liveConfig;
+    this.ioExecutor = ioExecutor;
+    this.breakers = breakers;
+    this.capabilities = capabilities;
+    this.monitor = monitor;
+    this.listener = listener;
     ioExecutor.setStallListener(monitor::probeNow);
-  }
-
-  public OriginCapabilities capabilities() {
-    return capabilities;
   }
 
   public HealthStatus status() {
@@ -61,7 +63,19 @@ public final class OriginHealthTracker {
 
   public void publishState() {
     monitor.updateReportedStatus(capabilities.degradedReason());
-    publisher.publish();
+    notifyListener();
+  }
+
+  private void publishLater() {
+    if (!publishScheduled) {
+      publishScheduled = true;
+      env.after(PUBLISH_DELAY, this::notifyListener);
+    }
+  }
+
+  private void notifyListener() {
+    publishScheduled = false;
+    listener.run();
   }
 
   public void markChecked() {
@@ -124,7 +138,7 @@ public final class OriginHealthTracker {
     latency.add(nanos, breaker.recordLatency(nanos));
     monitor.recordSuccess();
     if (wasClosed == breaker.isClosed()) {
-      publisher.publishLater();
+      publishLater();
     } else {
       publishState();
     }
@@ -132,7 +146,7 @@ public final class OriginHealthTracker {
 
   public void recordBytesWritten(long bytes) {
     capabilities.recordBytesWritten(bytes);
-    publisher.publishLater();
+    publishLater();
   }
 
   /// Overrides the measured health. A null status clears the override.
@@ -168,6 +182,36 @@ public final class OriginHealthTracker {
   }
 
   public OriginHealth report(OriginState state) {
-    return HealthReportBuilder.build(state, monitor, latency, ioExecutor, breakers);
+    var operations =
+        new OperationStats(
+            latency.count(),
+            monitor.operationFailures(),
+            latency.slowCount(),
+            latency.samples(),
+            latency.percentileMillis(0.5),
+            latency.percentileMillis(0.95),
+            latency.percentileMillis(0.99),
+            ioExecutor.threads(),
+            ioExecutor.stuckThreads());
+    var health = monitor.health();
+    return new OriginHealth(
+        state.id(),
+        state.health(),
+        health.status(),
+        monitor.forcedUntil(),
+        state.flags(),
+        state.reason(),
+        health.failures(),
+        health.successes(),
+        monitor.thresholds().fall(),
+        monitor.thresholds().rise(),
+        health.ejections(),
+        monitor.ejectedUntil(),
+        monitor.nextProbe(),
+        monitor.probeStats(),
+        operations,
+        monitor.errors(),
+        monitor.transitions(),
+        breakers.stats());
   }
 }

@@ -43,7 +43,7 @@ public final class PackBatchReader {
     }
     origin.requireReadable(request.incarnation());
     return origin
-        .runChecked(() -> new PackBatchReader(origin.driver()).read(request.locations()), _ -> {})
+        .runChecked(() -> new PackBatchReader(origin.driver()).read(request.locations()))
         .map(RecordsRead::new)
         .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.READ, cause)));
   }

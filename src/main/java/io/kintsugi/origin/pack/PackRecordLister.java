@@ -41,7 +41,7 @@ public final class PackRecordLister {
     }
     origin.requireOwned(request.incarnation());
     return origin
-        .runChecked(() -> readPage(origin.driver(), request.pack(), startOffset), _ -> {})
+        .runChecked(() -> readPage(origin.driver(), request.pack(), startOffset))
         .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.LIST, cause)))
         .compose(lister -> origin.env().compute(lister::parsePage));
   }

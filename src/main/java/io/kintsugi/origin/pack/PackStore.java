@@ -20,6 +20,7 @@ import io.kintsugi.format.PackRecord;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.health.IoOperationType;
+import io.kintsugi.origin.runtime.IoTask;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -148,7 +149,7 @@ public final class PackStore {
     origin.requireOwned(request.incarnation());
     writer.sealIfSessionExpired();
     return origin
-        .runChecked(() -> listPacks(origin.driver()), _ -> {})
+        .runChecked(() -> listPacks(origin.driver()))
         .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.LIST, cause)))
         .map(packs ->
             new OriginContract.Packs(
@@ -178,14 +179,7 @@ public final class PackStore {
   }
 
   private static List<String> listFileNames(StorageDriver driver) throws DriverException {
-    try {
-      return driver.list(PackName.DIRECTORY);
-    } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
-        return List.of();
-      }
-      throw e;
-    }
+    return IoTask.unlessMissing(() -> driver.list(PackName.DIRECTORY), List.of());
   }
 
   /// Rejects new records and closes the write sessions once the running flush ends.

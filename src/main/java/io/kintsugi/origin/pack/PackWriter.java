@@ -132,8 +132,9 @@ final class PackWriter {
         .acquire()
         .recover(cause ->
             Future.failedFuture(
-                origin.unavailable(
-                    "has no write session: " + KintsugiException.from(cause).text())))
+                origin
+                    .unavailable("has no write session: " + KintsugiException.from(cause).text())
+                    .withCause(cause)))
         .compose(this::createPack);
   }
 
@@ -163,7 +164,8 @@ final class PackWriter {
     var failure = origin.recordFailure(IoOperationType.WRITE, cause);
     if (failure.is(FailureCode.NOT_FOUND) || failure.is(FailureCode.CONFLICT)) {
       origin.check();
-      failure = origin.unavailable("cannot create a pack; check that it is mounted");
+      failure =
+          origin.unavailable("cannot create a pack; check that it is mounted").withCause(cause);
     }
     failAll(failure);
     return Future.succeededFuture();
@@ -270,7 +272,7 @@ final class PackWriter {
   /// Maps NOT_FOUND to UNAVAILABLE, since it refers to the pack and not to a shard.
   private KintsugiException toWriteFailure(KintsugiException failure) {
     return failure.is(FailureCode.NOT_FOUND)
-        ? origin.unavailable("lost the pack that was being written")
+        ? origin.unavailable("lost the pack that was being written").withCause(failure)
         : failure;
   }
 

@@ -2,8 +2,6 @@ package io.kintsugi.origin.pack;
 
 import io.kintsugi.contract.origin.OriginContract.RecordWritten;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
-import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.format.PackRecord;
 import io.kintsugi.format.ShardHeader;
@@ -27,7 +25,7 @@ final class StandaloneRecordWriter {
     long startNanos = origin.env().nanos();
     int syncEpoch = origin.syncEpoch();
     return origin
-        .runChecked(() -> writeFile(record), _ -> {})
+        .runChecked(() -> writeFile(record))
         .compose(_ -> origin.syncPartition(name.partition(), syncEpoch))
         .map(_ -> {
           origin.requireOwned(incarnation);
@@ -35,7 +33,8 @@ final class StandaloneRecordWriter {
           origin.recordBytesWritten(record.bytes().sizeBytes() + PackRecord.GAP_BYTES);
           return new RecordWritten(null, null, null);
         })
-        .recover(cause -> Future.succeededFuture(PendingPackRecord.failed(recordFailure(cause))));
+        .recover(cause ->
+            Future.succeededFuture(PendingPackRecord.failed(origin.recordCreateFailure(cause))));
   }
 
   private boolean writeFile(ShardRecord record) throws DriverException {
@@ -47,15 +46,5 @@ final class StandaloneRecordWriter {
       file.flush();
     }
     return true;
-  }
-
-  private KintsugiException recordFailure(Throwable cause) {
-    var failure = origin.recordFailure(IoOperationType.WRITE, cause);
-    if (!failure.is(FailureCode.NOT_FOUND)) {
-      return failure;
-    }
-    // A missing parent directory suggests an unmounted disk.
-    origin.check();
-    return origin.unavailable("has no shard directory; check that it is mounted");
   }
 }

@@ -65,10 +65,6 @@ public final class PoolManager {
     reload();
   }
 
-  PoolConfig config() {
-    return config;
-  }
-
   /// Loads the configuration stored in the catalog, which overrides the configuration file.
   private void reload() {
     env.bus()
@@ -114,7 +110,7 @@ public final class PoolManager {
             new SavePolicyRow(POLICY_NAME, JsonCodec.encodeToString(updated), version))
         .map(row -> {
           applyStored(row);
-          LOG.info("pool={}", config);
+          LOG.info("Pool configuration changed config={}", config);
           return config;
         });
   }

@@ -25,6 +25,7 @@ import io.kintsugi.origin.registry.OriginMarkerPolicy.CatalogFacts;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Step;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
+import io.kintsugi.origin.runtime.IoAction;
 import io.kintsugi.origin.runtime.OriginIoExecutor;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -287,10 +288,6 @@ public final class OriginInitializer {
                 incarnation,
                 row == null ? null : row.incarnation()))
         .map(saved -> new Attempt(attempt.cluster(), saved));
-  }
-
-  private interface IoAction {
-    void call() throws DriverException;
   }
 
   private Future<Attempt> runIo(Attempt attempt, IoAction action) {

@@ -15,7 +15,6 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.KeyRing;
@@ -27,6 +26,7 @@ import io.kintsugi.origin.registry.OriginMarkerPolicy.CatalogFacts;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Step;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
+import io.kintsugi.origin.runtime.IoTask;
 import io.kintsugi.origin.runtime.OriginIoExecutor;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
@@ -127,14 +127,8 @@ public final class OriginPreflightCheck {
   }
 
   private static boolean hasMarker(StorageDriver driver) throws DriverException {
-    try {
-      return driver.readSmall(OriginMarker.FILE_NAME, 1).length > 0;
-    } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
-        return false;
-      }
-      throw e;
-    }
+    return IoTask.unlessMissing(
+        () -> driver.readSmall(OriginMarker.FILE_NAME, 1).length > 0, false);
   }
 
   private static KintsugiException unreachable(OriginDefinition definition, String reason) {

@@ -40,6 +40,7 @@ public final class DriverErrorMapper {
               FailureCode.UNAVAILABLE;
         };
     var subject = code == FailureCode.NOT_FOUND ? FailureReason.SHARD : FailureReason.ORIGIN;
-    return KintsugiException.of(code, "Origin " + originId + ": " + error.describe(), subject);
+    return KintsugiException.of(code, "Origin " + originId + ": " + error.describe(), subject)
+        .withCause(cause);
   }
 }

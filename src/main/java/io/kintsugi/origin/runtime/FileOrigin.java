@@ -11,7 +11,6 @@ import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -20,8 +19,9 @@ import io.kintsugi.origin.file.FileStat;
 import io.kintsugi.origin.file.SyncedDirectoryCache;
 import io.kintsugi.origin.health.FileOriginProbeResult;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.health.OriginHealthTracker;
+import io.vertx.core.Context;
 import io.vertx.core.Future;
+import io.vertx.core.Promise;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -32,22 +32,15 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A running origin that holds user files. All I/O goes through this class, which checks the root
-/// and records the results for health tracking.
+/// A running origin that holds user files.
 ///
 /// A file origin has no marker. It is recognized by the identity of its root directory, which is
 /// stored in the catalog.
-public final class FileOrigin implements MonitoredOrigin {
+public final class FileOrigin extends AbstractOrigin {
   private static final Logger LOG = LoggerFactory.getLogger(FileOrigin.class);
   private static final String NOT_PROBED = "not probed yet";
 
-  private final RuntimeEnvironment env;
-  private final OriginConfig.LiveConfig liveConfig;
-  private final StorageDriver driver;
-  private final OriginIoExecutor ioExecutor;
-  private final OriginIoExecutor probeExecutor;
   private final Duration probeTimeout;
-  private final OriginHealthTracker healthTracker;
 
   private @Nullable String registeredRoot;
   private FileOriginProbeResult lastProbe = new FileOriginProbeResult.Failed(NOT_PROBED);
@@ -59,30 +52,15 @@ public final class FileOrigin implements MonitoredOrigin {
   /// The path of the last I/O error, or null if an operation has succeeded since.
   private @Nullable String lastFailedPath;
 
-  private @Nullable Future<OriginState> pendingCheck;
-
-  public FileOrigin(OriginContext originContext, Consumer<OriginState> listener) {
-    env = originContext.env();
-    liveConfig = originContext.liveConfig();
-    driver = originContext.driver();
+  public FileOrigin(
+      Context context,
+      OriginConfig config,
+      OriginConfig.LiveConfig liveConfig,
+      StorageDriver driver,
+      Consumer<OriginState> listener) {
+    super(context, config, liveConfig, driver, listener);
     directories = new SyncedDirectoryCache(driver);
-    ioExecutor = originContext.ioExecutor();
-    probeExecutor = originContext.probeExecutor();
-    probeTimeout = originContext.originConfig().checkTimeout();
-    healthTracker =
-        new OriginHealthTracker(originContext, this::check, () -> listener.accept(state()));
-  }
-
-  public String id() {
-    return liveConfig.id();
-  }
-
-  public RuntimeEnvironment env() {
-    return env;
-  }
-
-  public StorageDriver driver() {
-    return driver;
+    probeTimeout = config.checkTimeout();
   }
 
   public SyncedDirectoryCache directories() {
@@ -95,57 +73,35 @@ public final class FileOrigin implements MonitoredOrigin {
   }
 
   @Override
-  public OriginHealthTracker healthTracker() {
-    return healthTracker;
-  }
-
-  @Override
-  public Future<OriginState> check() {
-    var running = pendingCheck;
-    if (running != null) {
-      return running;
-    }
+  Future<OriginState> runProbe() {
     long startNanos = env.nanos();
-    return trackCheck(
-        loadRegisteredRoot()
-            .compose(_ -> probe())
-            .compose(this::registerRootIfNeeded)
-            .recover(cause ->
-                Future.succeededFuture(
-                    new FileOriginProbeResult.Failed(KintsugiException.from(cause).text())))
-            .map(result -> {
-              applyProbe(result, env.nanos() - startNanos);
-              return state();
-            }));
+    return loadRegisteredRoot()
+        .compose(_ -> probe())
+        .compose(this::registerRootIfNeeded)
+        .recover(cause ->
+            Future.succeededFuture(
+                new FileOriginProbeResult.Failed(KintsugiException.from(cause).text())))
+        .map(result -> {
+          applyProbe(result, env.nanos() - startNanos);
+          return state();
+        });
   }
 
   /// Registers the directory that is currently at the path as the root.
   @Override
-  public Future<OriginState> replace() {
-    var running = pendingCheck;
-    if (running != null) {
-      return running.transform(_ -> replace());
-    }
+  Future<OriginState> runReplacement() {
     long startNanos = env.nanos();
-    return trackCheck(
-        probe()
-            .compose(result -> {
-              if (!(result instanceof FileOriginProbeResult.RootFound(var identity, _, _))) {
-                throw unavailable(
-                    "cannot be replaced: " + FileOriginProbeResult.reason(result, null));
-              }
-              return saveRoot(identity).map(result);
-            })
-            .map(result -> {
-              applyProbe(result, env.nanos() - startNanos);
-              return state();
-            }));
-  }
-
-  private Future<OriginState> trackCheck(Future<OriginState> task) {
-    var running = task.onComplete(_ -> pendingCheck = null);
-    pendingCheck = running.isComplete() ? null : running;
-    return running;
+    return probe()
+        .compose(result -> {
+          if (!(result instanceof FileOriginProbeResult.RootFound(var identity, _, _))) {
+            throw unavailable("cannot be replaced: " + FileOriginProbeResult.reason(result, null));
+          }
+          return saveRoot(identity).map(result);
+        })
+        .map(result -> {
+          applyProbe(result, env.nanos() - startNanos);
+          return state();
+        });
   }
 
   private Future<Void> loadRegisteredRoot() {
@@ -203,7 +159,7 @@ public final class FileOrigin implements MonitoredOrigin {
         result instanceof FileOriginProbeResult.RootFound(_, var probedSpace, _)
             ? probedSpace
             : null;
-    healthTracker.capabilities().update(newState == MarkerState.FOREIGN, space);
+    capabilities.update(newState == MarkerState.FOREIGN, space);
     healthTracker.recordProbe(reason, nanos);
   }
 
@@ -229,13 +185,6 @@ public final class FileOrigin implements MonitoredOrigin {
     requireResponsive();
   }
 
-  /// Fails fast instead of queuing behind hung operations.
-  private void requireResponsive() {
-    if (healthTracker.capabilities().isHung()) {
-      throw unavailable("hangs");
-    }
-  }
-
   public boolean isWritable() {
     return rootState == MarkerState.OURS && liveConfig.writeEnabled();
   }
@@ -257,29 +206,19 @@ public final class FileOrigin implements MonitoredOrigin {
     requireResponsive();
   }
 
-  public KintsugiException unavailable(String reason) {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + id() + " " + reason, FailureReason.ORIGIN);
-  }
-
-  public <T> Future<T> withCircuitBreaker(IoOperationType operation, Supplier<Future<T>> task) {
-    return healthTracker.withCircuitBreaker(operation, task);
-  }
-
-  /// Runs a blocking task if the origin is readable and its root is the registered one.
-  public <T> Future<T> runChecked(OriginIoExecutor.IoTask<T> task, Consumer<T> onLateResult) {
+  @Override
+  public <T> Future<T> runChecked(IoTask<T> task, Consumer<T> onLateResult) {
     requireReadable();
     return runWithRootCheck(task, onLateResult);
   }
 
   /// Runs a blocking task if the origin is writable and its root is the registered one.
-  public <T> Future<T> runCheckedWrite(OriginIoExecutor.IoTask<T> task, Consumer<T> onLateResult) {
+  public <T> Future<T> runCheckedWrite(IoTask<T> task, Consumer<T> onLateResult) {
     requireWritable();
     return runWithRootCheck(task, onLateResult);
   }
 
-  private <T> Future<T> runWithRootCheck(
-      OriginIoExecutor.IoTask<T> task, Consumer<T> onLateResult) {
+  private <T> Future<T> runWithRootCheck(IoTask<T> task, Consumer<T> onLateResult) {
     var expectedRoot = registeredRoot;
     return ioExecutor.run(
         () -> {
@@ -316,17 +255,6 @@ public final class FileOrigin implements MonitoredOrigin {
     return result;
   }
 
-  public <T> Future<T> run(OriginIoExecutor.IoTask<T> task) {
-    return ioExecutor.run(task);
-  }
-
-  public void closeAsync(StorageDriver.Handle file) {
-    ioExecutor.runCleanup(() -> {
-      file.close();
-      return true;
-    });
-  }
-
   public <T> Future<T> confirmFailure(IoOperationType operation, Throwable cause) {
     return confirmFailure(operation, cause, "");
   }
@@ -357,23 +285,28 @@ public final class FileOrigin implements MonitoredOrigin {
     var failure = recordFailure(operation, cause);
     return failure.is(FailureReason.DIRECTORY_MISSING)
         ? failure
-        : unavailable("cannot confirm that the file is missing: " + failure.text());
+        : unavailable("cannot confirm that the file is missing: " + failure.text())
+            .withCause(cause);
   }
 
-  /// Records a failed operation and returns the failure for the caller.
+  @Override
   public KintsugiException recordFailure(IoOperationType operation, Throwable cause) {
     var failure = DriverErrorMapper.toFailure(id(), cause);
     switch (DriverErrorMapper.driverError(cause)) {
       case DriverError.NotFound(var name) -> {
         return KintsugiException.of(
-            FailureCode.NOT_FOUND, "Origin " + id() + " has no file " + name, FailureReason.FILE);
+                FailureCode.NOT_FOUND,
+                "Origin " + id() + " has no file " + name,
+                FailureReason.FILE)
+            .withCause(cause);
       }
       case DriverError.InvalidName _ -> {
         // An unsupported name does not affect health: the file cannot exist here and must be
         // written elsewhere.
         return operation == IoOperationType.WRITE
             ? failure
-            : KintsugiException.of(FailureCode.NOT_FOUND, failure.text(), FailureReason.FILE);
+            : KintsugiException.of(FailureCode.NOT_FOUND, failure.text(), FailureReason.FILE)
+                .withCause(cause);
       }
       case DriverError.AccessDenied _,
           DriverError.AlreadyExists _,
@@ -396,19 +329,13 @@ public final class FileOrigin implements MonitoredOrigin {
     healthTracker.publishState();
     return operation == IoOperationType.READ && isFileSpecific(DriverErrorMapper.driverError(cause))
         ? KintsugiException.of(failure.code(), failure.text(), FailureReason.FILE_UNREADABLE)
+            .withCause(cause)
         : failure;
   }
 
   private static boolean isFileSpecific(@Nullable DriverError error) {
     return (error instanceof DriverError.AccessDenied || error instanceof DriverError.Io)
         && !error.name().isEmpty();
-  }
-
-  /// Records an error that may affect only one path.
-  public void recordIsolatedFailure(IoOperationType operation, DriverError error) {
-    healthTracker.recordIsolatedFailure(
-        operation, DriverErrorMapper.toFailure(id(), new DriverException(error)));
-    healthTracker.publishState();
   }
 
   /// An error on one file only triggers a probe. A consecutive error on a different file counts
@@ -423,8 +350,21 @@ public final class FileOrigin implements MonitoredOrigin {
     }
   }
 
+  @Override
   public void recordSuccess(IoOperationType operation, long nanos) {
     lastFailedPath = null;
-    healthTracker.recordSuccess(operation, nanos);
+    super.recordSuccess(operation, nanos);
+  }
+
+  /// Waits one tick of the backend's clock, so that any later write changes modification times.
+  public Future<Void> awaitClockTick() {
+    Promise<Void> elapsed = Promise.promise();
+    var tick = driver.timestampGranularity();
+    if (tick.isZero()) {
+      elapsed.complete();
+    } else {
+      env.after(tick, elapsed::complete);
+    }
+    return elapsed.future();
   }
 }

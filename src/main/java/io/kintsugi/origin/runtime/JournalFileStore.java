@@ -133,7 +133,7 @@ public final class JournalFileStore {
             ? origin.runChecked(
                 () -> create(name.path(), bytes, mode, syncEpoch),
                 lateResult -> origin.closeAsync(lateResult.file()))
-            : origin.runChecked(() -> appendToFile(name.path(), existing, bytes, mode), _ -> {});
+            : origin.runChecked(() -> appendToFile(name.path(), existing, bytes, mode));
     return written.transform(result -> {
       if (result.failed()) {
         if (existing != null) {
@@ -248,7 +248,7 @@ public final class JournalFileStore {
   /// Does not require ownership. The caller checks the returned marker identity and authenticates
   /// the records.
   public Future<JournalFiles> list() {
-    return origin.runChecked(this::listFiles, _ -> {}).recover(this::recordFailure);
+    return origin.runChecked(this::listFiles).recover(this::recordFailure);
   }
 
   private JournalFiles listFiles() throws DriverException {
@@ -269,14 +269,9 @@ public final class JournalFileStore {
 
   private static StorageDriver.Page listPage(StorageDriver driver, String after)
       throws DriverException {
-    try {
-      return driver.list(JournalFileName.DIRECTORY, after, PAGE_ENTRIES);
-    } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
-        return new StorageDriver.Page(List.of(), null);
-      }
-      throw e;
-    }
+    return IoTask.unlessMissing(
+        () -> driver.list(JournalFileName.DIRECTORY, after, PAGE_ENTRIES),
+        new StorageDriver.Page(List.of(), null));
   }
 
   private @Nullable OriginMarker readMarker(StorageDriver driver) throws DriverException {
@@ -312,7 +307,7 @@ public final class JournalFileStore {
               + " bytes");
     }
     return origin
-        .runChecked(() -> readRange(name.path(), request.offset(), length), _ -> {})
+        .runChecked(() -> readRange(name.path(), request.offset(), length))
         .map(bytes -> new JournalBytes(InlineBytes.of(bytes)))
         .recover(this::recordFailure);
   }
@@ -331,15 +326,13 @@ public final class JournalFileStore {
     request.names().forEach(JournalFileStore::parseName);
     var names = request.names().stream().filter(name -> !openFiles.containsKey(name)).toList();
     return origin
-        .runChecked(
-            () -> {
-              for (var name : names) {
-                origin.driver().remove(JournalFileName.DIRECTORY + "/" + name);
-              }
-              origin.driver().flushDirectory(JournalFileName.DIRECTORY);
-              return new EmptyResponse();
-            },
-            _ -> {})
+        .runChecked(() -> {
+          for (var name : names) {
+            origin.driver().remove(JournalFileName.DIRECTORY + "/" + name);
+          }
+          origin.driver().flushDirectory(JournalFileName.DIRECTORY);
+          return new EmptyResponse();
+        })
         .onSuccess(_ ->
             LOG.info(
                 "Journal files removed origin={} names={} reason={}",

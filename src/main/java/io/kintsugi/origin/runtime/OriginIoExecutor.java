@@ -36,10 +36,6 @@ public final class OriginIoExecutor {
   /// Pending tasks without any completion for this long count as a stall.
   static final Duration STALL_THRESHOLD = Duration.ofSeconds(5);
 
-  public interface IoTask<T> {
-    T call() throws DriverException;
-  }
-
   private final RuntimeEnvironment env;
   private final Context context;
   private final String originId;
@@ -117,7 +113,8 @@ public final class OriginIoExecutor {
     if (isStuck()
         || pendingTasks >= MAX_PENDING_TASKS
         || admission.wouldTimeOut(pendingTasks, timeout)) {
-      return Future.failedFuture(unavailable(isStuck() ? "hangs" : "is overloaded; retry later"));
+      return Future.failedFuture(
+          unavailable(isStuck() ? "is not responding" : "is overloaded; retry later"));
     }
     detectStall();
     var job = new Job<>(task, onLateResult);
@@ -128,7 +125,7 @@ public final class OriginIoExecutor {
   }
 
   /// Runs a task such as a close, without a deadline or admission check.
-  public void runCleanup(IoTask<?> task) {
+  public void runCleanup(IoAction task) {
     pool.execute(() -> {
       try {
         task.call();
@@ -255,10 +252,7 @@ public final class OriginIoExecutor {
       }
       end();
       if (!promise.tryComplete(value)) {
-        runCleanup(() -> {
-          onLateResult.accept(value);
-          return value;
-        });
+        runCleanup(() -> onLateResult.accept(value));
       }
     }
 

@@ -5,41 +5,32 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.KeyRing;
 import io.kintsugi.origin.config.OriginConfig;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.health.OriginCapabilities;
-import io.kintsugi.origin.health.OriginHealthTracker;
 import io.kintsugi.origin.registry.OriginInitializer;
 import io.kintsugi.origin.registry.OriginInitializer.Ownership;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
 import io.kintsugi.origin.shard.DirectorySyncBatcher;
+import io.vertx.core.Context;
 import io.vertx.core.Future;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
-import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// A running origin that stores shards. All I/O goes through this class, which checks ownership and
-/// records the results for health tracking.
-public final class ShardOrigin implements MonitoredOrigin {
+/// A running origin that stores shards. It is recognized by its marker file, and rejects requests
+/// for any incarnation but the current one.
+public final class ShardOrigin extends AbstractOrigin {
   private static final Logger LOG = LoggerFactory.getLogger(ShardOrigin.class);
 
-  private final RuntimeEnvironment env;
-  private final OriginConfig.LiveConfig liveConfig;
   private final KeyRing keys;
-  private final StorageDriver driver;
-  private final OriginIoExecutor ioExecutor;
-  private final OriginCapabilities capabilities;
   private final OriginInitializer initializer;
-  private final OriginHealthTracker healthTracker;
   public final VerifyBufferPool verifyBuffers = new VerifyBufferPool();
   private DirectorySyncBatcher directorySync;
 
@@ -50,25 +41,17 @@ public final class ShardOrigin implements MonitoredOrigin {
 
   private Runnable backendChangeListener = () -> {};
   private Ownership ownership = Ownership.UNKNOWN;
-  private @Nullable Future<OriginState> pendingCheck;
 
-  public ShardOrigin(OriginContext originContext, KeyRing keys, Consumer<OriginState> listener) {
+  public ShardOrigin(
+      Context context,
+      OriginConfig config,
+      OriginConfig.LiveConfig liveConfig,
+      StorageDriver driver,
+      KeyRing keys,
+      Consumer<OriginState> listener) {
+    super(context, config, liveConfig, driver, listener);
     this.keys = keys;
-    env = originContext.env();
-    liveConfig = originContext.liveConfig();
-    driver = originContext.driver();
-    ioExecutor = originContext.ioExecutor();
-    healthTracker =
-        new OriginHealthTracker(originContext, this::check, () -> listener.accept(state()));
-    capabilities = healthTracker.capabilities();
-    initializer =
-        new OriginInitializer(
-            env,
-            originContext.originConfig(),
-            liveConfig,
-            keys,
-            driver,
-            originContext.probeExecutor());
+    initializer = new OriginInitializer(env, config, liveConfig, keys, driver, probeExecutor);
     directorySync = new DirectorySyncBatcher(this, driver);
   }
 
@@ -76,18 +59,6 @@ public final class ShardOrigin implements MonitoredOrigin {
   /// files.
   public void setBackendChangeListener(Runnable listener) {
     backendChangeListener = listener;
-  }
-
-  public String id() {
-    return liveConfig.id();
-  }
-
-  public RuntimeEnvironment env() {
-    return env;
-  }
-
-  public StorageDriver driver() {
-    return driver;
   }
 
   public KeyRing keys() {
@@ -117,31 +88,14 @@ public final class ShardOrigin implements MonitoredOrigin {
   }
 
   @Override
-  public OriginHealthTracker healthTracker() {
-    return healthTracker;
-  }
-
-  @Override
-  public Future<OriginState> check() {
-    var running = pendingCheck;
-    if (running != null) {
-      return running;
-    }
+  Future<OriginState> runProbe() {
     long startNanos = env.nanos();
-    return trackCheck(
-        (ownership.isOwned() ? recheckOwnership() : initializer.initialize())
-            .otherwise(cause -> ownership.withFailure(KintsugiException.from(cause).text()))
-            .map(result -> {
-              applyProbe(result, env.nanos() - startNanos);
-              return state();
-            }));
-  }
-
-  /// Tracks the running probe or replacement, so that they never overlap.
-  private Future<OriginState> trackCheck(Future<OriginState> task) {
-    var running = task.onComplete(_ -> pendingCheck = null);
-    pendingCheck = running.isComplete() ? null : running;
-    return running;
+    return (ownership.isOwned() ? recheckOwnership() : initializer.initialize())
+        .otherwise(cause -> ownership.withFailure(KintsugiException.from(cause).text()))
+        .map(result -> {
+          applyProbe(result, env.nanos() - startNanos);
+          return state();
+        });
   }
 
   /// A failed probe affects health but not ownership. A mismatching marker takes effect at once;
@@ -165,22 +119,17 @@ public final class ShardOrigin implements MonitoredOrigin {
 
   /// Initializes a blank origin with a new incarnation. Has no effect on an owned origin.
   @Override
-  public Future<OriginState> replace() {
-    var running = pendingCheck;
-    if (running != null) {
-      return running.transform(_ -> replace());
-    }
+  Future<OriginState> runReplacement() {
     long startNanos = env.nanos();
-    return trackCheck(
-        initializer
-            .replace()
-            .map(result -> {
-              applyProbe(result, env.nanos() - startNanos);
-              if (!result.isOwned()) {
-                throw unavailable("could not be replaced: " + result.reason());
-              }
-              return state();
-            }));
+    return initializer
+        .replace()
+        .map(result -> {
+          applyProbe(result, env.nanos() - startNanos);
+          if (!result.isOwned()) {
+            throw unavailable("could not be replaced: " + result.reason());
+          }
+          return state();
+        });
   }
 
   private void applyProbe(Ownership result, long nanos) {
@@ -248,13 +197,6 @@ public final class ShardOrigin implements MonitoredOrigin {
     }
   }
 
-  /// Fails fast instead of queuing behind hung operations.
-  private void requireResponsive() {
-    if (capabilities.isHung()) {
-      throw unavailable("hangs");
-    }
-  }
-
   public void requireReadable(String incarnation) {
     requireOwned(incarnation);
     requireResponsive();
@@ -298,13 +240,8 @@ public final class ShardOrigin implements MonitoredOrigin {
     return state();
   }
 
-  public KintsugiException unavailable(String reason) {
-    return KintsugiException.of(
-        FailureCode.UNAVAILABLE, "Origin " + id() + " " + reason, FailureReason.ORIGIN);
-  }
-
-  /// Runs a blocking task after checking that the root is still the probed directory.
-  public <T> Future<T> runChecked(OriginIoExecutor.IoTask<T> task, Consumer<T> onLateResult) {
+  @Override
+  public <T> Future<T> runChecked(IoTask<T> task, Consumer<T> onLateResult) {
     var identity = ownership.identity();
     return ioExecutor.run(
         () -> {
@@ -314,17 +251,6 @@ public final class ShardOrigin implements MonitoredOrigin {
           return task.call();
         },
         onLateResult);
-  }
-
-  public <T> Future<T> run(OriginIoExecutor.IoTask<T> task) {
-    return ioExecutor.run(task);
-  }
-
-  public void closeAsync(StorageDriver.Handle file) {
-    ioExecutor.runCleanup(() -> {
-      file.close();
-      return true;
-    });
   }
 
   public int syncEpoch() {
@@ -354,11 +280,7 @@ public final class ShardOrigin implements MonitoredOrigin {
                         "may have lost new files after a failed directory sync or a disk change")));
   }
 
-  public <T> Future<T> withCircuitBreaker(IoOperationType operation, Supplier<Future<T>> task) {
-    return healthTracker.withCircuitBreaker(operation, task);
-  }
-
-  /// Records a failed operation and returns the failure for the caller.
+  @Override
   public KintsugiException recordFailure(IoOperationType operation, Throwable cause) {
     var failure = DriverErrorMapper.toFailure(id(), cause);
     var error = DriverErrorMapper.driverError(cause);
@@ -378,12 +300,15 @@ public final class ShardOrigin implements MonitoredOrigin {
     return failure;
   }
 
-  /// Like [#recordFailure], for an error that affects only one file.
-  public KintsugiException recordIsolatedFailure(IoOperationType operation, Throwable cause) {
-    var failure = DriverErrorMapper.toFailure(id(), cause);
-    healthTracker.recordIsolatedFailure(operation, failure);
-    healthTracker.publishState();
-    return failure;
+  /// Records a failure to create a shard file. A missing parent directory suggests an unmounted
+  /// disk, so it triggers a probe and is reported as UNAVAILABLE.
+  public KintsugiException recordCreateFailure(Throwable cause) {
+    var failure = recordFailure(IoOperationType.WRITE, cause);
+    if (!failure.is(FailureCode.NOT_FOUND)) {
+      return failure;
+    }
+    check();
+    return unavailable("has no shard directory; check that it is mounted").withCause(cause);
   }
 
   /// Rereads the marker. A file that was not found counts as missing only if this returns true
@@ -400,10 +325,6 @@ public final class ShardOrigin implements MonitoredOrigin {
           }
           return unchanged && ownership.isOwned();
         });
-  }
-
-  public void recordSuccess(IoOperationType operation, long nanos) {
-    healthTracker.recordSuccess(operation, nanos);
   }
 
   public void recordBytesWritten(long bytes) {

@@ -1,9 +1,7 @@
 package io.kintsugi.origin.runtime;
 
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.driver.DriverException;
-import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileCleanup;
 import io.kintsugi.driver.TempFileCleanup.SweepResult;
 import io.kintsugi.format.JournalFileName;
@@ -42,10 +40,7 @@ public final class TempFileSweeper {
           JournalFileName.DIRECTORY,
           ShardRemover.QUARANTINE);
 
-  private final RuntimeEnvironment env;
-  private final String originId;
-  private final StorageDriver driver;
-  private final OriginIoExecutor executor;
+  private final AbstractOrigin origin;
 
   private final Set<String> excludedDirectories;
   private final Predicate<String> isOwnUpload;
@@ -53,31 +48,21 @@ public final class TempFileSweeper {
   private final BooleanSupplier written;
 
   private TempFileSweeper(
-      RuntimeEnvironment env,
-      String originId,
-      StorageDriver driver,
-      OriginIoExecutor executor,
+      AbstractOrigin origin,
       Set<String> excludedDirectories,
       Predicate<String> isOwnUpload,
       BooleanSupplier writable,
       BooleanSupplier written) {
-    this.env = env;
-    this.originId = originId;
-    this.driver = driver;
-    this.executor = executor;
+    this.origin = origin;
     this.excludedDirectories = excludedDirectories;
     this.isOwnUpload = isOwnUpload;
     this.writable = writable;
     this.written = written;
   }
 
-  public static TempFileSweeper forShardOrigin(
-      RuntimeEnvironment env, ShardOrigin origin, OriginIoExecutor executor) {
+  public static TempFileSweeper forShardOrigin(ShardOrigin origin) {
     return new TempFileSweeper(
-        env,
-        origin.id(),
-        origin.driver(),
-        executor,
+        origin,
         EXCLUDED_DIRECTORIES,
         path -> StoragePaths.parse(path).isPresent(),
         () -> origin.state().writable(),
@@ -86,22 +71,13 @@ public final class TempFileSweeper {
 
   /// Sweeps only origins that Kintsugi has written to. Incomplete S3 uploads under user names are
   /// kept, since they may belong to other clients.
-  public static TempFileSweeper forFileOrigin(
-      RuntimeEnvironment env, FileOrigin origin, OriginIoExecutor executor) {
-    return new TempFileSweeper(
-        env,
-        origin.id(),
-        origin.driver(),
-        executor,
-        Set.of(),
-        _ -> false,
-        origin::isWritable,
-        origin::isWritten);
+  public static TempFileSweeper forFileOrigin(FileOrigin origin) {
+    return new TempFileSweeper(origin, Set.of(), _ -> false, origin::isWritable, origin::isWritten);
   }
 
   public void start() {
-    env.after(INITIAL_DELAY, this::sweep);
-    env.every(INTERVAL, this::sweep);
+    origin.env().after(INITIAL_DELAY, this::sweep);
+    origin.env().every(INTERVAL, this::sweep);
   }
 
   private void sweep() {
@@ -109,14 +85,15 @@ public final class TempFileSweeper {
       return;
     }
     boolean knownWritten = written.getAsBoolean();
-    var random = new SplittableRandom(env.random().nextLong());
-    executor
+    var random = new SplittableRandom(origin.env().random().nextLong());
+    origin
+        .ioExecutor()
         .run(TIMEOUT, () -> removeTempFiles(knownWritten, random), _ -> {})
         .onSuccess(result -> {
           if (result.removed() > 0 || result.unreadable() > 0 || !result.complete()) {
             LOG.info(
                 "Temporary files swept origin={} removed={} unreadable={} complete={}",
-                originId,
+                origin.id(),
                 result.removed(),
                 result.unreadable(),
                 result.complete());
@@ -125,18 +102,21 @@ public final class TempFileSweeper {
         .onFailure(cause ->
             LOG.info(
                 "Failed to sweep temporary files origin={} error={}",
-                originId,
+                origin.id(),
                 KintsugiException.from(cause).text()));
   }
 
   /// @param knownWritten if false, sweeps only if a reserved directory shows earlier writes
   private SweepResult removeTempFiles(boolean knownWritten, SplittableRandom random)
       throws DriverException {
-    if (!knownWritten && driver.list("").stream().noneMatch(UserFilePaths::isReserved)) {
+    if (!knownWritten && origin.driver().list("").stream().noneMatch(UserFilePaths::isReserved)) {
       return new SweepResult(0, 0, true);
     }
     return new TempFileCleanup(
-            driver, env.clock().instant().minus(MIN_AGE), excludedDirectories, isOwnUpload)
+            origin.driver(),
+            origin.env().clock().instant().minus(MIN_AGE),
+            excludedDirectories,
+            isOwnUpload)
         .sweep(TIME_BUDGET, random);
   }
 }

@@ -34,13 +34,11 @@ public final class DirectorySyncBatcher {
   public Future<Void> createObjectsDirectory() {
     durablePartitions.clear();
     return origin
-        .runChecked(
-            () -> {
-              driver.createDirectory(StoragePaths.OBJECTS);
-              driver.flushDirectory("");
-              return true;
-            },
-            _ -> {})
+        .runChecked(() -> {
+          driver.createDirectory(StoragePaths.OBJECTS);
+          driver.flushDirectory("");
+          return true;
+        })
         .mapEmpty();
   }
 
@@ -63,15 +61,13 @@ public final class DirectorySyncBatcher {
     runningSyncs.put(partition, new RunningSync(null));
     boolean durable = durablePartitions.contains(partition);
     return origin
-        .runChecked(
-            () -> {
-              driver.flushDirectory(StoragePaths.partitionPath(partition));
-              if (!durable) {
-                driver.flushDirectory(StoragePaths.OBJECTS);
-              }
-              return true;
-            },
-            _ -> {})
+        .runChecked(() -> {
+          driver.flushDirectory(StoragePaths.partitionPath(partition));
+          if (!durable) {
+            driver.flushDirectory(StoragePaths.OBJECTS);
+          }
+          return true;
+        })
         .onSuccess(_ -> durablePartitions.add(partition))
         .onFailure(origin::onDirectorySyncFailed)
         .onComplete(_ -> startNextSync(partition))

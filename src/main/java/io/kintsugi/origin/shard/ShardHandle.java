@@ -98,7 +98,7 @@ public record ShardHandle(
     var handle = handles.acquire(packLocation.pack());
     if (handle != null) {
       return origin
-          .runChecked(() -> read(handle.file(), packLocation, prefetch), _ -> {})
+          .runChecked(() -> read(handle.file(), packLocation, prefetch))
           .map(result -> result.toHandle(() -> handles.release(handle)))
           .recover(cause -> {
             handles.invalidate(handle);

@@ -7,6 +7,7 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSink;
+import io.kintsugi.core.stream.RangeStreamer;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.pack.PackHandleCache;
@@ -18,7 +19,7 @@ import java.util.List;
 
 /// Streams a range of a shard with backpressure. Holds no thread while the receiver's queue is
 /// full.
-public final class ShardReader {
+public final class ShardReader extends RangeStreamer {
   private static final int BUFFER_BYTES = ShardHandle.BUFFER_BYTES;
 
   /// Uncached reads get no kernel read-ahead, so they are larger: up to half the receiver's window.
@@ -27,15 +28,10 @@ public final class ShardReader {
   private static final int MAX_PREFETCH_BYTES = 64 * 1024;
 
   private final ShardOrigin origin;
+  private final ReadShard request;
   private final ShardHandle shard;
-  private final ByteStreamSink sink;
-  private final long endOffset;
   private final int readSizeBytes;
   private final long startNanos;
-  private long offset;
-  private boolean firstRead = true;
-  private boolean reading;
-  private boolean ended;
 
   private ShardReader(
       ShardOrigin origin,
@@ -43,12 +39,14 @@ public final class ShardReader {
       ShardHandle shard,
       ByteStreamSink sink,
       long startNanos) {
+    super(
+        sink,
+        request.offset(),
+        Math.clamp(shard.sizeBytes() - request.offset(), 0, request.lengthBytes()));
     this.origin = origin;
+    this.request = request;
     this.shard = shard;
-    this.sink = sink;
     this.startNanos = startNanos;
-    offset = Math.min(request.offset(), shard.sizeBytes());
-    endOffset = offset + Math.min(request.lengthBytes(), shard.sizeBytes() - offset);
     readSizeBytes = request.uncached() ? uncachedReadBytes(request, shard) : BUFFER_BYTES;
   }
 
@@ -81,7 +79,7 @@ public final class ShardReader {
             return onOpenFailed(origin, request, opened.cause());
           }
           var sink = origin.env().streams().connect(request.ticket());
-          new ShardReader(origin, request, opened.result(), sink, startNanos).run();
+          new ShardReader(origin, request, opened.result(), sink, startNanos).stream();
           return Future.succeededFuture(new ShardOpened(opened.result().sizeBytes()));
         });
   }
@@ -130,80 +128,49 @@ public final class ShardReader {
                         "cannot confirm that " + name + " is missing: the marker did not verify")));
   }
 
-  private void run() {
-    sink.done().onComplete(_ -> end());
-    if (endOffset - offset > BUFFER_BYTES) {
-      shard.file().adviseSequentialRead(offset, endOffset);
+  @Override
+  protected Future<List<Buffer>> read(long offset, long remainingBytes) {
+    if (remainingBytes == 0) {
+      return Future.succeededFuture(List.of());
     }
-    pump();
-  }
-
-  private void pump() {
-    if (ended) {
-      return;
+    boolean first = offset == request.offset();
+    if (first && remainingBytes > BUFFER_BYTES) {
+      shard.file().adviseSequentialRead(offset, offset + remainingBytes);
     }
-    if (offset == endOffset) {
-      sink.end();
-      return;
-    }
-    if (sink.writeQueueFull()) {
-      sink.drainHandler(_ -> pump());
-      return;
-    }
-    if (firstRead && !shard.prefetch().isEmpty()) {
-      send(shard.prefetch());
-      return;
-    }
-    long position = offset;
-    reading = true;
-    origin
-        .run(() -> shard.read(position, (int) Math.min(readSizeBytes, endOffset - position)))
-        .onComplete(read -> {
-          reading = false;
-          if (ended) {
-            if (read.succeeded()) {
-              read.result().forEach(BufferLease::release);
-            }
-            shard.release().run();
-          } else if (read.succeeded()) {
-            send(read.result());
-          } else {
-            sink.abort(origin.recordFailure(IoOperationType.READ, read.cause()));
-          }
-        });
-  }
-
-  private void send(List<Buffer> buffers) {
-    if (firstRead) {
+    var read =
+        first && !shard.prefetch().isEmpty()
+            ? Future.succeededFuture(shard.prefetch())
+            : origin.run(() -> shard.read(offset, (int) Math.min(readSizeBytes, remainingBytes)));
+    return read.map(buffers -> {
       // Only the first read measures the origin; later ones also wait for the receiver.
-      firstRead = false;
-      origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos);
-    }
-    for (var buffer : buffers) {
-      if (ended) {
-        return;
+      if (first && !isEnded()) {
+        origin.recordSuccess(IoOperationType.READ, origin.env().nanos() - startNanos);
       }
-      offset += buffer.length();
-      boolean complete = buffer.length() == BUFFER_BYTES || offset == endOffset;
-      if (!complete) {
-        sink.abort(
-            origin.unavailable(
-                "returned a short read: the file was truncated after it was opened"));
-        return;
-      }
-      sink.write(buffer).onFailure(_ -> end());
-    }
-    pump();
+      requireComplete(buffers, remainingBytes);
+      return buffers;
+    });
   }
 
-  /// A read in progress closes the file when it completes. Closing earlier would cause an error
-  /// that counts against the origin.
-  private void end() {
-    if (!ended) {
-      ended = true;
-      if (!reading) {
-        shard.release().run();
+  /// Only the last buffer of the range may be partial.
+  private void requireComplete(List<Buffer> buffers, long remainingBytes) {
+    long readBytes = 0;
+    for (var buffer : buffers) {
+      readBytes += buffer.length();
+      if (buffer.length() != BUFFER_BYTES && readBytes != remainingBytes) {
+        buffers.forEach(BufferLease::release);
+        throw origin.unavailable(
+            "returned a short read: the file was truncated after it was opened");
       }
     }
+  }
+
+  @Override
+  protected Future<KintsugiException> onReadFailed(Throwable cause) {
+    return Future.succeededFuture(origin.recordFailure(IoOperationType.READ, cause));
+  }
+
+  @Override
+  protected void close() {
+    shard.release().run();
   }
 }

@@ -15,6 +15,7 @@ import io.kintsugi.format.PackName;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
+import io.kintsugi.origin.runtime.IoTask;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import java.util.ArrayList;
@@ -178,14 +179,7 @@ public final class ShardRemover {
 
   /// Returns -1 if the file does not exist.
   private static long sizeOf(StorageDriver driver, String path) throws DriverException {
-    try {
-      return driver.sizeOf(path);
-    } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
-        return -1;
-      }
-      throw e;
-    }
+    return IoTask.unlessMissing(() -> driver.sizeOf(path), -1L);
   }
 
   private void requireRemovable(String name, boolean allowPacks) {
@@ -256,7 +250,7 @@ public final class ShardRemover {
 
   private Future<PathResult> applyToPath(String name, PathAction action) {
     return origin
-        .runChecked(() -> action.apply(origin.driver(), name), _ -> {})
+        .runChecked(() -> action.apply(origin.driver(), name))
         .recover(cause -> {
           var failure = origin.recordFailure(IoOperationType.WRITE, cause);
           // A driver error fails only this path. A timeout or shutdown fails the batch.
@@ -269,21 +263,19 @@ public final class ShardRemover {
   /// A missing directory needs no sync.
   private Future<Void> syncDirectory(String directory, Set<String> unsynced) {
     return origin
-        .runChecked(
-            () -> {
-              try {
-                origin.driver().flushDirectory(directory);
-                if (directory.equals(QUARANTINE)) {
-                  origin.driver().flushDirectory("");
-                }
-              } catch (DriverException e) {
-                if (!(e.error() instanceof DriverError.NotFound)) {
-                  throw e;
-                }
-              }
-              return true;
-            },
-            _ -> {})
+        .runChecked(() -> {
+          try {
+            origin.driver().flushDirectory(directory);
+            if (directory.equals(QUARANTINE)) {
+              origin.driver().flushDirectory("");
+            }
+          } catch (DriverException e) {
+            if (!(e.error() instanceof DriverError.NotFound)) {
+              throw e;
+            }
+          }
+          return true;
+        })
         .recover(cause -> {
           LOG.warn("Failed to sync directory origin={} directory={}", origin.id(), directory);
           origin.onDirectorySyncFailed(cause);
@@ -308,7 +300,7 @@ public final class ShardRemover {
     }
     origin.requireOwned(request.incarnation());
     return origin
-        .runChecked(() -> listQuarantined(origin.driver()), _ -> {})
+        .runChecked(() -> listQuarantined(origin.driver()))
         .recover(cause -> Future.failedFuture(origin.recordFailure(IoOperationType.WRITE, cause)))
         .map(all -> {
           var after = request.after();
@@ -326,17 +318,13 @@ public final class ShardRemover {
 
   /// Ignores files that are neither shards nor packs.
   private static List<String> listQuarantined(StorageDriver driver) throws DriverException {
-    try {
-      return driver.list(QUARANTINE).stream()
-          .map(ShardRemover::originalPath)
-          .flatMap(Optional::stream)
-          .toList();
-    } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
-        return List.of();
-      }
-      throw e;
-    }
+    return IoTask.unlessMissing(
+        () ->
+            driver.list(QUARANTINE).stream()
+                .map(ShardRemover::originalPath)
+                .flatMap(Optional::stream)
+                .toList(),
+        List.of());
   }
 
   private static Optional<String> originalPath(String fileName) {

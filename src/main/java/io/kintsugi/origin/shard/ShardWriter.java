@@ -3,7 +3,6 @@ package io.kintsugi.origin.shard;
 import io.kintsugi.contract.origin.OriginContract.ShardWritten;
 import io.kintsugi.contract.origin.OriginContract.WriteShard;
 import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RetryPolicy;
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -92,7 +91,7 @@ public final class ShardWriter {
                       () -> origin.driver().createNew(request.name(), request.sizeBytes()),
                       origin::closeAsync)
                   .recover(cause -> {
-                    var failure = recordCreateFailure(origin, cause);
+                    var failure = origin.recordCreateFailure(cause);
                     failures.add(failure);
                     return Future.failedFuture(failure);
                   });
@@ -110,19 +109,6 @@ public final class ShardWriter {
 
   private static ByteStreamSource accept(ShardOrigin origin, WriteShard request) {
     return origin.env().streams().accept(request.body(), StreamTransport.SHARD_WINDOW_BYTES);
-  }
-
-  /// A missing parent directory suggests an unmounted disk.
-  private static KintsugiException recordCreateFailure(ShardOrigin origin, Throwable cause) {
-    var failure = origin.recordFailure(IoOperationType.WRITE, cause);
-    if (failure.is(FailureCode.NOT_FOUND)) {
-      origin.check();
-      return KintsugiException.of(
-          FailureCode.UNAVAILABLE,
-          "Origin " + origin.id() + " has no shard directory; check that it is mounted",
-          FailureReason.ORIGIN);
-    }
-    return failure;
   }
 
   private Future<ShardWritten> run() {
@@ -160,10 +146,7 @@ public final class ShardWriter {
       return;
     }
     origin
-        .run(() -> {
-          write(bytes);
-          return true;
-        })
+        .execute(() -> write(bytes))
         .onSuccess(_ -> {
           startWriteback();
           resumeSource();
@@ -189,13 +172,7 @@ public final class ShardWriter {
   private void startWriteback() {
     if (!ended && writeback.isComplete() && receivedBytes - writebackOffset >= WRITEBACK_BYTES) {
       writebackOffset = receivedBytes;
-      writeback =
-          origin
-              .run(() -> {
-                file.flushAhead();
-                return true;
-              })
-              .onFailure(this::onIoFailure);
+      writeback = origin.execute(file::flushAhead).onFailure(this::onIoFailure);
     }
   }
 

@@ -59,8 +59,9 @@ final class ChunkIndexFetcher {
     var failure = KintsugiException.from(cause);
     return failure.is(FailureCode.TIMEOUT)
         ? KintsugiException.of(
-            FailureCode.UNAVAILABLE,
-            "Source origin " + sourceOriginId + " failed: " + failure.text())
+                FailureCode.UNAVAILABLE,
+                "Source origin " + sourceOriginId + " failed: " + failure.text())
+            .withCause(cause)
         : failure;
   }
 

@@ -10,7 +10,6 @@ import io.kintsugi.delta.FileFingerprint;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.file.FileStat;
-import io.kintsugi.origin.file.UserFilePaths;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.kintsugi.origin.runtime.FileOrigin;
@@ -18,13 +17,11 @@ import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.function.BooleanSupplier;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Returns the chunk index of a file from the origin's cache, or builds and caches it by reading
 /// the file.
-public final class ChunkIndexLoader {
+final class ChunkIndexLoader {
   private static final int READ_BYTES = 1 << 20;
 
   /// The index to load.
@@ -40,15 +37,12 @@ public final class ChunkIndexLoader {
   /// @param indexBytes index data read and written
   record LoadedIndex(ChunkIndexRecord record, long readBytes, long indexBytes) {}
 
-  /// Receives the number of processed bytes and signals cancellation.
-  record ProgressObserver(LongConsumer progress, BooleanSupplier cancelled) {}
-
   private final FileOrigin origin;
   private final LoadRequest request;
-  private final ProgressObserver observer;
+  private final SyncObserver observer;
   private final ByteRateLimiter rateLimiter;
 
-  private ChunkIndexLoader(FileOrigin origin, LoadRequest request, ProgressObserver observer) {
+  private ChunkIndexLoader(FileOrigin origin, LoadRequest request, SyncObserver observer) {
     this.origin = origin;
     this.request = request;
     this.observer = observer;
@@ -56,14 +50,13 @@ public final class ChunkIndexLoader {
   }
 
   /// Fails with NOT_FOUND only if the file is missing from the registered root.
-  static Future<LoadedIndex> load(
-      FileOrigin origin, LoadRequest request, ProgressObserver observer) {
+  static Future<LoadedIndex> load(FileOrigin origin, LoadRequest request, SyncObserver observer) {
     return new ChunkIndexLoader(origin, request, observer).loadOrBuild();
   }
 
   private Future<LoadedIndex> loadOrBuild() {
     return origin
-        .runChecked(this::lookUpCache, _ -> {})
+        .runChecked(this::lookUpCache)
         .recover(cause -> origin.confirmFailure(IoOperationType.READ, cause))
         .compose(state -> {
           var cached = state.lookup().record();
@@ -83,18 +76,12 @@ public final class ChunkIndexLoader {
   private record FileState(FileFingerprint fingerprint, ChunkIndexStore.Lookup lookup) {}
 
   private FileState lookUpCache() throws DriverException {
-    var fingerprint = fingerprintOf(origin, request.path());
+    var fingerprint = FileStat.indexFingerprint(origin, request.path());
     return new FileState(
         fingerprint,
         request.ignoreCache()
             ? ChunkIndexStore.Lookup.MISS
             : ChunkIndexStore.find(origin.driver(), request.path(), fingerprint));
-  }
-
-  /// Fails with [io.kintsugi.driver.DriverError.NotFound] unless the path is a user file.
-  public static FileFingerprint fingerprintOf(FileOrigin origin, String path)
-      throws DriverException {
-    return UserFilePaths.toFileFingerprint(FileStat.fingerprint(origin, path));
   }
 
   private Future<LoadedIndex> buildIndex(FileFingerprint fingerprint, long indexBytes) {
@@ -104,28 +91,13 @@ public final class ChunkIndexLoader {
             ? ChunkSizes.forFileSize(fingerprint.sizeBytes())
             : sizes;
     var builder = new ChunkIndexBuilder(chunkSizes);
-    return awaitStableFingerprint(origin, fingerprint)
+    return FileStat.awaitStableFingerprint(origin, fingerprint)
         .compose(_ ->
             origin.runChecked(() -> origin.driver().openRead(request.path()), origin::closeAsync))
         .compose(
             file -> readAll(file, fingerprint, builder).onComplete(_ -> origin.closeAsync(file)))
         .compose(_ -> origin.run(() -> finish(fingerprint, builder, indexBytes)))
         .recover(cause -> origin.confirmFailure(IoOperationType.READ, cause));
-  }
-
-  /// If the fingerprint has no tag, waits one tick of the backend's clock, so that any later write
-  /// changes the modification time.
-  public static Future<Void> awaitStableFingerprint(
-      FileOrigin origin, FileFingerprint fingerprint) {
-    var granularity =
-        fingerprint.tag() == null ? origin.driver().timestampGranularity() : Duration.ZERO;
-    Promise<Void> elapsed = Promise.promise();
-    if (granularity.isZero()) {
-      elapsed.complete();
-    } else {
-      origin.env().after(granularity, elapsed::complete);
-    }
-    return elapsed.future();
   }
 
   private Future<Void> readAll(
@@ -183,7 +155,7 @@ public final class ChunkIndexLoader {
       FileFingerprint fingerprint, ChunkIndexBuilder builder, long indexBytes)
       throws DriverException {
     var chunkIndex = builder.build();
-    if (!fingerprintOf(origin, request.path()).equals(fingerprint)
+    if (!FileStat.indexFingerprint(origin, request.path()).equals(fingerprint)
         || chunkIndex.sizeBytes() != fingerprint.sizeBytes()) {
       throw fileChanged();
     }

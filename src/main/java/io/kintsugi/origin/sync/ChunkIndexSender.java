@@ -62,8 +62,7 @@ final class ChunkIndexSender {
           keepaliveTimer.cancel();
         });
     keepaliveTimer = origin.env().every(KEEPALIVE_INTERVAL, this::sendKeepalive);
-    ChunkIndexLoader.load(
-            origin, request, new ChunkIndexLoader.ProgressObserver(_ -> {}, () -> cancelled))
+    ChunkIndexLoader.load(origin, request, new SyncObserver(_ -> {}, () -> cancelled))
         .onSuccess(this::send)
         .onFailure(cause -> sink.abort(KintsugiException.from(cause)));
   }

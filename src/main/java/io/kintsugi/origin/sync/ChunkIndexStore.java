@@ -1,7 +1,6 @@
 package io.kintsugi.origin.sync;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
+import io.kintsugi.common.Digests;
 import io.kintsugi.delta.ChunkIndexRecord;
 import io.kintsugi.delta.ChunkIndexRecord.Decoded;
 import io.kintsugi.delta.FileFingerprint;
@@ -10,16 +9,13 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.file.UserFilePaths;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
-import java.util.HexFormat;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Caches chunk indexes on the origin of their files, named by the SHA-256 of the path. An entry is
 /// valid only while its fingerprint matches the file, and is safe to lose. All I/O blocks.
-public final class ChunkIndexStore {
+final class ChunkIndexStore {
   static final String DIRECTORY = UserFilePaths.RESERVED_PREFIX + "-recipes";
   private static final Logger LOG = LoggerFactory.getLogger(ChunkIndexStore.class);
 
@@ -33,16 +29,7 @@ public final class ChunkIndexStore {
   private ChunkIndexStore() {}
 
   static String cachePath(String path) {
-    return DIRECTORY + "/" + sha256Hex(path);
-  }
-
-  public static String sha256Hex(String text) {
-    try {
-      var digest = MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8));
-      return HexFormat.of().formatHex(digest);
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("SHA-256 is not available", e);
-    }
+    return DIRECTORY + "/" + Digests.sha256Hex(path);
   }
 
   static Lookup find(StorageDriver driver, String path, FileFingerprint fingerprint)

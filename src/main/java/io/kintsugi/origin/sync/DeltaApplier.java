@@ -21,8 +21,6 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.time.Duration;
 import java.util.List;
-import java.util.function.BooleanSupplier;
-import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /// Assembles a new version of a file from a delta plan. Unchanged ranges are copied server-side
@@ -43,14 +41,11 @@ final class DeltaApplier {
   /// @param bytesPerSecond the transfer rate limit, or 0 for none
   record Source(String originId, ChunkIndexRecord record, long bytesPerSecond) {}
 
-  /// Receives the number of processed bytes and signals cancellation.
-  record ProgressObserver(LongConsumer progress, BooleanSupplier cancelled) {}
-
   private final FileOrigin origin;
   private final StorageDriver.AssembleHandle file;
   private final Source source;
   private final List<Piece> pieces;
-  private final ProgressObserver observer;
+  private final SyncObserver observer;
   private final ByteRateLimiter rateLimiter;
   private final Promise<Void> promise = Promise.promise();
   private long sentBytes;
@@ -65,7 +60,7 @@ final class DeltaApplier {
       StorageDriver.AssembleHandle file,
       Source source,
       List<Piece> pieces,
-      ProgressObserver observer) {
+      SyncObserver observer) {
     this.origin = origin;
     this.file = file;
     this.source = source;
@@ -129,10 +124,7 @@ final class DeltaApplier {
     long length =
         Math.min(Math.ceilDiv(range.lengthBytes(), steps), range.lengthBytes() - doneBytes);
     return origin
-        .run(() -> {
-          file.copy(range.basePosition() + doneBytes, length);
-          return true;
-        })
+        .execute(() -> file.copy(range.basePosition() + doneBytes, length))
         .compose(_ -> {
           copiedBytes += length;
           observer.progress().accept(sentBytes + copiedBytes);
@@ -146,12 +138,7 @@ final class DeltaApplier {
       return Future.succeededFuture();
     }
     writebackOffset = sentBytes + copiedBytes;
-    return origin
-        .run(() -> {
-          file.flushAhead();
-          return true;
-        })
-        .mapEmpty();
+    return origin.execute(file::flushAhead);
   }
 
   private Future<Void> fetch(Piece.Literal range) {

@@ -68,21 +68,16 @@ final class FileReadBackVerifier {
     }
     return origin
         .run(() -> {
-          long bytes = first == 0 ? verifySize() : 0;
+          if (first == 0 && file.sizeBytes() != chunkIndex.sizeBytes()) {
+            throw mismatch("unexpected size " + file.sizeBytes());
+          }
+          long bytes = 0;
           for (var range : ranges.subList(first, end)) {
             bytes += verifyRange(range);
           }
           return bytes;
         })
         .compose(bytes -> verifyFrom(end, readBytes + bytes));
-  }
-
-  /// Returns 0, because the check reads no data.
-  private long verifySize() throws DriverException {
-    if (file.sizeBytes() != chunkIndex.sizeBytes()) {
-      throw mismatch("unexpected size " + file.sizeBytes());
-    }
-    return 0;
   }
 
   private long verifyRange(ChunkRange range) throws DriverException {

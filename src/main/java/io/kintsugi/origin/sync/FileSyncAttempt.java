@@ -15,10 +15,9 @@ import io.kintsugi.origin.file.FileStat;
 import io.kintsugi.origin.file.UserFilePaths;
 import io.kintsugi.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 
 /// One attempt to write a new version of a file: assemble, flush, read back, publish and cache its
@@ -63,7 +62,7 @@ final class FileSyncAttempt {
     return source.record().index();
   }
 
-  Future<Void> run(List<Piece> pieces, DeltaApplier.ProgressObserver observer) {
+  Future<Void> run(List<Piece> pieces, SyncObserver observer) {
     var path = request.path();
     var basePath = base.reused() ? path : null;
     return origin
@@ -89,9 +88,7 @@ final class FileSyncAttempt {
   }
 
   private Future<Void> applyDelta(
-      StorageDriver.AssembleHandle file,
-      List<Piece> pieces,
-      DeltaApplier.ProgressObserver observer) {
+      StorageDriver.AssembleHandle file, List<Piece> pieces, SyncObserver observer) {
     var newApplier = new DeltaApplier(origin, file, source, pieces, observer);
     applier = newApplier;
     return newApplier
@@ -107,28 +104,18 @@ final class FileSyncAttempt {
     return origin
         .run(() -> {
           file.flush();
-          return StagedContent.of(file.openStaged());
+          return Optional.ofNullable(file.openStaged());
         })
         .compose(staged ->
             awaitClockTick()
                 .compose(
-                    _ -> staged.reader() == null ? completed() : verify(staged.reader(), pieces))
+                    _ -> staged.isEmpty() ? Future.succeededFuture() : verify(staged.get(), pieces))
                 .compose(_ -> publish(file))
-                .compose(_ -> staged.reader() == null ? verifyPublished(pieces) : completed()))
+                .compose(
+                    _ -> staged.isEmpty() ? verifyPublished(pieces) : Future.succeededFuture()))
         .compose(_ -> origin.run(() -> cacheIndex(file)))
         .onSuccess(bytes -> stats.indexBytes += bytes)
         .mapEmpty();
-  }
-
-  /// A reader for the unpublished file, or null if the backend has none.
-  private record StagedContent(StorageDriver.@Nullable ReadHandle reader) {
-    static StagedContent of(StorageDriver.@Nullable ReadHandle reader) {
-      return new StagedContent(reader);
-    }
-  }
-
-  private static Future<Void> completed() {
-    return Future.succeededFuture();
   }
 
   private boolean isSmallFile() {
@@ -138,14 +125,7 @@ final class FileSyncAttempt {
   /// Ensures that a later external write gets a different modification time. Small files have no
   /// cached index and skip the wait.
   private Future<Void> awaitClockTick() {
-    var granularity = isSmallFile() ? Duration.ZERO : origin.driver().timestampGranularity();
-    Promise<Void> elapsed = Promise.promise();
-    if (granularity.isZero()) {
-      elapsed.complete();
-    } else {
-      origin.env().after(granularity, elapsed::complete);
-    }
-    return elapsed.future();
+    return isSmallFile() ? Future.succeededFuture() : origin.awaitClockTick();
   }
 
   private Future<Void> verify(StorageDriver.ReadHandle reader, List<Piece> pieces) {
@@ -156,11 +136,7 @@ final class FileSyncAttempt {
           stats.verifiedBytes += bytes;
           stats.fullyVerified = chunks.size() == chunkIndex().count();
         })
-        .eventually(() ->
-            origin.run(() -> {
-              reader.close();
-              return true;
-            }))
+        .eventually(() -> origin.execute(reader::close))
         .mapEmpty();
   }
 
@@ -176,18 +152,16 @@ final class FileSyncAttempt {
         .withPathLock(
             request.path(),
             () ->
-                origin.runChecked(
-                    () -> {
-                      requireBaseUnchanged();
-                      if (origin.hasDirectories()) {
-                        origin.directories().syncParents(request.path());
-                      }
-                      setModifiedTime(file);
-                      file.publish();
-                      origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
-                      return true;
-                    },
-                    _ -> {}))
+                origin.runChecked(() -> {
+                  requireBaseUnchanged();
+                  if (origin.hasDirectories()) {
+                    origin.directories().syncParents(request.path());
+                  }
+                  setModifiedTime(file);
+                  file.publish();
+                  origin.driver().flushDirectory(UserFilePaths.parent(request.path()));
+                  return true;
+                }))
         .mapEmpty();
   }
 
@@ -219,7 +193,7 @@ final class FileSyncAttempt {
 
   private @Nullable FileFingerprint currentFingerprint() throws DriverException {
     try {
-      return ChunkIndexLoader.fingerprintOf(origin, request.path());
+      return FileStat.indexFingerprint(origin, request.path());
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.NotFound) {
         return null;

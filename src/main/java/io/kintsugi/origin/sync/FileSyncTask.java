@@ -53,7 +53,7 @@ final class FileSyncTask {
   private final SyncFile request;
   private final ByteStreamSink sink;
   private final FileSyncStats stats = new FileSyncStats();
-  private SyncProgress progress = new SyncProgress("looking", 0, 0, null);
+  private SyncProgress progress = new SyncProgress("inspecting", 0, 0, null);
   private RuntimeEnvironment.Timer keepaliveTimer = () -> false;
   private boolean cancelled;
   private @Nullable FileFingerprint targetFingerprint;
@@ -123,7 +123,7 @@ final class FileSyncTask {
 
   private Future<SyncResult> sync() {
     return origin
-        .runChecked(this::inspectTarget, _ -> {})
+        .runChecked(this::inspectTarget)
         .compose(this::fetchSourceIndex)
         .compose(indexes ->
             origin
@@ -135,7 +135,7 @@ final class FileSyncTask {
   /// Checks the target's precondition and looks up its cached index. Blocks.
   private ChunkIndexStore.Lookup inspectTarget() throws DriverException {
     try {
-      var fingerprint = ChunkIndexLoader.fingerprintOf(origin, request.path());
+      var fingerprint = FileStat.indexFingerprint(origin, request.path());
       acceptTarget(fingerprint);
       FileStat.requireNotOpenForWriting(origin, request.path());
       return request.trust() == IndexTrust.BOTH
@@ -250,7 +250,7 @@ final class FileSyncTask {
         new ChunkIndexLoader.LoadRequest(
             request.path(), source.sizes(), true, request.bytesPerSecond());
     var observer =
-        new ChunkIndexLoader.ProgressObserver(
+        new SyncObserver(
             done -> updateProgress("reading the old copy", done, size), () -> cancelled);
     return ChunkIndexLoader.load(origin, loadRequest, observer)
         .map(loaded -> {
@@ -313,10 +313,7 @@ final class FileSyncTask {
         request.path(),
         reason);
     return origin
-        .run(() -> {
-          ChunkIndexStore.delete(origin.driver(), request.path());
-          return true;
-        })
+        .execute(() -> ChunkIndexStore.delete(origin.driver(), request.path()))
         .compose(_ -> copyFully(indexes, reason));
   }
 
@@ -338,9 +335,7 @@ final class FileSyncTask {
           KintsugiException.of(FailureCode.CANCELLED, "File sync was cancelled"));
     }
     long size = indexes.source().index().sizeBytes();
-    var observer =
-        new DeltaApplier.ProgressObserver(
-            done -> updateProgress("writing", done, size), () -> cancelled);
+    var observer = new SyncObserver(done -> updateProgress("writing", done, size), () -> cancelled);
     var attempt =
         new FileSyncAttempt(
             origin,

@@ -61,7 +61,7 @@ final class BadSectorDetector {
     return !(DriverErrorMapper.driverError(cause) instanceof DriverError.Io)
         ? Future.failedFuture(cause)
         : origin
-            .runChecked(() -> canReadMarker(origin), _ -> {})
+            .runChecked(() -> canReadMarker(origin))
             .compose(
                 readable -> readable ? origin.verifyOwnership() : Future.succeededFuture(false))
             .otherwise(false)

@@ -19,10 +19,8 @@ import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.shard.ShardHandle;
 import io.vertx.core.Future;
-import io.vertx.core.Promise;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.IntFunction;
 
 /// Verifies the expected shards of one pack. A fast sequential pass finds the suspects, which are
 /// then verified individually to produce findings.
@@ -83,7 +81,7 @@ public final class PackVerifier {
 
   private Future<Void> verifySizes(String pack) {
     return origin
-        .runChecked(() -> origin.driver().sizeOf(pack), _ -> {})
+        .runChecked(() -> origin.driver().sizeOf(pack))
         .map(packBytes -> {
           for (var record : records) {
             addIfUnhealthy(
@@ -108,7 +106,7 @@ public final class PackVerifier {
               });
         })
         .compose(suspects ->
-            sequentially(suspects.size(), index -> verifyIndividually(suspects.get(index))));
+            VerifyLoop.run(suspects.size(), index -> verifyIndividually(suspects.get(index))));
   }
 
   private record OpenPack(StorageDriver.ReadHandle file, long sizeBytes) {}
@@ -171,29 +169,5 @@ public final class PackVerifier {
                       record.name().path(), "pack not found: " + pack, markerVerified)));
           return null;
         });
-  }
-
-  /// Runs tasks in order. Loops over tasks that complete immediately, to keep the stack shallow.
-  private static Future<Void> sequentially(int count, IntFunction<Future<Void>> task) {
-    Promise<Void> done = Promise.promise();
-    continueFrom(0, count, task, done);
-    return done.future();
-  }
-
-  private static void continueFrom(
-      int first, int count, IntFunction<Future<Void>> task, Promise<Void> done) {
-    for (int index = first; index < count; index++) {
-      var step = task.apply(index);
-      if (!step.isComplete()) {
-        int next = index + 1;
-        step.onSuccess(_ -> continueFrom(next, count, task, done)).onFailure(done::fail);
-        return;
-      }
-      if (step.failed()) {
-        done.fail(step.cause());
-        return;
-      }
-    }
-    done.complete();
   }
 }

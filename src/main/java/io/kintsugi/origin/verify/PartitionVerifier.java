@@ -9,12 +9,12 @@ import io.kintsugi.contract.origin.OriginContract.VerifyPartition;
 import io.kintsugi.core.JsonCodec;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
-import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.ByteRateLimiter;
+import io.kintsugi.origin.runtime.IoTask;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -85,37 +85,29 @@ public final class PartitionVerifier {
   }
 
   private Future<List<ShardName>> listShards() {
-    return origin.runChecked(
-        () -> {
-          var found = listFileNames();
-          var names =
-              found.stream()
-                  .map(StoragePaths::parseFileName)
-                  .flatMap(Optional::stream)
-                  .filter(name -> name.partition().equals(request.partition()))
-                  .sorted(Comparator.comparing(ShardName::fileName))
-                  .toList();
-          if (names.size() < found.size()) {
-            LOG.debug(
-                "Ignoring unrecognized files origin={} partition={} count={}",
-                origin.id(),
-                request.partition(),
-                found.size() - names.size());
-          }
-          return names;
-        },
-        _ -> {});
+    return origin.runChecked(() -> {
+      var found = listFileNames();
+      var names =
+          found.stream()
+              .map(StoragePaths::parseFileName)
+              .flatMap(Optional::stream)
+              .filter(name -> name.partition().equals(request.partition()))
+              .sorted(Comparator.comparing(ShardName::fileName))
+              .toList();
+      if (names.size() < found.size()) {
+        LOG.debug(
+            "Ignoring unrecognized files origin={} partition={} count={}",
+            origin.id(),
+            request.partition(),
+            found.size() - names.size());
+      }
+      return names;
+    });
   }
 
   private List<String> listFileNames() throws DriverException {
-    try {
-      return origin.driver().list(StoragePaths.partitionPath(request.partition()));
-    } catch (DriverException e) {
-      if (e.error() instanceof DriverError.NotFound) {
-        return List.of();
-      }
-      throw e;
-    }
+    return IoTask.unlessMissing(
+        () -> origin.driver().list(StoragePaths.partitionPath(request.partition())), List.of());
   }
 
   private Future<Void> verifyContents(List<ShardName> names) {
@@ -134,34 +126,9 @@ public final class PartitionVerifier {
           int from = batch * STAT_BATCH_SIZE;
           int to = Math.min(names.size(), from + STAT_BATCH_SIZE);
           return origin
-              .runChecked(() -> checkSizes(names.subList(from, to)), _ -> {})
+              .runChecked(() -> checkSizes(names.subList(from, to)))
               .compose(found -> sequentially(found.size(), index -> emit(found.get(index))));
         });
-  }
-
-  /// Runs tasks in order until the stream is cancelled.
-  private Future<Void> sequentially(int count, IntFunction<Future<Void>> task) {
-    Promise<Void> done = Promise.promise();
-    continueFrom(0, count, task, done);
-    return done.future();
-  }
-
-  /// Loops over tasks that complete immediately, to keep the stack shallow.
-  private void continueFrom(
-      int first, int count, IntFunction<Future<Void>> task, Promise<Void> done) {
-    for (int index = first; index < count && !cancelled; index++) {
-      var step = task.apply(index);
-      if (!step.isComplete()) {
-        int next = index + 1;
-        step.onSuccess(_ -> continueFrom(next, count, task, done)).onFailure(done::fail);
-        return;
-      }
-      if (step.failed()) {
-        done.fail(step.cause());
-        return;
-      }
-    }
-    done.complete();
   }
 
   private List<ShardFinding> checkSizes(List<ShardName> names) {
@@ -210,5 +177,10 @@ public final class PartitionVerifier {
       sink.write(Buffer.buffer(" ")).onFailure(_ -> cancelled = true);
     }
     idle = true;
+  }
+
+  /// Runs tasks in order, skipping them once the stream is cancelled.
+  private Future<Void> sequentially(int count, IntFunction<Future<Void>> task) {
+    return VerifyLoop.run(count, index -> cancelled ? Future.succeededFuture() : task.apply(index));
   }
 }

@@ -84,7 +84,7 @@ public final class ShardVerifier {
       ByteRateLimiter rateLimiter) {
     var finding =
         depth == VerifyDepth.QUICK
-            ? origin.runChecked(() -> verifySize(origin.driver(), name, packLocation), _ -> {})
+            ? origin.runChecked(() -> verifySize(origin.driver(), name, packLocation))
             : BadSectorDetector.verifyWithRetry(
                 origin,
                 name,

@@ -46,15 +46,12 @@ public final class OriginWatcher {
   private @Nullable WatchEventQueue eventQueue;
 
   public OriginWatcher(
-      Context context,
-      ShardOrigin origin,
-      OriginIoExecutor executor,
-      WatchConfig watchConfig,
-      SelfWriteFilter selfWrites) {
+      Context context, ShardOrigin origin, WatchConfig watchConfig, SelfWriteFilter selfWrites) {
+
     env = origin.env();
     this.context = context;
     this.origin = origin;
-    this.executor = executor;
+    executor = origin.ioExecutor();
     this.watchConfig = watchConfig;
     debouncer = new WatchEventDebouncer(env, selfWrites, this::publish);
   }
@@ -160,10 +157,7 @@ public final class OriginWatcher {
   }
 
   private void closeAsync(WatchHandle stopped) {
-    executor.runCleanup(() -> {
-      stopped.close();
-      return true;
-    });
+    executor.runCleanup(stopped::close);
   }
 
   public void close() {

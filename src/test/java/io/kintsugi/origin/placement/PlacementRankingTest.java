@@ -114,18 +114,18 @@ class PlacementRankingTest {
   @Test
   @DisplayName("C1: CostAware takes the cheapest first")
   void costAwarePrefersCheapest() {
-    add("dear", with("dear", 0.2, null, 1), HealthStatus.HEALTHY, TOTAL);
+    add("expensive", with("expensive", 0.2, null, 1), HealthStatus.HEALTHY, TOTAL);
     add("cheap", with("cheap", 0.01, null, 1), HealthStatus.HEALTHY, TOTAL);
     add("fair", with("fair", 0.05, null, 1), HealthStatus.HEALTHY, TOTAL);
     assertThat(chosen(PlacementStrategy.COST_AWARE, 3, 10, 4))
-        .containsExactly("cheap", "fair", "dear");
+        .containsExactly("cheap", "fair", "expensive");
   }
 
   @Test
   @DisplayName("test_pool_replicated")
   void replicatedUsesAllWritableOrigins() {
     add("a").add("b").add("c");
-    add("ill", with("ill", 0, null, 1), HealthStatus.UNHEALTHY, TOTAL);
+    add("failed", with("failed", 0, null, 1), HealthStatus.UNHEALTHY, TOTAL);
     assertThat(chosen(PlacementStrategy.REPLICATED, 1, 10, 0))
         .containsExactlyInAnyOrder("a", "b", "c");
   }
@@ -217,10 +217,10 @@ class PlacementRankingTest {
       heavy += ranking(key).order(origins).getFirst().id().equals("heavy") ? 1 : 0;
     }
     assertThat(heavy / (double) keys).isBetween(0.73, 0.77);
-    add("ill", with("ill", 0, null, 1), HealthStatus.UNHEALTHY, TOTAL);
+    add("failed", with("failed", 0, null, 1), HealthStatus.UNHEALTHY, TOTAL);
     for (long key = 0; key < 50; key++) {
       var order = ranking(key).order(origins).stream().map(OriginState::id).toList();
-      var first = order.stream().filter(id -> !id.equals("ill")).findFirst().orElseThrow();
+      var first = order.stream().filter(id -> !id.equals("failed")).findFirst().orElseThrow();
       assertThat(chosen(PlacementStrategy.CONSISTENT_HASH, 1, 10, request(key).seed()))
           .containsExactly(first);
     }
@@ -230,13 +230,13 @@ class PlacementRankingTest {
   @DisplayName("C3: without failover, the slot of an unhealthy origin stays empty")
   void slotStaysEmptyWithoutFailover() {
     add("a").add("b");
-    add("ill", with("ill", 0, null, 1), HealthStatus.UNHEALTHY, TOTAL);
+    add("failed", with("failed", 0, null, 1), HealthStatus.UNHEALTHY, TOTAL);
     assertThat(chosen(PlacementStrategy.ROUND_ROBIN, 2, 10, 0)).containsExactlyInAnyOrder("a", "b");
     pool = new PoolConfig(PlacementStrategy.ROUND_ROBIN, 1, 30_000, false, 1);
     int emptySlots = 0;
     for (long seed = 0; seed < 3; seed++) {
       var decision = decide(PlacementStrategy.ROUND_ROBIN, 2, 10, seed);
-      if (decision.candidates().contains(new Candidate("ill", Reason.PLACE_KEPT))) {
+      if (decision.candidates().contains(new Candidate("failed", Reason.PLACE_KEPT))) {
         emptySlots++;
         assertThat(decision.chosen()).hasSize(1);
       } else {
