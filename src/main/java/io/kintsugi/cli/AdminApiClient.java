@@ -57,6 +57,7 @@ public final class AdminApiClient {
     return base;
   }
 
+  /// Creates a request body. The API treats null fields as absent.
   public static ObjectNode object() {
     return JsonNodeFactory.instance.objectNode();
   }

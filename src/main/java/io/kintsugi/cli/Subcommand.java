@@ -35,6 +35,11 @@ public abstract class Subcommand {
       var value = field.getValue();
       table.row(field.getKey(), value.isValueNode() ? value.asText() : value.toString());
     }
+    return printTable(data, table);
+  }
+
+  /// Prints `table`, or `data` if `--json` is set.
+  protected final int printTable(JsonNode data, TextTable table) {
     return root().print(data, () -> table.print(out(), ""));
   }
 }

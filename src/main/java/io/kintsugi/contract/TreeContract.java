@@ -167,13 +167,13 @@ public final class TreeContract {
 
   /// A key and all replicas found for it.
   ///
-  /// @param stamp the fingerprint of the primary replica, which defines the key's content
+  /// @param fingerprint the fingerprint of the primary replica, which defines the key's content
   /// @param etag unquoted; changes with the content, and once more when the content is first hashed
   /// @param originId the origin of the primary replica
   /// @param conflictOf the original key if this entry is a conflict alias, otherwise null
   public record Entry(
       String key,
-      Fingerprint stamp,
+      Fingerprint fingerprint,
       String etag,
       String originId,
       @Nullable String conflictOf,
@@ -193,7 +193,7 @@ public final class TreeContract {
   public record Copy(
       String originId,
       String path,
-      Fingerprint stamp,
+      Fingerprint fingerprint,
       ReplicaRelation relation,
       @Nullable String sha256,
       @Nullable Instant verified) {}

@@ -73,7 +73,7 @@ public final class TreeMaintenanceContract {
   ///
   /// @param sentBytes bytes written to the target origin
   /// @param movedBytes all bytes transferred to and from both origins
-  /// @param backupPath where the previous content is preserved on the origin, or null
+  /// @param quarantinePath where the previous content is preserved on the origin, or null
   public record ReplicaRepaired(
       String bucket,
       String key,
@@ -84,7 +84,7 @@ public final class TreeMaintenanceContract {
       long sizeBytes,
       long sentBytes,
       long movedBytes,
-      @Nullable String backupPath) {}
+      @Nullable String quarantinePath) {}
 
   public record VerifyTree(String bucket) {}
 
@@ -168,7 +168,7 @@ public final class TreeMaintenanceContract {
   public record CorruptReplica(
       String originId,
       String path,
-      Fingerprint stamp,
+      Fingerprint fingerprint,
       String sha256,
       String corruptSha256,
       ReplicaHealState state,

@@ -55,8 +55,7 @@ public final class FederationVerticle extends VerticleBase {
     var hasher =
         new BackgroundFileHasher(
             replicaVerifier, config().getLong("hashBytesPerSecond", HASH_BYTES_PER_SECOND));
-    var intents = new WriteIntentClient(env, registry);
-    var locator = new FileLocator(env, origins, metadataLoader, hasher, intents);
+    var locator = new FileLocator(env, origins, metadataLoader, hasher, registry);
     var offlineCache = new OfflineCacheClient(env);
     var stallTimeout =
         Duration.ofMillis(config().getLong("stallTimeoutMillis", STALL_TIMEOUT_MILLIS));
@@ -99,7 +98,7 @@ public final class FederationVerticle extends VerticleBase {
     bus.subscribe(
         TreeWriteContract.ENTRY_CHANGED,
         event -> metadataCache.invalidateKey(event.bucket(), event.key()));
-    registerWriteHandlers(env, registry, origins, locator, intents, keyQueue, metadataCache);
+    registerWriteHandlers(env, registry, origins, locator, keyQueue, metadataCache);
     return Future.all(origins.start(), registry.start())
         .compose(_ -> bus.registered())
         .onSuccess(_ -> {
@@ -116,10 +115,10 @@ public final class FederationVerticle extends VerticleBase {
       TreeRegistry registry,
       FileOriginStateCache origins,
       FileLocator locator,
-      WriteIntentClient intents,
       KeyedSerialExecutor keyQueue,
       TreeMetadataCache metadataCache) {
 
+    var intents = new WriteIntentClient(env);
     var metrics = new TreeWriteMetrics(env);
     var writer = new TreeFileWriter(env, origins, locator, intents, keyQueue, metrics);
     var deleter = new TreeFileDeleter(env, locator, intents, keyQueue, metrics);

@@ -57,7 +57,7 @@ public final class FakeFileOrigins {
       return content.getBytes();
     }
 
-    Fingerprint stamp() {
+    Fingerprint fingerprint() {
       return new Fingerprint(content.length(), modified, null);
     }
   }
@@ -219,7 +219,7 @@ public final class FakeFileOrigins {
 
   void recordHash(String origin, String path) {
     var file = Objects.requireNonNull(origin(origin).files.get(path));
-    save(new SaveFileRecord(origin, path, file.stamp(), sha256(file.bytes())));
+    save(new SaveFileRecord(origin, path, file.fingerprint(), sha256(file.bytes())));
   }
 
   public static String sha256(byte[] bytes) {
@@ -279,7 +279,7 @@ public final class FakeFileOrigins {
               : respond(
                   origin,
                   request.requiredDirectory(),
-                  () -> new FoundFile(file(origin, request.path()).stamp()));
+                  () -> new FoundFile(file(origin, request.path()).fingerprint()));
         });
     bus.handle(
         OriginFileReadContract.HASH_FILE.at(id),
@@ -347,7 +347,7 @@ public final class FakeFileOrigins {
           return new FilePage(page, page.getLast().path(), unreadableDirectories(origin, prefix));
         }
         var file = origin.files.get(prefix + name);
-        page.add(new ListedFile(name, file == null ? null : file.stamp()));
+        page.add(new ListedFile(name, file == null ? null : file.fingerprint()));
       }
     }
     return new FilePage(page, null, unreadableDirectories(origin, prefix));
@@ -363,7 +363,7 @@ public final class FakeFileOrigins {
 
   private FoundFile read(String id, InMemoryOrigin origin, ReadFile request) {
     var file = file(origin, request.path());
-    if (!file.stamp().equals(request.fingerprint())) {
+    if (!file.fingerprint().equals(request.fingerprint())) {
       throw KintsugiException.of(FailureCode.CONFLICT, "changed", "what", "file-changed");
     }
     reads.add(id + " " + request.offset());
@@ -375,7 +375,7 @@ public final class FakeFileOrigins {
         int stallOffset = Math.min(to, from + origin.bytesBeforeStall);
         sink.write(Buffer.buffer(Arrays.copyOfRange(file.bytes(), from, stallOffset)));
       }
-      return new FoundFile(file.stamp());
+      return new FoundFile(file.fingerprint());
     }
     long end = origin.failAfterBytes < 0 ? to : Math.min(to, from + origin.failAfterBytes);
     for (int at = from; at < end; at += 50_000) {
@@ -387,7 +387,7 @@ public final class FakeFileOrigins {
     } else {
       abortWhenConsumed(origin, sink, end);
     }
-    return new FoundFile(file.stamp());
+    return new FoundFile(file.fingerprint());
   }
 
   /// Waits for the reader, because an abort would overtake buffered data.

@@ -119,7 +119,7 @@ public final class FakeTreeMaintenance {
     var origin = files.origin(id);
     var existing = origin.files.get(request.path());
     var expected = Objects.requireNonNull(request.expectedTarget());
-    if (!Objects.equals(existing == null ? null : existing.stamp(), expected.fingerprint())) {
+    if (!Objects.equals(existing == null ? null : existing.fingerprint(), expected.fingerprint())) {
       return Future.failedFuture(
           KintsugiException.of(FailureCode.CONFLICT, "it was changed", "what", "file-changed"));
     }
@@ -150,7 +150,7 @@ public final class FakeTreeMaintenance {
             false,
             false,
             expected.quarantine() ? "kept" : null,
-            Objects.requireNonNull(origin.files.get(request.path())).stamp());
+            Objects.requireNonNull(origin.files.get(request.path())).fingerprint());
     sink.write(
         Buffer.buffer(
             JsonCodec.encodeToString(new SyncProgress("done", size, size, result)) + "\n"));

@@ -200,7 +200,7 @@ final class FakeTreeWrites {
     bus.handle(
         OriginFileWriteContract.QUARANTINE_FILE.at(id),
         request -> {
-          backUp(id, request.path());
+          quarantine(id, request.path());
           return Future.succeededFuture(new EmptyResponse());
         });
     bus.handle(
@@ -237,15 +237,15 @@ final class FakeTreeWrites {
     var precondition = request.expected();
     var old = origin.files.get(staged.path());
     if (precondition != null
-        && !Objects.equals(precondition.fingerprint(), old == null ? null : old.stamp())) {
+        && !Objects.equals(precondition.fingerprint(), old == null ? null : old.fingerprint())) {
       throw KintsugiException.of(FailureCode.CONFLICT, "changed", "what", "file-changed");
     }
     var time = staged.modified() == null ? tick() : staged.modified();
     origin.put(staged.path(), staged.bytes().getBytes(), time);
-    return new FoundFile(Objects.requireNonNull(origin.files.get(staged.path())).stamp());
+    return new FoundFile(Objects.requireNonNull(origin.files.get(staged.path())).fingerprint());
   }
 
-  private void backUp(String id, String path) {
+  private void quarantine(String id, String path) {
     var old = files.origin(id).files.get(path);
     if (old != null) {
       backups.add(id + " " + old.content());
@@ -255,11 +255,11 @@ final class FakeTreeWrites {
   private EmptyResponse remove(String id, RemoveFile request) {
     var origin = files.origin(id);
     var old = origin.files.get(request.path());
-    if (old != null && !old.stamp().equals(request.fingerprint())) {
+    if (old != null && !old.fingerprint().equals(request.fingerprint())) {
       throw KintsugiException.of(FailureCode.CONFLICT, "changed", "what", "file-changed");
     }
     if (request.quarantine()) {
-      backUp(id, request.path());
+      quarantine(id, request.path());
     }
     origin.files.remove(request.path());
     return new EmptyResponse();

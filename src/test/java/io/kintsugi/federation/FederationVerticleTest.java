@@ -528,13 +528,13 @@ class FederationVerticleTest {
     a.put("k", "rot");
     addOrigin("b").put("k", "rat");
     files.recordHash("b", "k");
-    var stamp = Objects.requireNonNull(a.files.get("k")).stamp();
+    var fingerprint = Objects.requireNonNull(a.files.get("k")).fingerprint();
     var right = FakeFileOrigins.sha256("rat".getBytes(java.nio.charset.StandardCharsets.UTF_8));
     var name = new io.kintsugi.contract.catalog.CatalogTreeContract.FileName("a", "k");
     files.records.put(
         name,
         new io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord(
-            "a", "k", stamp, right, FakeFileOrigins.AT, "f".repeat(64)));
+            "a", "k", fingerprint, right, FakeFileOrigins.AT, "f".repeat(64)));
     createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
     assertThat(get("k")).asString().isEqualTo("rat");
     files.origin("b").files.clear();

@@ -118,7 +118,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     createTree(HEAL, new Source("a", "", 10), new Source("b", "", 20));
     verify();
     files.origin("a").put("k", "wrong");
-    var expected = Objects.requireNonNull(files.origin("a").files.get("k")).stamp();
+    var expected = Objects.requireNonNull(files.origin("a").files.get("k")).fingerprint();
     verify();
     awaitCondition(
         () -> !maintenance.repairEvents.isEmpty() && status().corruptReplicas().isEmpty());
@@ -127,7 +127,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
     var request = maintenance.syncRequests.getFirst();
     assertThat(request.trust()).isEqualTo(IndexTrust.SOURCE_ONLY);
     assertThat(request.sourceFingerprint())
-        .isEqualTo(Objects.requireNonNull(files.origin("b").files.get("k")).stamp());
+        .isEqualTo(Objects.requireNonNull(files.origin("b").files.get("k")).fingerprint());
     var replaced = Objects.requireNonNull(request.expectedTarget());
     assertThat(replaced.fingerprint()).isEqualTo(expected);
     assertThat(replaced.quarantine()).isTrue();
@@ -136,7 +136,7 @@ class TreeMaintenanceTest extends TreeMaintenanceFixture {
         .satisfies(event -> {
           assertThat(event.action()).isEqualTo(ReplicaRepairKind.HEALED);
           assertThat(event.fromOriginId()).isEqualTo("b");
-          assertThat(event.backupPath()).isEqualTo("kept");
+          assertThat(event.quarantinePath()).isEqualTo("kept");
         });
     assertThat(Objects.requireNonNull(files.records.get(new FileName("a", "k"))).corruptSha256())
         .isNull();

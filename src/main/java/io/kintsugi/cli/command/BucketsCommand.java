@@ -46,23 +46,17 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
     }
     var path = "/api/v1/buckets" + (name == null ? "" : "/" + AdminApiClient.escape(name));
     var data = changes.isEmpty() ? api().get(path) : api().put(path, changes, null);
-    return root()
-        .print(
-            data,
-            () -> {
-              var table =
-                  new TextTable("BUCKET", "LAYOUT", "CLASS", "STRATEGY", "VERSIONING", "WARNING");
-              for (var bucket : name == null ? data.path("buckets") : List.of(data)) {
-                table.row(
-                    bucket.path("name").asText(),
-                    formatLayout(bucket.path("layout")),
-                    bucket.path("class").asText("-"),
-                    bucket.path("strategy").asText("-"),
-                    bucket.hasNonNull("versioning") ? bucket.path("versioning").asText() : "-",
-                    bucket.hasNonNull("warning") ? bucket.path("warning").asText() : "-");
-              }
-              table.print(out(), "");
-            });
+    var table = new TextTable("BUCKET", "LAYOUT", "CLASS", "STRATEGY", "VERSIONING", "WARNING");
+    for (var bucket : name == null ? data.path("buckets") : List.of(data)) {
+      table.row(
+          bucket.path("name").asText(),
+          formatLayout(bucket.path("layout")),
+          bucket.path("class").asText("-"),
+          bucket.path("strategy").asText("-"),
+          bucket.hasNonNull("versioning") ? bucket.path("versioning").asText() : "-",
+          bucket.hasNonNull("warning") ? bucket.path("warning").asText() : "-");
+    }
+    return printTable(data, table);
   }
 
   private JsonNode changes() {

@@ -39,9 +39,7 @@ public final class GcCommand extends Subcommand implements Callable<Integer> {
                       + " checks still apply.")
           @Nullable String confirmedOrigin) {
     var body = AdminApiClient.object();
-    if (confirmedOrigin != null) {
-      body.put("confirm_orphans", confirmedOrigin);
-    }
+    body.put("confirm_orphans", confirmedOrigin);
     return show(api().post("/api/v1/gc/run", body));
   }
 

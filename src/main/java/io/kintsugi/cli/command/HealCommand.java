@@ -44,18 +44,10 @@ public final class HealCommand extends Subcommand {
       @Option(names = "--max-retries", description = "0 to 100.") @Nullable Integer retries,
       @Option(names = "--watch", description = "Waits until the heal ends.") boolean watch) {
     var body = AdminApiClient.object().put("bucket", bucket).put("object", object);
-    if (version != null) {
-      body.put("version_id", version);
-    }
-    if (priority != null) {
-      body.put("priority", priority);
-    }
-    if (mode != null) {
-      body.put("mode", mode);
-    }
-    if (retries != null) {
-      body.put("max_retries", retries);
-    }
+    body.put("version_id", version);
+    body.put("priority", priority);
+    body.put("mode", mode);
+    body.put("max_retries", retries);
     var data = api().post("/admin/heal/request", body);
     var id = data.path("heal_request_id").asText();
     return tasks()
@@ -87,20 +79,15 @@ public final class HealCommand extends Subcommand {
         api()
             .get(
                 "/admin/heal" + (status == null ? "" : "?status=" + AdminApiClient.escape(status)));
-    return root()
-        .print(
-            data,
-            () -> {
-              var table = new TextTable("HEAL", "STATUS", "PRIORITY", "OBJECT");
-              for (var heal : data.path("heals")) {
-                table.row(
-                    heal.path("heal_request_id").asText(),
-                    heal.path("status").asText(),
-                    heal.path("priority").asText("-"),
-                    heal.path("bucket").asText() + "/" + heal.path("object").asText());
-              }
-              table.print(out(), "");
-            });
+    var table = new TextTable("HEAL", "STATUS", "PRIORITY", "OBJECT");
+    for (var heal : data.path("heals")) {
+      table.row(
+          heal.path("heal_request_id").asText(),
+          heal.path("status").asText(),
+          heal.path("priority").asText("-"),
+          heal.path("bucket").asText() + "/" + heal.path("object").asText());
+    }
+    return printTable(data, table);
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Cancels a request.")

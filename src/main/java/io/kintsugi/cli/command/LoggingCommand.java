@@ -30,15 +30,10 @@ public final class LoggingCommand extends Subcommand implements Callable<Integer
       changes.forEach(levels::put);
     }
     var data = changes == null ? api.get("/admin/logging") : api.put("/admin/logging", body, null);
-    return root()
-        .print(
-            data,
-            () -> {
-              var table = new TextTable("FEATURE", "LEVEL");
-              for (var level : data.path("levels").properties()) {
-                table.row(level.getKey(), level.getValue().asText());
-              }
-              table.print(out(), "");
-            });
+    var table = new TextTable("FEATURE", "LEVEL");
+    for (var level : data.path("levels").properties()) {
+      table.row(level.getKey(), level.getValue().asText());
+    }
+    return printTable(data, table);
   }
 }

@@ -37,7 +37,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
   @Command(mixinStandardHelpOptions = true, description = "Lists origins (the default).")
   int list() {
     var data = api().get("/api/v1/origins");
-    return root().print(data, () -> table(data.path("origins")).print(out(), ""));
+    return printTable(data, table(data.path("origins")));
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Probes an origin now.")
@@ -62,9 +62,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
           String state,
       @Option(names = "--for", description = "Duration, such as 30m.") @Nullable String duration) {
     var body = AdminApiClient.object().put("state", state);
-    if (duration != null) {
-      body.put("for", duration);
-    }
+    body.put("for", duration);
     return printFields(api().post(originPath(id) + "/health", body));
   }
 
@@ -212,7 +210,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
   }
 
   private int printOrigin(JsonNode data) {
-    return root().print(data, () -> table(List.of(data)).print(out(), ""));
+    return printTable(data, table(List.of(data)));
   }
 
   /// Returns the drain's state once it is finished, paused or cancelled.

@@ -54,21 +54,15 @@ public final class ScanCommand extends Subcommand {
       @Option(names = "--watch", description = "Waits until the scan ends.") boolean watch) {
     var body = AdminApiClient.object();
     var strategyJson = body.putObject("strategy").put("type", strategy);
-    if (mode != null) {
-      strategyJson.put("mode", mode);
-    }
+    strategyJson.put("mode", mode);
     if (buckets != null || maxObjects != null) {
       var scope = strategyJson.putObject("scope");
       if (buckets != null) {
         buckets.forEach(scope.putArray("buckets")::add);
       }
-      if (maxObjects != null) {
-        scope.put("max_objects", maxObjects);
-      }
+      scope.put("max_objects", maxObjects);
     }
-    if (priority != null) {
-      body.put("priority", priority);
-    }
+    body.put("priority", priority);
     var data = api().post("/admin/scan/start", body);
     var id = data.path("scan_id").asText();
     return tasks()
@@ -96,24 +90,18 @@ public final class ScanCommand extends Subcommand {
   @Command(mixinStandardHelpOptions = true, description = "Lists scans, newest first.")
   int list() {
     var data = api().get("/admin/scan");
-    return root()
-        .print(
-            data,
-            () -> {
-              var table = new TextTable("SCAN", "STATUS", "MODE", "DONE", "OBJECTS", "ISSUES");
-              for (var scan : data.path("scans")) {
-                var progress = scan.path("progress");
-                table.row(
-                    scan.path("scan_id").asText(),
-                    scan.path("status").asText()
-                        + (scan.hasNonNull("warning") ? ", incomplete" : ""),
-                    scan.path("mode").asText("-"),
-                    percent(progress),
-                    progress.path("objects_scanned").asText("-"),
-                    progress.path("issues_detected").asText("-"));
-              }
-              table.print(out(), "");
-            });
+    var table = new TextTable("SCAN", "STATUS", "MODE", "DONE", "OBJECTS", "ISSUES");
+    for (var scan : data.path("scans")) {
+      var progress = scan.path("progress");
+      table.row(
+          scan.path("scan_id").asText(),
+          scan.path("status").asText() + (scan.hasNonNull("warning") ? ", incomplete" : ""),
+          scan.path("mode").asText("-"),
+          percent(progress),
+          progress.path("objects_scanned").asText("-"),
+          progress.path("issues_detected").asText("-"));
+    }
+    return printTable(data, table);
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Pauses a scan.")

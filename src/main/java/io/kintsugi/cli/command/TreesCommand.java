@@ -32,31 +32,26 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
   @Command(mixinStandardHelpOptions = true, description = "Lists trees (the default).")
   int list() {
     var data = api().get(PATH);
-    return root()
-        .print(
-            data,
-            () -> {
-              var table = new TextTable("BUCKET", "CONFLICTS", "WRITES", "SOURCES");
-              for (var tree : data.path("trees")) {
-                var sources = new StringJoiner(" ");
-                for (var source : tree.path("sources")) {
-                  sources.add(
-                      "%s:%s:%s"
-                          .formatted(
-                              source.path("origin").asText(),
-                              source.path("path").asText(),
-                              source.path("priority").asText()));
-                }
-                table.row(
-                    tree.path("name").asText(),
-                    tree.path("conflicts").asText(),
-                    tree.path("writes").asBoolean()
-                        ? "copies=" + tree.path("replication_factor").asText()
-                        : "no",
-                    sources.toString());
-              }
-              table.print(out(), "");
-            });
+    var table = new TextTable("BUCKET", "CONFLICTS", "WRITES", "SOURCES");
+    for (var tree : data.path("trees")) {
+      var sources = new StringJoiner(" ");
+      for (var source : tree.path("sources")) {
+        sources.add(
+            "%s:%s:%s"
+                .formatted(
+                    source.path("origin").asText(),
+                    source.path("path").asText(),
+                    source.path("priority").asText()));
+      }
+      table.row(
+          tree.path("name").asText(),
+          tree.path("conflicts").asText(),
+          tree.path("writes").asBoolean()
+              ? "copies=" + tree.path("replication_factor").asText()
+              : "no",
+          sources.toString());
+    }
+    return printTable(data, table);
   }
 
   @Command(
@@ -92,15 +87,9 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
               description = "Limit for verification and mirroring in MB/s; 0 means unlimited.")
           @Nullable Integer megabytes) {
     var body = AdminApiClient.object().put("writes", writes);
-    if (mirror != null) {
-      body.put("mirror", mirror);
-    }
-    if (verify != null) {
-      body.put("verify", verify);
-    }
-    if (megabytes != null) {
-      body.put("bandwidth_limit_mbps", megabytes);
-    }
+    body.put("mirror", mirror);
+    body.put("verify", verify);
+    body.put("bandwidth_limit_mbps", megabytes);
     var list = body.putArray("sources");
     for (var source : sources) {
       var parts = source.split(":", -1);
@@ -116,12 +105,8 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
         entry.put("priority", Integer.parseInt(parts[2]));
       }
     }
-    if (conflicts != null) {
-      body.put("conflicts", conflicts);
-    }
-    if (copies != null) {
-      body.put("replication_factor", copies);
-    }
+    body.put("conflicts", conflicts);
+    body.put("replication_factor", copies);
     api().put(PATH + "/" + AdminApiClient.escape(name), body, null);
     return list();
   }
@@ -202,22 +187,17 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
       description = "Lists writes and deletes that have not reached every origin.")
   int pending(@Parameters(paramLabel = "BUCKET") String name) {
     var data = api().get(PATH + "/" + AdminApiClient.escape(name) + "/pending");
-    return root()
-        .print(
-            data,
-            () -> {
-              var table = new TextTable("KEY", "CHANGE", "CREATED", "ORIGINS");
-              for (var change : data.path("pending")) {
-                var origins = new StringJoiner(" ");
-                change.path("origins").forEach(origin -> origins.add(origin.asText()));
-                table.row(
-                    change.path("key").asText(),
-                    change.path("change").asText(),
-                    change.path("created_at").asText(),
-                    origins.toString());
-              }
-              table.print(out(), "");
-            });
+    var table = new TextTable("KEY", "CHANGE", "CREATED", "ORIGINS");
+    for (var change : data.path("pending")) {
+      var origins = new StringJoiner(" ");
+      change.path("origins").forEach(origin -> origins.add(origin.asText()));
+      table.row(
+          change.path("key").asText(),
+          change.path("change").asText(),
+          change.path("created_at").asText(),
+          origins.toString());
+    }
+    return printTable(data, table);
   }
 
   @Command(

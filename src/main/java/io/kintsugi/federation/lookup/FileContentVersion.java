@@ -58,7 +58,7 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
 
   private static Comparator<FileReplica> primaryOrder(ConflictPolicy conflicts) {
     return conflicts == ConflictPolicy.NEWEST
-        ? Comparator.<FileReplica, Instant>comparing(replica -> replica.stamp().modified())
+        ? Comparator.<FileReplica, Instant>comparing(replica -> replica.fingerprint().modified())
             .reversed()
             .thenComparing(PREFERRED)
         : PREFERRED;
@@ -100,7 +100,7 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
     if (copy.isCorrupt()) {
       return ReplicaRelation.CORRUPT;
     }
-    if (copy.stamp().sizeBytes() != primary.stamp().sizeBytes()) {
+    if (copy.fingerprint().sizeBytes() != primary.fingerprint().sizeBytes()) {
       return ReplicaRelation.DIFFERS;
     }
     var primaryHash = primary.sha256();
@@ -129,16 +129,17 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
         .toList();
   }
 
-  public Fingerprint stamp() {
-    return primary.stamp();
+  public Fingerprint fingerprint() {
+    return primary.fingerprint();
   }
 
-  private static String etag(@Nullable String sha256, Fingerprint stamp) {
+  private static String etag(@Nullable String sha256, Fingerprint fingerprint) {
     if (sha256 != null) {
       return sha256.substring(0, ETAG_DIGITS);
     }
-    var modified = stamp.modified();
-    return "%x-%x-%x".formatted(stamp.sizeBytes(), modified.getEpochSecond(), modified.getNano());
+    var modified = fingerprint.modified();
+    return "%x-%x-%x"
+        .formatted(fingerprint.sizeBytes(), modified.getEpochSecond(), modified.getNano());
   }
 
   /// Returns the entry to report when `copy` is served. An unverified replica gets its own
@@ -147,8 +148,8 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
     return copy.relation() == ReplicaRelation.UNVERIFIED
         ? new Entry(
             entry.key(),
-            copy.stamp(),
-            etag(copy.sha256(), copy.stamp()),
+            copy.fingerprint(),
+            etag(copy.sha256(), copy.fingerprint()),
             copy.originId(),
             entry.conflictOf(),
             entry.copies())
@@ -162,18 +163,18 @@ public record FileContentVersion(FileReplica primary, List<ComparedReplica> copi
       var sha256 = replica.sha256();
       entryCopies.add(
           new Copy(
-              replica.source().originId(),
+              replica.originId(),
               replica.path(),
-              replica.stamp(),
+              replica.fingerprint(),
               copy.relation(),
               sha256,
               sha256 == null ? null : Objects.requireNonNull(replica.record()).verified()));
     }
     return new Entry(
         key,
-        stamp(),
-        etag(primary.sha256(), stamp()),
-        primary.source().originId(),
+        fingerprint(),
+        etag(primary.sha256(), fingerprint()),
+        primary.originId(),
         conflictOf,
         entryCopies);
   }

@@ -7,6 +7,8 @@ import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
@@ -17,18 +19,22 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.maintenance.BackgroundFileHasher;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreePathMapper;
-import io.kintsugi.federation.write.WriteIntentClient;
+import io.kintsugi.federation.registry.TreeRegistry;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /// Looks up a key on all sources of a tree in parallel, then applies pending write intents and the
 /// conflict policy to the replicas found.
 public final class FileLocator {
+  private static final Logger LOG = LoggerFactory.getLogger(FileLocator.class);
   private static final long TIMEOUT_MILLIS = 5_000;
 
   /// The replicas of a key as stored on the origins.
@@ -55,19 +61,19 @@ public final class FileLocator {
   private final FileOriginStateCache origins;
   private final FileMetadataLoader metadataLoader;
   private final BackgroundFileHasher hasher;
-  private final WriteIntentClient intents;
+  private final TreeRegistry registry;
 
   public FileLocator(
       RuntimeEnvironment env,
       FileOriginStateCache origins,
       FileMetadataLoader metadataLoader,
       BackgroundFileHasher hasher,
-      WriteIntentClient intents) {
+      TreeRegistry registry) {
     this.env = env;
     this.origins = origins;
     this.metadataLoader = metadataLoader;
     this.hasher = hasher;
-    this.intents = intents;
+    this.registry = registry;
   }
 
   public TreeLister newLister(Tree tree, ListEntries request) {
@@ -142,7 +148,7 @@ public final class FileLocator {
           for (int i = 1; i < visible.versions().size(); i++) {
             var version = visible.versions().get(i);
             if (alias.startsWith(
-                ConflictAliases.aliasFor(key, version.primary().source().originId(), _ -> false))) {
+                ConflictAliases.aliasFor(key, version.primary().originId(), _ -> false))) {
               return Future.succeededFuture(
                   new LocatedFile(alias, version, version.toEntry(alias, key), allUnreachable));
             }
@@ -152,14 +158,34 @@ public final class FileLocator {
         });
   }
 
+  /// Returns the pending intents by key. A catalog outage fails the lookup if the tree may have
+  /// intents, because deleted files would otherwise reappear.
   Future<Map<String, WriteIntent>> findIntents(Tree tree, List<String> keys) {
-    return intents.find(tree, keys);
+    if (keys.isEmpty()) {
+      return Future.succeededFuture(Map.of());
+    }
+    return env.bus()
+        .request(
+            CatalogWriteIntentContract.FIND_WRITE_INTENTS, new FindWriteIntents(tree.name(), keys))
+        .map(found -> {
+          Map<String, WriteIntent> intents = new HashMap<>();
+          found.intents().forEach(intent -> intents.put(intent.key(), intent));
+          return intents;
+        })
+        .recover(cause -> {
+          if (registry.mayHaveIntents(tree)) {
+            return Future.failedFuture(cause);
+          }
+          LOG.debug("Failed to load write intents: error={}", KintsugiException.from(cause).text());
+          return Future.succeededFuture(Map.of());
+        });
   }
 
   /// Returns all replicas, including stale ones that a write intent hides.
   public Future<ReplicaSet> findReplicas(Tree tree, String key) {
     // Read the intent first, so that any later change is observed on the origins.
-    return intents.find(tree, key).compose(intent -> findReplicas(tree, key, intent));
+    return findIntents(tree, List.of(key))
+        .compose(intents -> findReplicas(tree, key, intents.get(key)));
   }
 
   private Future<ReplicaSet> findReplicas(Tree tree, String key, @Nullable WriteIntent intent) {

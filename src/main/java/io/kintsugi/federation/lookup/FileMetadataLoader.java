@@ -72,15 +72,15 @@ public final class FileMetadataLoader {
       Tree tree, List<SourceListEntry> group, Map<FileName, FileRecord> records) {
     var replicas = new ArrayList<FileReplica>();
     for (var item : group) {
-      var stamp = item.stamp();
-      if (stamp != null) {
+      var fingerprint = item.fingerprint();
+      if (fingerprint != null) {
         var name = fileName(item);
         replicas.add(
             new FileReplica(
                 item.source(),
                 tree.sources().indexOf(item.source()),
                 name.path(),
-                stamp,
+                fingerprint,
                 records.get(name)));
       }
     }

@@ -14,11 +14,19 @@ import org.jspecify.annotations.Nullable;
 /// @param record the result of the last hashing, which may describe an older file; null if none
 @Pure
 public record FileReplica(
-    Source source, int sourceIndex, String path, Fingerprint stamp, @Nullable FileRecord record) {
+    Source source,
+    int sourceIndex,
+    String path,
+    Fingerprint fingerprint,
+    @Nullable FileRecord record) {
+  public String originId() {
+    return source.originId();
+  }
+
   private boolean matchesRecord() {
     return record != null
-        && record.fingerprint().sizeBytes() == stamp.sizeBytes()
-        && record.fingerprint().modified().equals(stamp.modified());
+        && record.fingerprint().sizeBytes() == fingerprint.sizeBytes()
+        && record.fingerprint().modified().equals(fingerprint.modified());
   }
 
   /// Returns whether the content changed while size and modification time did not.
@@ -37,7 +45,7 @@ public record FileReplica(
     return record != null
             && matchesRecord()
             && !isCorrupt()
-            && !Objects.equals(record.fingerprint().tag(), stamp.tag())
+            && !Objects.equals(record.fingerprint().tag(), fingerprint.tag())
         ? record.sha256()
         : null;
   }
@@ -47,7 +55,7 @@ public record FileReplica(
     return record != null
             && matchesRecord()
             && !isCorrupt()
-            && Objects.equals(record.fingerprint().tag(), stamp.tag())
+            && Objects.equals(record.fingerprint().tag(), fingerprint.tag())
         ? record.sha256()
         : null;
   }
@@ -58,8 +66,10 @@ public record FileReplica(
   /// null (use the current time) if the donor has none, or if the new content would have the old
   /// size and time and therefore be mistaken for corruption.
   public @Nullable Instant replacementModifiedTime(FileReplica donor) {
-    var time = donor.stamp().modified();
-    boolean same = stamp.sizeBytes() == donor.stamp().sizeBytes() && stamp.modified().equals(time);
+    var time = donor.fingerprint().modified();
+    boolean same =
+        fingerprint.sizeBytes() == donor.fingerprint().sizeBytes()
+            && fingerprint.modified().equals(time);
     return (same && !isCorrupt()) || !time.isAfter(Instant.EPOCH) ? null : time;
   }
 
@@ -67,6 +77,6 @@ public record FileReplica(
     return sha256() == null
         && !(isCorrupt()
             && record != null
-            && Objects.equals(record.fingerprint().tag(), stamp.tag()));
+            && Objects.equals(record.fingerprint().tag(), fingerprint.tag()));
   }
 }

@@ -6,5 +6,5 @@ import org.jspecify.annotations.Nullable;
 
 /// A file or directory listed on one source of a tree.
 ///
-/// @param stamp null for a directory, whose key ends in `/`
-public record SourceListEntry(Source source, String key, @Nullable Fingerprint stamp) {}
+/// @param fingerprint null for a directory, whose key ends in `/`
+public record SourceListEntry(Source source, String key, @Nullable Fingerprint fingerprint) {}

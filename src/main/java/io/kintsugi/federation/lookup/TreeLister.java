@@ -215,9 +215,7 @@ public final class TreeLister {
       NavigableMap<String, Entry> aliases, String key, List<FileContentVersion> versions) {
     for (int i = 1; i < versions.size(); i++) {
       var version = versions.get(i);
-      var alias =
-          ConflictAliases.aliasFor(
-              key, version.primary().source().originId(), aliases::containsKey);
+      var alias = ConflictAliases.aliasFor(key, version.primary().originId(), aliases::containsKey);
       aliases.put(alias, version.toEntry(alias, key));
     }
   }
@@ -243,7 +241,12 @@ public final class TreeLister {
         visible.put(
             key,
             new Entry(
-                key, alias.stamp(), alias.etag(), alias.originId(), conflictOf, alias.copies()));
+                key,
+                alias.fingerprint(),
+                alias.etag(),
+                alias.originId(),
+                conflictOf,
+                alias.copies()));
       }
     }
   }

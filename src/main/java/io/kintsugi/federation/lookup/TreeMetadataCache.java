@@ -149,14 +149,14 @@ public final class TreeMetadataCache {
             new Copy(
                 copy.originId(),
                 copy.path(),
-                copy.stamp(),
+                copy.fingerprint(),
                 ReplicaRelation.SAME,
                 copy.sha256(),
                 copy.verified()))
         .forEach(copies::add);
     return new Entry(
         current.key(),
-        current.stamp(),
+        current.fingerprint(),
         current.etag(),
         current.originId(),
         current.conflictOf(),
@@ -170,7 +170,7 @@ public final class TreeMetadataCache {
   private static boolean isSameFile(Copy copy, Copy other) {
     return copy.originId().equals(other.originId())
         && copy.path().equals(other.path())
-        && copy.stamp().equals(other.stamp());
+        && copy.fingerprint().equals(other.fingerprint());
   }
 
   private void put(long startSequence, String tree, String key, CachedEntry value) {

@@ -100,7 +100,7 @@ public final class TreeMetadataService {
       return Future.failedFuture(cause);
     }
     var entry = FileContentVersion.withPrimary(found.entry(), candidates.getFirst());
-    var slice = request.range().resolve(entry.stamp().sizeBytes());
+    var slice = request.range().resolve(entry.fingerprint().sizeBytes());
     return offlineCache
         .read(
             TreeFileReader.cacheId(candidates.getFirst()),

@@ -55,12 +55,11 @@ public record WriteIntentOverlay(
   public static boolean wasPublished(WriteIntent intent, List<FileReplica> replicas) {
     return replicas.stream()
         .anyMatch(copy -> {
-          var location =
-              findLocation(intent.pendingReplicas(), copy.source().originId(), copy.path());
+          var location = findLocation(intent.pendingReplicas(), copy.originId(), copy.path());
           return location != null
               && location.target()
-              && copy.stamp().sizeBytes() == intent.sizeBytes()
-              && !isSuperseded(location, intent.createdAt(), copy.stamp());
+              && copy.fingerprint().sizeBytes() == intent.sizeBytes()
+              && !isSuperseded(location, intent.createdAt(), copy.fingerprint());
         });
   }
 
@@ -68,8 +67,8 @@ public record WriteIntentOverlay(
       List<PendingReplica> locations, Instant createdAt, List<FileReplica> replicas) {
     var remaining = new ArrayList<FileReplica>();
     for (var copy : replicas) {
-      var location = findLocation(locations, copy.source().originId(), copy.path());
-      if (location == null || !isSuperseded(location, createdAt, copy.stamp())) {
+      var location = findLocation(locations, copy.originId(), copy.path());
+      if (location == null || !isSuperseded(location, createdAt, copy.fingerprint())) {
         remaining.add(copy);
       }
     }
@@ -91,13 +90,13 @@ public record WriteIntentOverlay(
   /// the intent does. All other files are newer external changes.
   public static boolean isSuperseded(
       PendingReplica location, Instant createdAt, Fingerprint current) {
-    return matchesRecordedStamp(location, current)
+    return matchesRecordedFingerprint(location, current)
         || (!location.observed()
             && current.modified().isAfter(Instant.EPOCH)
             && current.modified().isBefore(createdAt));
   }
 
-  public static boolean matchesRecordedStamp(PendingReplica location, Fingerprint current) {
+  public static boolean matchesRecordedFingerprint(PendingReplica location, Fingerprint current) {
     var recorded = location.fingerprint();
     return recorded != null
         && recorded.sizeBytes() == current.sizeBytes()

@@ -21,9 +21,9 @@ public final class BackgroundFileHasher {
   private static final Logger LOG = LoggerFactory.getLogger(BackgroundFileHasher.class);
   private static final int MAX_QUEUED = 10_000;
 
-  private record HashTaskKey(String originId, String path, Fingerprint stamp) {
+  private record HashTaskKey(String originId, String path, Fingerprint fingerprint) {
     static HashTaskKey of(FileReplica replica) {
-      return new HashTaskKey(replica.source().originId(), replica.path(), replica.stamp());
+      return new HashTaskKey(replica.originId(), replica.path(), replica.fingerprint());
     }
   }
 
@@ -47,9 +47,9 @@ public final class BackgroundFileHasher {
         copies.stream()
             .collect(
                 Collectors.groupingBy(
-                    replica -> replica.stamp().sizeBytes(), Collectors.counting()));
+                    replica -> replica.fingerprint().sizeBytes(), Collectors.counting()));
     for (var copy : copies) {
-      if (copy.needsHashing() && sizes.getOrDefault(copy.stamp().sizeBytes(), 0L) > 1) {
+      if (copy.needsHashing() && sizes.getOrDefault(copy.fingerprint().sizeBytes(), 0L) > 1) {
         enqueue(copy);
       }
     }
@@ -57,7 +57,7 @@ public final class BackgroundFileHasher {
 
   private void enqueue(FileReplica replica) {
     if (queued.size() < MAX_QUEUED && queued.add(HashTaskKey.of(replica))) {
-      var originId = replica.source().originId();
+      var originId = replica.originId();
       queues.computeIfAbsent(originId, _ -> new ArrayDeque<>()).add(replica);
       hashNext(originId);
     }

@@ -127,14 +127,14 @@ public final class CorruptReplicaRegistry {
     if (expected == null || record == null || expected.equals(sha256)) {
       return;
     }
-    var originId = replica.source().originId();
+    var originId = replica.originId();
     var corruptRecord =
         new FileRecord(
-            originId, replica.path(), replica.stamp(), expected, record.verified(), sha256);
+            originId, replica.path(), replica.fingerprint(), expected, record.verified(), sha256);
     if (reportIfNew(corruptRecord) && unsaved.size() < MAX_TRACKED) {
       unsaved.put(
           fileName(corruptRecord),
-          new SaveFileRecord(originId, replica.path(), replica.stamp(), sha256));
+          new SaveFileRecord(originId, replica.path(), replica.fingerprint(), sha256));
     }
   }
 
@@ -172,7 +172,7 @@ public final class CorruptReplicaRegistry {
         || (known == null && replicas.size() >= MAX_TRACKED)
         || (known != null
             && known.corruptSha256().equals(corruptSha256)
-            && known.stamp().equals(record.fingerprint()))) {
+            && known.fingerprint().equals(record.fingerprint()))) {
       return false;
     }
     var corrupt =
@@ -198,7 +198,7 @@ public final class CorruptReplicaRegistry {
         : new FileRecord(
             corrupt.originId(),
             corrupt.path(),
-            corrupt.stamp(),
+            corrupt.fingerprint(),
             corrupt.sha256(),
             Instant.EPOCH,
             corrupt.corruptSha256());
@@ -212,7 +212,7 @@ public final class CorruptReplicaRegistry {
             new CorruptReplica(
                 current.originId(),
                 current.path(),
-                current.stamp(),
+                current.fingerprint(),
                 current.sha256(),
                 current.corruptSha256(),
                 state,

@@ -30,17 +30,17 @@ public final class FileSyncClient {
   ///
   /// @param path the path on the target origin
   /// @param replaced the replica to overwrite, or null if the path must not exist
-  /// @param keepBackup whether to preserve the overwritten content
+  /// @param quarantine whether to preserve the overwritten content
   /// @param donor the replica to copy, which must still have this fingerprint
   record SyncRequest(
       Source target,
       String path,
       @Nullable FileReplica replaced,
-      boolean keepBackup,
+      boolean quarantine,
       FileReplica donor,
       IndexTrust trust) {
     SyncRequest withTrust(IndexTrust other) {
-      return new SyncRequest(target, path, replaced, keepBackup, donor, other);
+      return new SyncRequest(target, path, replaced, quarantine, donor, other);
     }
   }
 
@@ -71,14 +71,14 @@ public final class FileSyncClient {
             OriginFileSyncContract.SYNC_FILE.at(request.target().originId()),
             new SyncFile(
                 request.path(),
-                request.donor().source().originId(),
+                request.donor().originId(),
                 request.donor().path(),
-                request.donor().stamp(),
+                request.donor().fingerprint(),
                 request.trust(),
                 new ExpectedTarget(
-                    replaced == null ? null : replaced.stamp(),
+                    replaced == null ? null : replaced.fingerprint(),
                     request.target().path(),
-                    request.keepBackup()),
+                    request.quarantine()),
                 bytesPerSecond,
                 modifiedTime(request),
                 lines.ticket()))
@@ -89,7 +89,7 @@ public final class FileSyncClient {
   static @Nullable Instant modifiedTime(SyncRequest request) {
     var replaced = request.replaced();
     return replaced == null
-        ? request.donor().stamp().modified()
+        ? request.donor().fingerprint().modified()
         : replaced.replacementModifiedTime(request.donor());
   }
 

@@ -48,8 +48,7 @@ final class ReplicaHealPlan {
       Comparator<FileReplica> nearestFirst) {
     var match =
         copies.stream()
-            .filter(replica ->
-                replica.source().originId().equals(originId) && replica.path().equals(path))
+            .filter(replica -> replica.originId().equals(originId) && replica.path().equals(path))
             .findFirst();
     if (match.isEmpty()) {
       var reason = unreachable.get(originId);
@@ -57,14 +56,14 @@ final class ReplicaHealPlan {
     }
     var copy = match.get();
     var record = copy.record();
-    if (record == null || !copy.isCorrupt() || !sameTag(record.fingerprint(), copy.stamp())) {
+    if (record == null || !copy.isCorrupt() || !sameTag(record.fingerprint(), copy.fingerprint())) {
       return new HealAction.Reverify(copy);
     }
     var expectedSha256 = record.sha256();
     var donors = new ArrayList<FileReplica>();
     copies.stream()
-        .filter(replica -> !replica.source().originId().equals(copy.source().originId()))
-        .filter(replica -> mayHaveContent(replica, expectedSha256, copy.stamp().sizeBytes()))
+        .filter(replica -> !replica.originId().equals(copy.originId()))
+        .filter(replica -> mayHaveContent(replica, expectedSha256, copy.fingerprint().sizeBytes()))
         .sorted(
             Comparator.<FileReplica>comparingInt(replica -> replica.sha256() == null ? 1 : 0)
                 .thenComparing(nearestFirst))
@@ -79,7 +78,7 @@ final class ReplicaHealPlan {
   private static boolean mayHaveContent(FileReplica replica, String sha256, long sizeBytes) {
     var known = replica.sha256();
     return !replica.isCorrupt()
-        && replica.stamp().sizeBytes() == sizeBytes
+        && replica.fingerprint().sizeBytes() == sizeBytes
         && (known == null || known.equals(sha256));
   }
 
@@ -93,8 +92,8 @@ final class ReplicaHealPlan {
     /// Copy the primary replica to the source.
     ///
     /// @param replaced the replica to overwrite, or null if there is none
-    /// @param keepBackup whether to preserve the overwritten content
-    record Transfer(@Nullable FileReplica replaced, boolean keepBackup) implements SyncAction {}
+    /// @param quarantine whether to preserve the overwritten content
+    record Transfer(@Nullable FileReplica replaced, boolean quarantine) implements SyncAction {}
 
     /// The replica is corrupt, which [ReplicaHealer] handles.
     record LeaveToHealer() implements SyncAction {}
@@ -114,7 +113,8 @@ final class ReplicaHealPlan {
     if (copy.isCorrupt()) {
       return new SyncAction.LeaveToHealer();
     }
-    if (copy.sha256() == null && copy.stamp().sizeBytes() == primary.stamp().sizeBytes()) {
+    if (copy.sha256() == null
+        && copy.fingerprint().sizeBytes() == primary.fingerprint().sizeBytes()) {
       return new SyncAction.HashFirst(copy);
     }
     // Always keep a backup: timestamps of different origins cannot prove that a file is obsolete.

@@ -220,7 +220,7 @@ public final class ReplicaHealer {
           "Healing is disabled for "
               + location.tree().name()
               + " (mirror is off); the replica on "
-              + heal.donors().getFirst().source().originId()
+              + heal.donors().getFirst().originId()
               + " may be intact");
     }
     corruptReplicas.setState(corrupt, ReplicaHealState.HEALING, "Confirming the corruption");
@@ -250,7 +250,7 @@ public final class ReplicaHealer {
         .recover(cause -> {
           LOG.info(
               "Failed to read donor replica: origin={} path={} error={}",
-              donor.source().originId(),
+              donor.originId(),
               donor.path(),
               KintsugiException.from(cause).text());
           return Future.succeededFuture(false);
@@ -268,8 +268,7 @@ public final class ReplicaHealer {
       FileReplica donor) {
     var copy = heal.copy();
     long bytesPerSecond = location.tree().effectiveMaintenance().bytesPerSecond();
-    corruptReplicas.setState(
-        corrupt, ReplicaHealState.HEALING, "Copying from " + donor.source().originId());
+    corruptReplicas.setState(corrupt, ReplicaHealState.HEALING, "Copying from " + donor.originId());
     var request =
         new FileSyncClient.SyncRequest(
             copy.source(), copy.path(), copy, true, donor, IndexTrust.SOURCE_ONLY);
@@ -286,15 +285,15 @@ public final class ReplicaHealer {
   /// @param published the fingerprint of the published file, or null if unknown
   private Future<FileRecord> verifyHealed(
       FileReplica copy, String sha256, @Nullable Fingerprint published, long bytesPerSecond) {
-    var id = copy.source().originId();
-    var currentStamp =
+    var id = copy.originId();
+    var currentFingerprint =
         published == null
             ? replicaVerifier.stat(id, copy.path())
             : replicaVerifier.recordExpectedHash(id, copy.path(), published, sha256).map(published);
-    return currentStamp
-        .compose(stamp ->
+    return currentFingerprint
+        .compose(fingerprint ->
             replicaVerifier.verifyNow(
-                new FileReplica(copy.source(), copy.sourceIndex(), copy.path(), stamp, null),
+                new FileReplica(copy.source(), copy.sourceIndex(), copy.path(), fingerprint, null),
                 bytesPerSecond))
         .map(record -> {
           if (record.corruptSha256() != null || !record.sha256().equals(sha256)) {
@@ -311,9 +310,9 @@ public final class ReplicaHealer {
         "Replica healed: tree={} key={} origin={} path={} from={} movedBytes={} backup={}",
         location.tree().name(),
         location.key(),
-        copy.source().originId(),
+        copy.originId(),
         copy.path(),
-        donor.source().originId(),
+        donor.originId(),
         result.transferredBytes(),
         result.quarantinePath());
     env.bus()
@@ -322,10 +321,10 @@ public final class ReplicaHealer {
             new ReplicaRepaired(
                 location.tree().name(),
                 location.key(),
-                copy.source().originId(),
+                copy.originId(),
                 copy.path(),
                 ReplicaRepairKind.HEALED,
-                donor.source().originId(),
+                donor.originId(),
                 result.sizeBytes(),
                 result.sentBytes(),
                 result.transferredBytes(),

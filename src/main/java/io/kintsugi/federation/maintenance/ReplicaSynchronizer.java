@@ -279,7 +279,7 @@ public final class ReplicaSynchronizer {
             .map(record -> {
               if (record.corruptSha256() != null) {
                 throw KintsugiException.of(
-                    FailureCode.CORRUPT, "Replica is corrupt on " + copy.source().originId());
+                    FailureCode.CORRUPT, "Replica is corrupt on " + copy.originId());
               }
               return record.sha256();
             });
@@ -314,17 +314,17 @@ public final class ReplicaSynchronizer {
                   sha256.equals(sync.sha256())
                       ? Future.succeededFuture()
                       : transfer(sync, source, copy, true));
-      case SyncAction.Transfer(var replaced, var keepBackup) ->
-          transfer(sync, source, replaced, keepBackup);
+      case SyncAction.Transfer(var replaced, var quarantine) ->
+          transfer(sync, source, replaced, quarantine);
     };
   }
 
   private Future<Void> transfer(
-      KeySync sync, Source source, @Nullable FileReplica replaced, boolean keepBackup) {
+      KeySync sync, Source source, @Nullable FileReplica replaced, boolean quarantine) {
     var path = TreePathMapper.toPath(source, sync.key());
     var request =
         new FileSyncClient.SyncRequest(
-            source, path, replaced, keepBackup, sync.primary(), IndexTrust.BOTH);
+            source, path, replaced, quarantine, sync.primary(), IndexTrust.BOTH);
     long bytesPerSecond = sync.pass().tree.effectiveMaintenance().bytesPerSecond();
     return verifyPrimary(sync, bytesPerSecond)
         .compose(_ -> syncClient.sync(request, bytesPerSecond))
@@ -356,14 +356,14 @@ public final class ReplicaSynchronizer {
   private Future<?> recordHash(
       KeySync sync, Source source, String path, SyncResult result, long bytesPerSecond) {
     var originId = source.originId();
-    var stamp = result.fingerprint();
-    return stamp != null
-        ? replicaVerifier.recordExpectedHash(originId, path, stamp, sync.sha256())
+    var fingerprint = result.fingerprint();
+    return fingerprint != null
+        ? replicaVerifier.recordExpectedHash(originId, path, fingerprint, sync.sha256())
         : replicaVerifier
             .stat(originId, path)
-            .compose(currentStamp ->
+            .compose(currentFingerprint ->
                 replicaVerifier.verify(
-                    new FileReplica(source, 0, path, currentStamp, null), bytesPerSecond));
+                    new FileReplica(source, 0, path, currentFingerprint, null), bytesPerSecond));
   }
 
   private Void reportSynced(
@@ -382,7 +382,7 @@ public final class ReplicaSynchronizer {
                 source.originId(),
                 path,
                 created ? ReplicaRepairKind.COPIED : ReplicaRepairKind.UPDATED,
-                sync.primary().source().originId(),
+                sync.primary().originId(),
                 result.sizeBytes(),
                 result.sentBytes(),
                 result.transferredBytes(),

@@ -36,38 +36,38 @@ public final class ReplicaVerifier {
   /// Hashes a file, one at a time per origin, and returns its updated record. Fails with CONFLICT
   /// (`what=file-changed`) if its fingerprint changed.
   Future<FileRecord> verify(FileReplica replica, long bytesPerSecond) {
-    return originQueue.submit(
-        replica.source().originId(), () -> verifyNow(replica, bytesPerSecond));
+    return originQueue.submit(replica.originId(), () -> verifyNow(replica, bytesPerSecond));
   }
 
   /// Like [#verify], but bypasses the origin's queue.
   Future<FileRecord> verifyNow(FileReplica replica, long bytesPerSecond) {
-    var originId = replica.source().originId();
+    var originId = replica.originId();
     var path = replica.path();
-    var stamp = replica.stamp();
+    var fingerprint = replica.fingerprint();
     var call = OriginFileReadContract.HASH_FILE.at(originId);
     long minBytesPerSecond =
         bytesPerSecond == 0 ? MIN_BYTES_PER_SECOND : Math.min(MIN_BYTES_PER_SECOND, bytesPerSecond);
     long timeoutMillis =
-        call.timeoutMillis() + stamp.sizeBytes() / Math.max(1, minBytesPerSecond / 1_000);
+        call.timeoutMillis() + fingerprint.sizeBytes() / Math.max(1, minBytesPerSecond / 1_000);
     return env.bus()
-        .request(call, new HashFile(path, stamp, bytesPerSecond, timeoutMillis), timeoutMillis)
+        .request(
+            call, new HashFile(path, fingerprint, bytesPerSecond, timeoutMillis), timeoutMillis)
         .compose(hash ->
             env.bus()
                 .request(
                     CatalogTreeContract.SAVE_FILE_RECORD,
-                    new SaveFileRecord(originId, path, stamp, hash.sha256()))
+                    new SaveFileRecord(originId, path, fingerprint, hash.sha256()))
                 .onFailure(_ -> corruptReplicas.onSaveFailed(replica, hash.sha256())))
         .onSuccess(corruptReplicas::onVerified);
   }
 
   /// Records the hash of a file that was just written, without reading it.
   Future<FileRecord> recordExpectedHash(
-      String originId, String path, Fingerprint stamp, String sha256) {
+      String originId, String path, Fingerprint fingerprint, String sha256) {
     return env.bus()
         .request(
             CatalogTreeVerificationContract.SAVE_EXPECTED_CHECKSUM,
-            new SaveFileRecord(originId, path, stamp, sha256));
+            new SaveFileRecord(originId, path, fingerprint, sha256));
   }
 
   Future<Void> requireCatalogAvailable() {

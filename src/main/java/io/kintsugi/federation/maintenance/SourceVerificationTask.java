@@ -180,7 +180,7 @@ final class SourceVerificationTask {
           advancePast(replica);
           throttle(
               startNanos,
-              replica.stamp().sizeBytes(),
+              replica.fingerprint().sizeBytes(),
               () -> verifyNextFile(cursor, page, next, done));
         })
         .onFailure(done::fail);
@@ -193,7 +193,7 @@ final class SourceVerificationTask {
 
   private void advancePast(FileReplica replica) {
     files++;
-    bytes += replica.stamp().sizeBytes();
+    bytes += replica.fingerprint().sizeBytes();
     after = relativePath(replica);
   }
 
@@ -203,7 +203,7 @@ final class SourceVerificationTask {
     return replicaVerifier
         .verify(replica, tree.effectiveMaintenance().bytesPerSecond())
         .map(record -> {
-          readBytes += replica.stamp().sizeBytes();
+          readBytes += replica.fingerprint().sizeBytes();
           corrupt += record.corruptSha256() == null ? 0 : 1;
           return (Void) null;
         })

@@ -151,10 +151,10 @@ final class FailoverReadStream {
     long skippedBytes = candidateDigest == null ? forwardedBytes : 0;
     env.bus()
         .request(
-            OriginFileReadContract.READ_FILE.at(current.source().originId()),
+            OriginFileReadContract.READ_FILE.at(current.originId()),
             new ReadFile(
                 current.path(),
-                current.stamp(),
+                current.fingerprint(),
                 slice.offset() + skippedBytes,
                 slice.lengthBytes() - skippedBytes,
                 input.ticket()))
@@ -310,7 +310,7 @@ final class FailoverReadStream {
     if (next == null) {
       LOG.warn(
           "Read aborted: origin={} path={} offset={} error={}",
-          current.source().originId(),
+          current.originId(),
           current.path(),
           slice.offset() + forwardedBytes,
           failure.text());
@@ -322,8 +322,8 @@ final class FailoverReadStream {
     }
     LOG.warn(
         "Read failed over: from={} to={} path={} offset={} error={}",
-        current.source().originId(),
-        next.source().originId(),
+        current.originId(),
+        next.originId(),
         current.path(),
         slice.offset() + forwardedBytes,
         failure.text());

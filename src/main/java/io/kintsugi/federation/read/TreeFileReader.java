@@ -57,15 +57,15 @@ public final class TreeFileReader {
 
   /// Returns a replica's key in the offline cache, which changes with its fingerprint.
   public static String cacheId(Copy copy) {
-    var stamp = copy.stamp();
+    var fingerprint = copy.fingerprint();
     var text =
         String.join(
             "\0",
             copy.originId(),
             copy.path(),
-            Long.toString(stamp.sizeBytes()),
-            stamp.modified().toString(),
-            String.valueOf(stamp.tag()));
+            Long.toString(fingerprint.sizeBytes()),
+            fingerprint.modified().toString(),
+            String.valueOf(fingerprint.tag()));
     try {
       var digest = MessageDigest.getInstance("SHA-256").digest(text.getBytes(UTF_8));
       return HexFormat.of().formatHex(digest, 0, CACHE_ID_BYTES);
@@ -138,7 +138,7 @@ public final class TreeFileReader {
     }
     var attempt = attempts.getFirst();
     var version = attempt.version();
-    var slice = request.range().resolve(version.stamp().sizeBytes());
+    var slice = request.range().resolve(version.fingerprint().sizeBytes());
     var identical = new ArrayList<>(version.matchingReplicas(true));
     identical.remove(attempt.first());
     identical.sort(origins.readPreference());
@@ -155,14 +155,14 @@ public final class TreeFileReader {
         })
         .map(stream -> {
           stream.pipeTo(env.streams().connect(request.into()));
-          failed.remove(attempt.first().source().originId());
+          failed.remove(attempt.first().originId());
           var unreachable = new TreeMap<>(found.unreachable());
           unreachable.putAll(failed);
           return new OpenedEntry(
               entry,
               slice.offset(),
               slice.lengthBytes(),
-              attempt.first().source().originId(),
+              attempt.first().originId(),
               unreachable.isEmpty(),
               FileLocator.toUnreachableOrigins(unreachable));
         })
@@ -170,7 +170,7 @@ public final class TreeFileReader {
           if (isChangedOrDeleted(KintsugiException.from(cause))) {
             return Future.failedFuture(cause);
           }
-          failed.put(attempt.first().source().originId(), KintsugiException.from(cause).text());
+          failed.put(attempt.first().originId(), KintsugiException.from(cause).text());
           return open(
               tree,
               request,
@@ -183,13 +183,11 @@ public final class TreeFileReader {
   /// Partial reads are not cached.
   private Future<Optional<CacheWriteTee>> openCacheTee(
       Entry entry, ByteRange.Slice slice, FileReplica from) {
-    long sizeBytes = entry.stamp().sizeBytes();
+    long sizeBytes = entry.fingerprint().sizeBytes();
     return slice.lengthBytes() < sizeBytes
         ? OfflineCacheClient.NO_TEE
         : offlineCache.openTee(
-            cacheId(entry.copies().getFirst()),
-            sizeBytes,
-            () -> origins.isRemote(from.source().originId()));
+            cacheId(entry.copies().getFirst()), sizeBytes, () -> origins.isRemote(from.originId()));
   }
 
   /// Requeues a stalled replica last and without a stall timeout, so that a read succeeds even if

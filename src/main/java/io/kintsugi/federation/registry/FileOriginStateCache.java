@@ -102,7 +102,7 @@ public final class FileOriginStateCache {
 
   private OriginRank rank(FileReplica replica) {
     int priority = replica.source().priority();
-    var state = states.get(replica.source().originId());
+    var state = states.get(replica.originId());
     if (state == null) {
       return new OriginRank(
           OriginRank.Tier.UNHEALTHY, Integer.MAX_VALUE, priority, Double.MAX_VALUE);

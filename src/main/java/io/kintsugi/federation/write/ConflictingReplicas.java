@@ -23,7 +23,7 @@ final class ConflictingReplicas {
     if (!versions.isEmpty()) {
       var version = versions.getFirst();
       version.copies().stream()
-          .filter(copy -> !matchesPrimary(copy, version.stamp()))
+          .filter(copy -> !matchesPrimary(copy, version.fingerprint()))
           .forEach(copy -> conflicting.add(copy.replica()));
     }
     var intent = copies.intent();
@@ -33,9 +33,9 @@ final class ConflictingReplicas {
           .filter(copy -> {
             var location =
                 WriteIntentOverlay.findLocation(
-                    intent.pendingReplicas(), copy.source().originId(), copy.path());
+                    intent.pendingReplicas(), copy.originId(), copy.path());
             return location != null
-                && !WriteIntentOverlay.matchesRecordedStamp(location, copy.stamp());
+                && !WriteIntentOverlay.matchesRecordedFingerprint(location, copy.fingerprint());
           })
           .forEach(conflicting::add);
     }
@@ -44,12 +44,12 @@ final class ConflictingReplicas {
 
   /// An unhashed replica is assumed to match if size and modification time (in seconds) are equal.
   private static boolean matchesPrimary(
-      FileContentVersion.ComparedReplica copy, Fingerprint primaryStamp) {
+      FileContentVersion.ComparedReplica copy, Fingerprint primaryFingerprint) {
     return switch (copy.relation()) {
       case CHOSEN, SAME -> true;
       case UNVERIFIED ->
-          copy.replica().stamp().modified().getEpochSecond()
-              == primaryStamp.modified().getEpochSecond();
+          copy.replica().fingerprint().modified().getEpochSecond()
+              == primaryFingerprint.modified().getEpochSecond();
       default -> false;
     };
   }

@@ -7,32 +7,32 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileReplica;
 import io.vertx.core.Future;
 
-/// Backs up and removes files that a write or delete supersedes. Content that clients never saw is
-/// preserved on its origin, because it may be the only copy.
+/// Quarantines and removes files that a write or delete supersedes. Content that clients never saw
+/// is preserved on its origin, because it may be the only copy.
 final class SupersededFileHandler {
   /// The lowest copy throughput assumed when computing timeouts.
   private static final long MIN_BYTES_PER_MILLI = 1_000;
 
   private SupersededFileHandler() {}
 
-  static Future<Void> backUp(RuntimeEnvironment env, FileReplica copy) {
-    var call = OriginFileWriteContract.QUARANTINE_FILE.at(copy.source().originId());
+  static Future<Void> quarantine(RuntimeEnvironment env, FileReplica copy) {
+    var call = OriginFileWriteContract.QUARANTINE_FILE.at(copy.originId());
     return env.bus()
         .request(
             call,
-            new QuarantineFile(copy.path(), copy.stamp()),
-            call.timeoutMillis() + copy.stamp().sizeBytes() / MIN_BYTES_PER_MILLI)
+            new QuarantineFile(copy.path(), copy.fingerprint()),
+            call.timeoutMillis() + copy.fingerprint().sizeBytes() / MIN_BYTES_PER_MILLI)
         .mapEmpty();
   }
 
-  static Future<Void> remove(RuntimeEnvironment env, FileReplica copy, boolean keepBackup) {
-    var call = OriginFileWriteContract.REMOVE_FILE.at(copy.source().originId());
+  static Future<Void> remove(RuntimeEnvironment env, FileReplica copy, boolean quarantine) {
+    var call = OriginFileWriteContract.REMOVE_FILE.at(copy.originId());
     return env.bus()
         .request(
             call,
-            new RemoveFile(copy.path(), copy.stamp(), keepBackup),
+            new RemoveFile(copy.path(), copy.fingerprint(), quarantine),
             call.timeoutMillis()
-                + (keepBackup ? copy.stamp().sizeBytes() / MIN_BYTES_PER_MILLI : 0))
+                + (quarantine ? copy.fingerprint().sizeBytes() / MIN_BYTES_PER_MILLI : 0))
         .mapEmpty();
   }
 }

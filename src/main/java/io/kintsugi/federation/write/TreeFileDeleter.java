@@ -151,7 +151,7 @@ public final class TreeFileDeleter {
     var appliedPaths = new HashSet<String>();
     var removals = new ArrayList<Future<?>>();
     for (var copy : replicaSet.replicas()) {
-      var id = copy.source().originId();
+      var id = copy.originId();
       removals.add(
           SupersededFileHandler.remove(env, copy, conflicting.contains(copy))
               .onSuccess(_ -> appliedPaths.add(id + "/" + copy.path()))

@@ -210,7 +210,7 @@ public final class TreeFileWriter {
     private final PutEntry request;
     private final FanOutWriter.Result upload;
     private final List<StagedReplica> stagedReplicas;
-    private final Map<StagedReplica, Fingerprint> publishedStamps = new LinkedHashMap<>();
+    private final Map<StagedReplica, Fingerprint> publishedFingerprints = new LinkedHashMap<>();
     private final Map<String, String> failed;
     private boolean outcomeUnknown;
 
@@ -235,7 +235,7 @@ public final class TreeFileWriter {
             dropUnreachable(replicaSet.unreachable());
             var targets =
                 stagedReplicas.stream().map(StagedReplica::source).collect(Collectors.toSet());
-            return backUpConflicting(replicaSet, targets)
+            return quarantineConflicting(replicaSet, targets)
                 .compose(_ -> intents.resolveLocations(tree, request.key(), replicaSet, targets))
                 .compose(locations ->
                     intents.recordWrite(
@@ -249,11 +249,12 @@ public final class TreeFileWriter {
               stagedReplicas.forEach(staged -> staged.discard(KintsugiException.from(cause))));
     }
 
-    private Future<?> backUpConflicting(FileLocator.ReplicaSet replicaSet, Set<Source> targets) {
+    private Future<?> quarantineConflicting(
+        FileLocator.ReplicaSet replicaSet, Set<Source> targets) {
       return Future.all(
           ConflictingReplicas.find(tree, replicaSet).stream()
               .filter(copy -> targets.contains(copy.source()))
-              .map(copy -> SupersededFileHandler.backUp(env, copy))
+              .map(copy -> SupersededFileHandler.quarantine(env, copy))
               .toList());
     }
 
@@ -280,8 +281,8 @@ public final class TreeFileWriter {
         attempts.add(
             staged
                 .publish(null)
-                .onSuccess(stamp -> {
-                  publishedStamps.put(staged, stamp);
+                .onSuccess(fingerprint -> {
+                  publishedFingerprints.put(staged, fingerprint);
                   CrashPoint.TREE_PUBLISHED.hit();
                 })
                 .onFailure(cause -> recordFailure(staged, KintsugiException.from(cause))));
@@ -299,17 +300,17 @@ public final class TreeFileWriter {
 
     private Future<StoredEntry> commitOrRollBack(
         WriteIntent intent, FileLocator.ReplicaSet replicaSet) {
-      if (StagedReplica.countOrigins(publishedStamps.keySet()) >= tree.replicationFactor()) {
+      if (StagedReplica.countOrigins(publishedFingerprints.keySet()) >= tree.replicationFactor()) {
         return recordProgress(intent).map(_ -> buildResponse(replicaSet));
       }
       LOG.warn(
           "Too few replicas published: tree={} key={} published={} required={} errors={}",
           tree.name(),
           request.key(),
-          publishedStamps.size(),
+          publishedFingerprints.size(),
           tree.replicationFactor(),
           formatReasons(failed));
-      if (publishedStamps.isEmpty()) {
+      if (publishedFingerprints.isEmpty()) {
         return outcomeUnknown
             ? failWrite("the outcome is not known yet and will be resolved in the background")
             : intents.undo(intent).transform(_ -> failWrite("nothing was written"));
@@ -328,7 +329,7 @@ public final class TreeFileWriter {
           .transform(_ ->
               failWrite(
                   "the new content was published on "
-                      + publishedStamps.size()
+                      + publishedFingerprints.size()
                       + " origins and will replace the remaining old replicas"));
     }
 
@@ -339,7 +340,7 @@ public final class TreeFileWriter {
 
     private Future<?> removePublished() {
       return Future.all(
-          publishedStamps.entrySet().stream()
+          publishedFingerprints.entrySet().stream()
               .map(entry ->
                   env.bus()
                       .request(
@@ -351,9 +352,10 @@ public final class TreeFileWriter {
     private Future<?> recordProgress(WriteIntent intent) {
       var appliedPaths = new HashSet<String>();
       var written = new ArrayList<SaveFileRecord>();
-      publishedStamps.forEach((staged, stamp) -> {
+      publishedFingerprints.forEach((staged, fingerprint) -> {
         appliedPaths.add(staged.originId() + "/" + staged.path());
-        written.add(new SaveFileRecord(staged.originId(), staged.path(), stamp, upload.sha256()));
+        written.add(
+            new SaveFileRecord(staged.originId(), staged.path(), fingerprint, upload.sha256()));
       });
       return intents.recordProgress(
           intent,
@@ -364,17 +366,18 @@ public final class TreeFileWriter {
 
     private StoredEntry buildResponse(FileLocator.ReplicaSet replicaSet) {
       var replicas = new ArrayList<FileReplica>();
-      publishedStamps.forEach((staged, stamp) -> {
+      publishedFingerprints.forEach((staged, fingerprint) -> {
         var record =
             new FileRecord(
                 staged.originId(),
                 staged.path(),
-                stamp,
+                fingerprint,
                 upload.sha256(),
                 env.clock().instant(),
                 null);
         int sourceIndex = tree.sources().indexOf(staged.source());
-        replicas.add(new FileReplica(staged.source(), sourceIndex, staged.path(), stamp, record));
+        replicas.add(
+            new FileReplica(staged.source(), sourceIndex, staged.path(), fingerprint, record));
       });
       var entry =
           FileContentVersion.of(replicas, tree.conflicts()).getFirst().toEntry(request.key(), null);

@@ -96,14 +96,14 @@ final class TreeWritePreconditions {
       var replica =
           replicaSet.replicas().stream().filter(copy -> copy.source().equals(source)).findFirst();
       if (replica.isPresent()) {
-        locations.add(new PendingReplica(id, path, true, replica.get().stamp(), target));
+        locations.add(new PendingReplica(id, path, true, replica.get().fingerprint(), target));
       } else if (replicaSet.unreachable().containsKey(id)) {
         locations.add(
             new PendingReplica(
                 id,
                 path,
                 false,
-                lastKnownStamp(tree, replicaSet, id, path, lastKnownFiles),
+                lastKnownFingerprint(tree, replicaSet, id, path, lastKnownFiles),
                 target));
       } else if (target) {
         locations.add(new PendingReplica(id, path, true, null, true));
@@ -114,7 +114,7 @@ final class TreeWritePreconditions {
 
   /// Returns the fingerprint of the file on an unreachable origin if it is known to hold content
   /// that clients have seen, otherwise null.
-  private static @Nullable Fingerprint lastKnownStamp(
+  private static @Nullable Fingerprint lastKnownFingerprint(
       Tree tree,
       FileLocator.ReplicaSet replicaSet,
       String originId,

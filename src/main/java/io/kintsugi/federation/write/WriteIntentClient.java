@@ -11,7 +11,6 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.OpenWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
@@ -19,59 +18,23 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.registry.TreePathMapper;
-import io.kintsugi.federation.registry.TreeRegistry;
 import io.vertx.core.Future;
-import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-/// Reads and updates write intents in the catalog. An intent records a write or delete until it has
-/// been applied to every origin of the tree.
+/// Creates and updates write intents in the catalog. An intent records a write or delete until it
+/// has been applied to every origin of the tree.
 public final class WriteIntentClient {
-  private static final Logger LOG = LoggerFactory.getLogger(WriteIntentClient.class);
 
   private final RuntimeEnvironment env;
-  private final TreeRegistry registry;
 
-  public WriteIntentClient(RuntimeEnvironment env, TreeRegistry registry) {
+  public WriteIntentClient(RuntimeEnvironment env) {
     this.env = env;
-    this.registry = registry;
-  }
-
-  /// Returns the pending intents by key. A catalog outage fails the lookup if the tree may have
-  /// intents, because deleted files would otherwise reappear.
-  public Future<Map<String, WriteIntent>> find(Tree tree, List<String> keys) {
-    if (keys.isEmpty()) {
-      return Future.succeededFuture(Map.of());
-    }
-    return env.bus()
-        .request(
-            CatalogWriteIntentContract.FIND_WRITE_INTENTS, new FindWriteIntents(tree.name(), keys))
-        .map(found -> {
-          Map<String, WriteIntent> intents = new HashMap<>();
-          found.intents().forEach(intent -> intents.put(intent.key(), intent));
-          return intents;
-        })
-        .recover(cause -> {
-          if (registry.mayHaveIntents(tree)) {
-            return Future.failedFuture(cause);
-          }
-          LOG.debug("Failed to load write intents: error={}", KintsugiException.from(cause).text());
-          return Future.succeededFuture(Map.of());
-        });
-  }
-
-  public Future<@Nullable WriteIntent> find(Tree tree, String key) {
-    return find(tree, List.of(key)).map(intents -> intents.get(key));
   }
 
   /// Returns the locations for a new intent, using catalog records for unreachable origins.

@@ -186,9 +186,9 @@ public final class WriteIntentReplayer {
         .filter(copy -> {
           var location =
               WriteIntentOverlay.findLocation(
-                  intent.pendingReplicas(), copy.source().originId(), copy.path());
+                  intent.pendingReplicas(), copy.originId(), copy.path());
           return location == null
-              || !WriteIntentOverlay.isSuperseded(location, intent.createdAt(), copy.stamp());
+              || !WriteIntentOverlay.isSuperseded(location, intent.createdAt(), copy.fingerprint());
         })
         .toList();
   }
@@ -243,16 +243,17 @@ public final class WriteIntentReplayer {
       }
       var copy = findReplica(location);
       if (copy == null
-          || !WriteIntentOverlay.isSuperseded(location, intent.createdAt(), copy.stamp())) {
+          || !WriteIntentOverlay.isSuperseded(location, intent.createdAt(), copy.fingerprint())) {
         // The file is absent or was written externally after the intent.
         return Future.succeededFuture();
       }
       // An older timestamp alone does not justify destroying a file that was never observed.
-      boolean keepBackup = !WriteIntentOverlay.matchesRecordedStamp(location, copy.stamp());
+      boolean quarantine =
+          !WriteIntentOverlay.matchesRecordedFingerprint(location, copy.fingerprint());
       var applied =
           intent.kind() == IntentKind.DELETED
-              ? SupersededFileHandler.remove(env, copy, keepBackup)
-              : replace(source, copy, keepBackup);
+              ? SupersededFileHandler.remove(env, copy, quarantine)
+              : replace(source, copy, quarantine);
       return applied
           .onSuccess(_ -> metrics.recordReplay())
           .recover(cause -> {
@@ -280,8 +281,7 @@ public final class WriteIntentReplayer {
 
     private @Nullable FileReplica findReplica(PendingReplica location) {
       for (var copy : replicaSet.replicas()) {
-        if (copy.source().originId().equals(location.originId())
-            && copy.path().equals(location.path())) {
+        if (copy.originId().equals(location.originId()) && copy.path().equals(location.path())) {
           return copy;
         }
       }
@@ -289,25 +289,26 @@ public final class WriteIntentReplayer {
     }
 
     /// Replaces an old replica with exactly the content recorded in the intent.
-    private Future<Void> replace(Source source, FileReplica old, boolean keepBackup) {
+    private Future<Void> replace(Source source, FileReplica old, boolean quarantine) {
       var donors =
           currentReplicas(intent, replicaSet).stream()
-              .filter(copy -> copy.stamp().sizeBytes() == intent.sizeBytes() && !copy.isCorrupt())
+              .filter(
+                  copy -> copy.fingerprint().sizeBytes() == intent.sizeBytes() && !copy.isCorrupt())
               .iterator();
       var noDonor =
           KintsugiException.of(
               FailureCode.UNAVAILABLE, "No replica of the new content is readable");
       return stageFromDonors(source, old, donors, noDonor)
           .compose(staged ->
-              (keepBackup ? SupersededFileHandler.backUp(env, old) : Future.succeededFuture())
-                  .compose(_ -> staged.publish(new ExpectedFile(old.stamp())))
+              (quarantine ? SupersededFileHandler.quarantine(env, old) : Future.succeededFuture())
+                  .compose(_ -> staged.publish(new ExpectedFile(old.fingerprint())))
                   .onFailure(cause -> staged.discard(KintsugiException.from(cause)))
-                  .map(stamp -> {
+                  .map(fingerprint -> {
                     written.add(
                         new SaveFileRecord(
                             staged.originId(),
                             staged.path(),
-                            stamp,
+                            fingerprint,
                             Objects.requireNonNull(intent.sha256())));
                     return null;
                   }));
@@ -340,9 +341,7 @@ public final class WriteIntentReplayer {
             if (!copied.sha256().equals(intent.sha256())) {
               throw KintsugiException.of(
                   FailureCode.CONFLICT,
-                  "The replica on "
-                      + donor.source().originId()
-                      + " does not match the write intent");
+                  "The replica on " + donor.originId() + " does not match the write intent");
             }
             return null;
           });
@@ -355,8 +354,9 @@ public final class WriteIntentReplayer {
       var result = writer.run();
       env.bus()
           .request(
-              OriginFileReadContract.READ_FILE.at(donor.source().originId()),
-              new ReadFile(donor.path(), donor.stamp(), 0, intent.sizeBytes(), bytes.ticket()))
+              OriginFileReadContract.READ_FILE.at(donor.originId()),
+              new ReadFile(
+                  donor.path(), donor.fingerprint(), 0, intent.sizeBytes(), bytes.ticket()))
           .onFailure(cause -> writer.abort(KintsugiException.from(cause)));
       return result;
     }

@@ -128,8 +128,7 @@ public final class BlockResource {
             request.after() == null ? null : parse("after", request.after()).toBase32(),
             request.max())
         .map(page -> {
-          var list = new JsonArray();
-          page.blocks().forEach(block -> list.add(toJson(block)));
+          var list = page.blocks().stream().map(BlockResource::toJson).toList();
           return RestResponse.data(
               new JsonObject().put("blocks", list).put("next", page.nextAfter()));
         });

@@ -18,14 +18,13 @@ import io.kintsugi.rest.support.ApiEnumValues;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
-import io.kintsugi.rest.support.UnreachableShardsJson;
 import io.kintsugi.rest.support.VersionEtags;
 import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
+import java.util.Objects;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -54,8 +53,7 @@ public final class BucketResource {
     return env.bus()
         .request(CatalogContract.LIST_BUCKETS, new ListBuckets())
         .map(all -> {
-          var buckets = new JsonArray();
-          all.buckets().forEach(bucket -> buckets.add(toJson(bucket)));
+          var buckets = all.buckets().stream().map(BucketResource::toJson).toList();
           return RestResponse.data(new JsonObject().put("buckets", buckets));
         });
   }
@@ -141,8 +139,7 @@ public final class BucketResource {
     return env.bus()
         .request(CatalogContract.GET_DURABILITY, new GetDurability())
         .map(durability -> {
-          var buckets = new JsonArray();
-          durability.buckets().forEach(bucket -> buckets.add(toJson(bucket)));
+          var buckets = durability.buckets().stream().map(BucketResource::toJson).toList();
           return RestResponse.data(
               new JsonObject()
                   .put("objects", durability.objects())
@@ -153,8 +150,7 @@ public final class BucketResource {
   }
 
   private static JsonObject toJson(BucketDurability durability) {
-    var bySpare = new JsonObject();
-    new TreeMap<>(durability.objectsByRedundancy()).forEach(bySpare::put);
+    var bySpare = new JsonObject(new TreeMap<>(durability.objectsByRedundancy()));
     var body =
         new JsonObject()
             .put("bucket", durability.bucket())
@@ -164,7 +160,13 @@ public final class BucketResource {
             .put("survives_losses", durability.survivesLosses())
             .put("objects_by_spare", bySpare)
             .put("oldest_verified", ResponseEnvelope.timeOrNull(durability.oldestVerified()));
-    return UnreachableShardsJson.addTo(body, durability);
+    List<String> unreachable =
+        Objects.requireNonNullElse(durability.unreachableOrigins(), List.of());
+    var warning =
+        "Cannot reach %s; the integrity of the shards there is unknown"
+            .formatted(String.join(", ", unreachable));
+    return body.put("unreachable_origins", unreachable)
+        .put("warning", unreachable.isEmpty() ? null : warning);
   }
 
   private static RestResponse toResponse(int status, Bucket bucket) {

@@ -65,8 +65,7 @@ public final class CatalogResource {
   }
 
   private static JsonObject toJson(RebuildView rebuild) {
-    var counts = new JsonObject();
-    new TreeMap<>(rebuild.counts()).forEach(counts::put);
+    var counts = new JsonObject(new TreeMap<>(rebuild.counts()));
     var ended = rebuild.ended();
     return new JsonObject()
         .put("dry_run", rebuild.dryRun())

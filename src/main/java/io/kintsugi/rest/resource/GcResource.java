@@ -11,7 +11,6 @@ import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 
@@ -43,8 +42,7 @@ public final class GcResource {
   }
 
   private static JsonObject toJson(GcReport status) {
-    var origins = new JsonArray();
-    status.origins().forEach(origin -> origins.add(toJson(origin)));
+    var origins = status.origins().stream().map(GcResource::toJson).toList();
     var last = status.lastPass();
     return new JsonObject()
         .put("running", status.running())

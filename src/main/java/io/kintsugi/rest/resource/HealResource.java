@@ -96,8 +96,7 @@ public final class HealResource {
     return listActive(request)
         .compose(active ->
             page.map(requests -> {
-              var heals = new JsonArray();
-              requests.requests().forEach(heal -> heals.add(toJson(heal)));
+              var heals = requests.requests().stream().map(HealResource::toJson).toList();
               return RestResponse.data(
                   new JsonObject()
                       .put("heals", heals)

@@ -91,8 +91,7 @@ public final class MetricsResource {
   }
 
   private static JsonObject labels(Map<String, String> labels) {
-    var body = new JsonObject();
-    new TreeMap<>(labels).forEach(body::put);
+    var body = new JsonObject(new TreeMap<>(labels));
     return body;
   }
 

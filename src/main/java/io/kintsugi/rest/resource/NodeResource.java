@@ -55,8 +55,7 @@ public final class NodeResource {
                     .put("required", verticle.required())
                     .put("state", verticle.state()));
           }
-          var ports = new JsonObject();
-          new TreeMap<>(node.ports()).forEach(ports::put);
+          var ports = new JsonObject(new TreeMap<>(node.ports()));
           return RestResponse.data(
               new JsonObject()
                   .put("node", node.node())
@@ -128,8 +127,7 @@ public final class NodeResource {
   }
 
   private static RestResponse toResponse(LogLevels levels) {
-    var body = new JsonObject();
-    new TreeMap<>(levels.levels()).forEach(body::put);
+    var body = new JsonObject(new TreeMap<>(levels.levels()));
     return RestResponse.data(new JsonObject().put("levels", body));
   }
 }

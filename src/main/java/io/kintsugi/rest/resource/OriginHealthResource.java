@@ -99,8 +99,7 @@ final class OriginHealthResource {
               .put("to", transition.to().label())
               .put("reason", transition.reason()));
     }
-    var breakers = new JsonArray();
-    health.breakers().forEach(breaker -> breakers.add(toJson(breaker)));
+    var breakers = health.breakers().stream().map(OriginHealthResource::toJson).toList();
     return new JsonObject()
         .put("id", health.id())
         .put("health", health.health().label())

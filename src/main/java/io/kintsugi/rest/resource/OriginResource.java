@@ -14,12 +14,11 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.ReplaceOrigin;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFileOrigins;
-import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.rest.support.JsonNumbers;
+import io.kintsugi.rest.support.PoolJsonMapper;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
@@ -97,17 +96,16 @@ public final class OriginResource {
         .map(all -> {
           var origins = new JsonArray();
           List<OriginState> shards = all.resultAt(0);
-          shards.forEach(origin -> origins.add(toJson(origin).put("role", role(false))));
+          shards.forEach(origin ->
+              origins.add(PoolJsonMapper.toJson(origin).put("role", PoolJsonMapper.role(false))));
           files
               .result()
               .origins()
-              .forEach(origin -> origins.add(toJson(origin).put("role", role(true))));
+              .forEach(origin ->
+                  origins.add(
+                      PoolJsonMapper.toJson(origin).put("role", PoolJsonMapper.role(true))));
           return RestResponse.data(new JsonObject().put("origins", origins));
         });
-  }
-
-  public static String role(boolean files) {
-    return (files ? OriginRole.FILES : OriginRole.SHARDS).label();
   }
 
   private Future<RestResponse> describe(String id) {
@@ -124,8 +122,9 @@ public final class OriginResource {
                 .map(origin ->
                     RestResponse.data(
                         safeModeReason == null
-                            ? toJson(origin)
-                            : toJson(origin).put("safe_mode_reason", safeModeReason)))
+                            ? PoolJsonMapper.toJson(origin)
+                            : PoolJsonMapper.toJson(origin)
+                                .put("safe_mode_reason", safeModeReason)))
                 .orElseThrow(() ->
                     KintsugiException.of(
                         FailureCode.NOT_FOUND,
@@ -140,7 +139,7 @@ public final class OriginResource {
         .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(id))
         .compose(origin ->
             origin.safeModeReason() == null
-                ? Future.succeededFuture(RestResponse.data(toJson(origin)))
+                ? Future.succeededFuture(RestResponse.data(PoolJsonMapper.toJson(origin)))
                 : reviewSafeMode(id, false).compose(result -> describe(id, result.reason())));
   }
 
@@ -159,29 +158,6 @@ public final class OriginResource {
     httpRequest.requireNoInput();
     return env.bus()
         .request(OriginContract.REPLACE_ORIGIN, new ReplaceOrigin(httpRequest.pathParam("id")))
-        .map(origin -> RestResponse.data(toJson(origin)));
-  }
-
-  public static JsonObject toJson(OriginState origin) {
-    return new JsonObject()
-        .put("id", origin.id())
-        .put("kind", origin.kind().label())
-        .put("path", origin.path())
-        .put("domain", origin.domain())
-        .put("priority", origin.priority())
-        .put("health", origin.health().label())
-        .put("marker", origin.marker().label())
-        .put("incarnation", origin.incarnation())
-        .put("writable", origin.writable())
-        .put("total_bytes", origin.totalBytes())
-        .put("free_bytes", origin.freeBytes())
-        .put("free_inodes", origin.freeInodes())
-        .put("latency_p50_ms", JsonNumbers.rounded(origin.latencyP50Millis()))
-        .put("latency_p99_ms", JsonNumbers.rounded(origin.latencyP99Millis()))
-        .put("consecutive_failures", origin.consecutiveFailures())
-        .put("last_check", ResponseEnvelope.time(origin.lastCheck()))
-        .put("reason", origin.reason())
-        .put("safe_mode_reason", origin.safeModeReason())
-        .put("flags", new JsonArray(origin.flags()));
+        .map(origin -> RestResponse.data(PoolJsonMapper.toJson(origin)));
   }
 }

@@ -23,12 +23,10 @@ import io.kintsugi.rest.support.JsonNumbers;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
-import io.kintsugi.rest.support.UnreachableShardsJson;
 import io.kintsugi.web.DurationFormat;
 import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.Future;
-import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Objects;
@@ -115,8 +113,7 @@ public final class ScanResource {
     return env.bus()
         .request(ScanContract.LIST_SCANS, request)
         .map(page -> {
-          var scans = new JsonArray();
-          page.scans().forEach(scan -> scans.add(toJson(scan)));
+          var scans = page.scans().stream().map(ScanResource::toJson).toList();
           return RestResponse.data(
               new JsonObject().put("scans", scans).put("next_after", page.nextAfter()));
         });
@@ -145,8 +142,7 @@ public final class ScanResource {
   }
 
   private static JsonObject withIssues(ScanStatus scan, IssuePage issues) {
-    var list = new JsonArray();
-    issues.issues().forEach(issue -> list.add(toJson(issue)));
+    var list = issues.issues().stream().map(ScanResource::toJson).toList();
     var counts = new JsonObject();
     for (int i = 0; i < issues.bySeverity().size() && i < JsonNumbers.SEVERITIES.size(); i++) {
       counts.put(JsonNumbers.SEVERITIES.get(i), issues.bySeverity().get(i));
@@ -185,7 +181,15 @@ public final class ScanResource {
             .put("created_at", ResponseEnvelope.time(scan.created()))
             .put("ended_at", ResponseEnvelope.timeOrNull(scan.ended()))
             .put("reason", scan.reason());
-    return UnreachableShardsJson.addTo(body, scan);
+    List<String> unreachable = Objects.requireNonNullElse(scan.unreachableOrigins(), List.of());
+    long shards = scan.progress().unreachableShards();
+    var warning =
+        "%d shards could not be checked%s; their integrity is unknown"
+            .formatted(
+                shards, unreachable.isEmpty() ? "" : " on " + String.join(", ", unreachable));
+    return body.put("complete", scan.complete())
+        .put("unreachable_origins", unreachable)
+        .put("warning", shards == 0 ? null : warning);
   }
 
   private static JsonObject toJson(Progress progress) {

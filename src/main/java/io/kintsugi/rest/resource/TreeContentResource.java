@@ -74,7 +74,7 @@ public final class TreeContentResource {
           .request(TreeContract.FIND_ENTRY, new FindEntry(name, key))
           .map(found -> {
             var headers = headers(found.entry(), found.unreachable());
-            headers.put("Content-Length", Long.toString(found.entry().stamp().sizeBytes()));
+            headers.put("Content-Length", Long.toString(found.entry().fingerprint().sizeBytes()));
             if (found.asOf() != null) {
               headers.put("X-Kintsugi-As-Of", ResponseEnvelope.time(found.asOf()));
             }
@@ -98,7 +98,12 @@ public final class TreeContentResource {
             long last = opened.offset() + opened.lengthBytes() - 1;
             headers.put(
                 "Content-Range",
-                "bytes " + opened.offset() + "-" + last + "/" + opened.entry().stamp().sizeBytes());
+                "bytes "
+                    + opened.offset()
+                    + "-"
+                    + last
+                    + "/"
+                    + opened.entry().fingerprint().sizeBytes());
           }
           return new RestResponse.Stream(
               range.hasBounds() ? PARTIAL_CONTENT : RestResponse.OK, bytes, headers);
@@ -124,7 +129,7 @@ public final class TreeContentResource {
     var headers = new TreeMap<String, String>();
     headers.put("ETag", '"' + entry.etag() + '"');
     headers.put("Accept-Ranges", "bytes");
-    headers.put("X-Kintsugi-Modified", ResponseEnvelope.time(entry.stamp().modified()));
+    headers.put("X-Kintsugi-Modified", ResponseEnvelope.time(entry.fingerprint().modified()));
     headers.put("X-Kintsugi-Complete", Boolean.toString(unreachable.isEmpty()));
     if (!unreachable.isEmpty()) {
       headers.put(
@@ -231,8 +236,7 @@ public final class TreeContentResource {
     return env.bus()
         .request(TreeWriteContract.LIST_PENDING, request)
         .map(found -> {
-          var list = new JsonArray();
-          found.intents().forEach(intent -> list.add(toJson(intent)));
+          var list = found.intents().stream().map(TreeContentResource::toJson).toList();
           return RestResponse.data(
               new JsonObject()
                   .put("pending", list)

@@ -87,8 +87,8 @@ public final class TreeMaintenanceResource {
   }
 
   private static JsonObject toJson(String name, MaintenanceStatus maintenance) {
-    var corrupt = new JsonArray();
-    maintenance.corruptReplicas().forEach(replica -> corrupt.add(toJson(replica)));
+    var corrupt =
+        maintenance.corruptReplicas().stream().map(TreeMaintenanceResource::toJson).toList();
     var verification = maintenance.verification();
     var mirroring = maintenance.mirroring();
     return new JsonObject()
@@ -147,7 +147,7 @@ public final class TreeMaintenanceResource {
     return new JsonObject()
         .put("origin", replica.originId())
         .put("path", replica.path())
-        .put("size", replica.stamp().sizeBytes())
+        .put("size", replica.fingerprint().sizeBytes())
         .put("sha256", replica.sha256())
         .put("found_sha256", replica.corruptSha256())
         .put("status", replica.state().toString())

@@ -59,8 +59,7 @@ public final class TreeResource {
     return env.bus()
         .request(TreeContract.LIST_TREES, new ListTrees())
         .map(found -> {
-          var trees = new JsonArray();
-          found.trees().forEach(tree -> trees.add(toJson(tree)));
+          var trees = found.trees().stream().map(TreeResource::toJson).toList();
           return RestResponse.data(new JsonObject().put("trees", trees));
         });
   }
@@ -169,8 +168,7 @@ public final class TreeResource {
   }
 
   private static JsonObject toJson(EntryPage page) {
-    var files = new JsonArray();
-    page.entries().forEach(entry -> files.add(toJson(entry)));
+    var files = page.entries().stream().map(TreeResource::toJson).toList();
     return new JsonObject()
         .put("files", files)
         .put("common_prefixes", new JsonArray(page.commonPrefixes()))
@@ -200,16 +198,16 @@ public final class TreeResource {
           new JsonObject()
               .put("origin", copy.originId())
               .put("path", copy.path())
-              .put("size", copy.stamp().sizeBytes())
-              .put("modified", ResponseEnvelope.time(copy.stamp().modified()))
+              .put("size", copy.fingerprint().sizeBytes())
+              .put("modified", ResponseEnvelope.time(copy.fingerprint().modified()))
               .put("relation", copy.relation().toString())
               .put("sha256", copy.sha256())
               .put("verified", ResponseEnvelope.timeOrNull(copy.verified())));
     }
     return new JsonObject()
         .put("key", entry.key())
-        .put("size", entry.stamp().sizeBytes())
-        .put("modified", ResponseEnvelope.time(entry.stamp().modified()))
+        .put("size", entry.fingerprint().sizeBytes())
+        .put("modified", ResponseEnvelope.time(entry.fingerprint().modified()))
         .put("etag", entry.etag())
         .put("origin", entry.originId())
         .put("conflict_of", entry.conflictOf())

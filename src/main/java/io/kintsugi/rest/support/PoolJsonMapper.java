@@ -1,12 +1,13 @@
 package io.kintsugi.rest.support;
 
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainView;
 import io.kintsugi.contract.origin.OriginRegistryContract.OriginView;
 import io.kintsugi.contract.origin.OriginRegistryContract.PlacementExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.PoolView;
 import io.kintsugi.contract.origin.OriginRegistryContract.RebalanceView;
+import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PoolConfig;
-import io.kintsugi.rest.resource.OriginResource;
 import io.kintsugi.web.DurationFormat;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.json.JsonArray;
@@ -24,12 +25,12 @@ public final class PoolJsonMapper {
     var settings = new JsonObject();
     new TreeMap<>(definition.settings()).forEach(settings::put);
     var body =
-        OriginResource.toJson(view.state())
+        toJson(view.state())
             .put("origin_type", definition.kind().label())
             .put("settings", settings)
             .put("credentials", new JsonArray(view.credentials()))
             .put("source", view.source())
-            .put("role", OriginResource.role(definition.holdsFiles()));
+            .put("role", role(definition.holdsFiles()));
     backend(view).forEach(field -> body.put(field.getKey(), field.getValue()));
     var drain = view.drain();
     return body.put("drain", drain == null ? null : toJson(drain));
@@ -172,5 +173,32 @@ public final class PoolJsonMapper {
         .put("strategy", explanation.strategy().label())
         .put("origins", origins)
         .put("refused", explanation.rejectionReason());
+  }
+
+  public static JsonObject toJson(OriginState origin) {
+    return new JsonObject()
+        .put("id", origin.id())
+        .put("kind", origin.kind().label())
+        .put("path", origin.path())
+        .put("domain", origin.domain())
+        .put("priority", origin.priority())
+        .put("health", origin.health().label())
+        .put("marker", origin.marker().label())
+        .put("incarnation", origin.incarnation())
+        .put("writable", origin.writable())
+        .put("total_bytes", origin.totalBytes())
+        .put("free_bytes", origin.freeBytes())
+        .put("free_inodes", origin.freeInodes())
+        .put("latency_p50_ms", JsonNumbers.rounded(origin.latencyP50Millis()))
+        .put("latency_p99_ms", JsonNumbers.rounded(origin.latencyP99Millis()))
+        .put("consecutive_failures", origin.consecutiveFailures())
+        .put("last_check", ResponseEnvelope.time(origin.lastCheck()))
+        .put("reason", origin.reason())
+        .put("safe_mode_reason", origin.safeModeReason())
+        .put("flags", new JsonArray(origin.flags()));
+  }
+
+  public static String role(boolean files) {
+    return (files ? OriginRole.FILES : OriginRole.SHARDS).label();
   }
 }

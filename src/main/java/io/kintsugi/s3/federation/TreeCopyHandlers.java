@@ -97,7 +97,8 @@ public final class TreeCopyHandlers {
     if (federatedBuckets.contains(copy.bucket())) {
       return writeHandlers
           .send(sink, copy.bucket(), copy.key(), opened.lengthBytes(), condition)
-          .map(stored -> new CopyResult(stored.entry().etag(), stored.entry().stamp().modified()));
+          .map(stored ->
+              new CopyResult(stored.entry().etag(), stored.entry().fingerprint().modified()));
     }
     var targetInfo = info == null ? opened.info() : info;
     return env.bus()

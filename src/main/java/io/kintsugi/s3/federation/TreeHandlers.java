@@ -152,9 +152,9 @@ public final class TreeHandlers {
                 new CatalogContract.ListedObject(
                     entry.key(),
                     entry.etag(),
-                    entry.stamp().sizeBytes(),
+                    entry.fingerprint().sizeBytes(),
                     entry.etag(),
-                    entry.stamp().modified()))
+                    entry.fingerprint().modified()))
             .toList(),
         page.commonPrefixes(),
         page.next());

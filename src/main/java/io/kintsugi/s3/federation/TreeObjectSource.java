@@ -88,11 +88,11 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
 
   static ObjectInfo toObjectInfo(Entry entry) {
     return new ObjectInfo(
-        entry.stamp().sizeBytes(),
+        entry.fingerprint().sizeBytes(),
         entry.etag(),
         null,
         Map.of(),
         Map.of(),
-        entry.stamp().modified());
+        entry.fingerprint().modified());
   }
 }

@@ -33,11 +33,12 @@ class FileContentVersionTest {
   private static FileReplica replica(
       String origin,
       int priority,
-      Fingerprint stamp,
+      Fingerprint fingerprint,
       @Nullable String hash,
       @Nullable String corruptHash) {
-    var record = hash == null ? null : new FileRecord(origin, "k", stamp, hash, NEW, corruptHash);
-    return new FileReplica(new Source(origin, "", priority), 0, "k", stamp, record);
+    var record =
+        hash == null ? null : new FileRecord(origin, "k", fingerprint, hash, NEW, corruptHash);
+    return new FileReplica(new Source(origin, "", priority), 0, "k", fingerprint, record);
   }
 
   private static List<String> relations(FileContentVersion version) {
@@ -118,8 +119,8 @@ class FileContentVersionTest {
 
   @Test
   void corruptReplicaIsPrimaryOnlyWhenAlone() {
-    var stamp = new Fingerprint(5, OLD, "t");
-    var corrupt = replica("a", 10, stamp, ONE, OTHER);
+    var fingerprint = new Fingerprint(5, OLD, "t");
+    var corrupt = replica("a", 10, fingerprint, ONE, OTHER);
     var intact = replica("b", 20, 5, OLD, ONE);
     assertThat(
             relations(

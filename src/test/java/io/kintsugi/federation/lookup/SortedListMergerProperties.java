@@ -20,7 +20,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 /// Compares the merge of random listings with a reference model (B2).
 class SortedListMergerProperties {
-  private static final Fingerprint STAMP = new Fingerprint(1, Instant.EPOCH, null);
+  private static final Fingerprint FINGERPRINT = new Fingerprint(1, Instant.EPOCH, null);
   private static final String[] PIECES = {"a", "b", "/", "-", " ", "é", "\uFF5E", "😀", ".", "0"};
 
   @ParameterizedTest
@@ -63,7 +63,7 @@ class SortedListMergerProperties {
         merger.add(
             i,
             listing.subList(offsets[i], to).stream()
-                .map(key -> new SourceListEntry(source, key, STAMP))
+                .map(key -> new SourceListEntry(source, key, FINGERPRINT))
                 .toList());
         offsets[i] = to;
         if (to == listing.size()) {

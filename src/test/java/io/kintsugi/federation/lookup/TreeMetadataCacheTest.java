@@ -46,9 +46,9 @@ class TreeMetadataCacheTest {
   private TreeMetadataCache cache = new TreeMetadataCache(InstantSource.fixed(AT), 10_000_000);
 
   private static Entry entry(String key) {
-    var stamp = new Fingerprint(3, AT, null);
-    var copy = new Copy("nas", key, stamp, ReplicaRelation.CHOSEN, null, null);
-    return new Entry(key, stamp, "e", "nas", null, List.of(copy));
+    var fingerprint = new Fingerprint(3, AT, null);
+    var copy = new Copy("nas", key, fingerprint, ReplicaRelation.CHOSEN, null, null);
+    return new Entry(key, fingerprint, "e", "nas", null, List.of(copy));
   }
 
   private static ListEntries listRequest(
@@ -209,16 +209,19 @@ class TreeMetadataCacheTest {
   @Test
   @DisplayName("B7: replicas on unreachable origins stay cached")
   void retainsReplicasOnUnreachableOrigins() {
-    var stamp = new Fingerprint(3, AT, null);
+    var fingerprint = new Fingerprint(3, AT, null);
     var both =
         List.of(
             copy("nas", ReplicaRelation.CHOSEN),
             copy("box", ReplicaRelation.SAME),
             copy("usb", ReplicaRelation.DIFFERS));
     cache.update(
-        cache.currentSequence(), TREE, new Entry("k", stamp, "e", "nas", null, both), List.of());
+        cache.currentSequence(),
+        TREE,
+        new Entry("k", fingerprint, "e", "nas", null, both),
+        List.of());
     var left =
-        new Entry("k", stamp, "e", "box", null, List.of(copy("box", ReplicaRelation.CHOSEN)));
+        new Entry("k", fingerprint, "e", "box", null, List.of(copy("box", ReplicaRelation.CHOSEN)));
     cache.update(cache.currentSequence(), TREE, left, UNREACHABLE);
     var found = cache.find(TREE, "k", UNREACHABLE);
     assertThat(found).isNotNull();
@@ -241,13 +244,18 @@ class TreeMetadataCacheTest {
       var key = "photos/%d/%07d.jpg".formatted(i / 500, i);
       var copies = new ArrayList<Copy>();
       for (var origin : List.of("nas", "box")) {
-        var stamp = new Fingerprint(i, AT.plusSeconds(i), "tag" + i);
+        var fingerprint = new Fingerprint(i, AT.plusSeconds(i), "tag" + i);
         var path = "pictures/" + key;
         copies.add(
             new Copy(
-                origin, path, stamp, ReplicaRelation.SAME, "%064d".formatted(i), AT.plusNanos(i)));
+                origin,
+                path,
+                fingerprint,
+                ReplicaRelation.SAME,
+                "%064d".formatted(i),
+                AT.plusNanos(i)));
       }
-      var primary = copies.getFirst().stamp();
+      var primary = copies.getFirst().fingerprint();
       entries.add(new Entry(key, primary, "%040d".formatted(i), "nas", null, copies));
     }
     var page = new EntryPage(entries, List.of(), "photos/" + (from + 999), true, List.of());

@@ -20,17 +20,17 @@ class WriteIntentOverlayTest {
   private static final Instant EARLIER = CREATED_AT.minusSeconds(60);
   private static final Instant LATER = CREATED_AT.plusSeconds(60);
 
-  private static Fingerprint stamp(long size, Instant modified, @Nullable String tag) {
+  private static Fingerprint fingerprint(long size, Instant modified, @Nullable String tag) {
     return new Fingerprint(size, modified, tag);
   }
 
-  private static FileReplica copy(String origin, Fingerprint stamp) {
-    return new FileReplica(new Source(origin, "", 1), 0, "k", stamp, null);
+  private static FileReplica copy(String origin, Fingerprint fingerprint) {
+    return new FileReplica(new Source(origin, "", 1), 0, "k", fingerprint, null);
   }
 
   private static PendingReplica observed(
-      String origin, @Nullable Fingerprint stamp, boolean target) {
-    return new PendingReplica(origin, "k", true, stamp, target);
+      String origin, @Nullable Fingerprint fingerprint, boolean target) {
+    return new PendingReplica(origin, "k", true, fingerprint, target);
   }
 
   private static PendingReplica unreachable(String origin, @Nullable Fingerprint known) {
@@ -62,15 +62,15 @@ class WriteIntentOverlayTest {
   @DisplayName("a tombstone hides the replica on a recovered origin")
   void tombstoneHidesOldReplica() {
     var intent = intent(IntentKind.DELETED, false, unreachable("b", null));
-    assertThat(visibleOrigins(intent, copy("b", stamp(3, EARLIER, "x")))).isEmpty();
+    assertThat(visibleOrigins(intent, copy("b", fingerprint(3, EARLIER, "x")))).isEmpty();
   }
 
   @Test
   @DisplayName("a file written after the delete is visible")
   void newerFileIsVisible() {
-    var intent = intent(IntentKind.DELETED, false, unreachable("b", stamp(3, EARLIER, "x")));
-    assertThat(visibleOrigins(intent, copy("b", stamp(3, LATER, "y")))).containsExactly("b");
-    assertThat(visibleOrigins(intent, copy("c", stamp(3, EARLIER, "x"))))
+    var intent = intent(IntentKind.DELETED, false, unreachable("b", fingerprint(3, EARLIER, "x")));
+    assertThat(visibleOrigins(intent, copy("b", fingerprint(3, LATER, "y")))).containsExactly("b");
+    assertThat(visibleOrigins(intent, copy("c", fingerprint(3, EARLIER, "x"))))
         .as("an origin that the intent no longer covers")
         .containsExactly("c");
   }
@@ -78,13 +78,15 @@ class WriteIntentOverlayTest {
   @Test
   @DisplayName("on an observed origin only the recorded file is hidden")
   void observedLocationHidesOnlyRecordedFile() {
-    var intent = intent(IntentKind.DELETED, false, observed("a", stamp(3, EARLIER, "x"), false));
-    assertThat(visibleOrigins(intent, copy("a", stamp(3, EARLIER, "x")))).isEmpty();
-    assertThat(visibleOrigins(intent, copy("a", stamp(3, EARLIER, "y"))))
+    var intent =
+        intent(IntentKind.DELETED, false, observed("a", fingerprint(3, EARLIER, "x"), false));
+    assertThat(visibleOrigins(intent, copy("a", fingerprint(3, EARLIER, "x")))).isEmpty();
+    assertThat(visibleOrigins(intent, copy("a", fingerprint(3, EARLIER, "y"))))
         .as("only permissions changed")
         .isEmpty();
-    assertThat(visibleOrigins(intent, copy("a", stamp(4, EARLIER, "x")))).containsExactly("a");
-    assertThat(visibleOrigins(intent, copy("a", stamp(3, EARLIER.minusSeconds(9), "x"))))
+    assertThat(visibleOrigins(intent, copy("a", fingerprint(4, EARLIER, "x"))))
+        .containsExactly("a");
+    assertThat(visibleOrigins(intent, copy("a", fingerprint(3, EARLIER.minusSeconds(9), "x"))))
         .as("an unrecognized file is kept")
         .containsExactly("a");
   }
@@ -93,7 +95,7 @@ class WriteIntentOverlayTest {
   @DisplayName("a file without a modification time stays visible")
   void fileWithoutTimestampStaysVisible() {
     var intent = intent(IntentKind.DELETED, false, unreachable("b", null));
-    assertThat(visibleOrigins(intent, copy("b", stamp(3, Instant.EPOCH, null))))
+    assertThat(visibleOrigins(intent, copy("b", fingerprint(3, Instant.EPOCH, null))))
         .containsExactly("b");
   }
 
@@ -107,8 +109,8 @@ class WriteIntentOverlayTest {
   @Test
   @DisplayName("an interrupted write exposes either the old or the new content")
   void interruptedWriteExposesOldOrNewContent() {
-    var old = stamp(2, EARLIER, "old");
-    var fresh = stamp(3, EARLIER.plusSeconds(1), "new");
+    var old = fingerprint(2, EARLIER, "old");
+    var fresh = fingerprint(3, EARLIER.plusSeconds(1), "new");
     var intent =
         intent(IntentKind.WRITTEN, true, observed("a", old, true), observed("b", old, true));
     assertThat(visibleOrigins(intent, copy("a", old), copy("b", old))).containsExactly("a", "b");
@@ -138,8 +140,8 @@ class WriteIntentOverlayTest {
             List.of(observed("a", null, true), unreachable("b", null)),
             List.of(unreachable("b", null)),
             CREATED_AT);
-    assertThat(visibleOrigins(intent, copy("b", stamp(3, EARLIER, "x")))).isEmpty();
-    assertThat(visibleOrigins(intent, copy("b", stamp(3, CREATED_AT.plusSeconds(1), "x"))))
+    assertThat(visibleOrigins(intent, copy("b", fingerprint(3, EARLIER, "x")))).isEmpty();
+    assertThat(visibleOrigins(intent, copy("b", fingerprint(3, CREATED_AT.plusSeconds(1), "x"))))
         .as("written between the two")
         .containsExactly("b");
   }

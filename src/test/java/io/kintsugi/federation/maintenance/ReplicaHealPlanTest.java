@@ -30,13 +30,13 @@ class ReplicaHealPlanTest {
 
   private static FileReplica replica(
       String origin,
-      Fingerprint stamp,
+      Fingerprint fingerprint,
       String readTag,
       @Nullable String hash,
       @Nullable String corruptHash) {
-    var read = new Fingerprint(stamp.sizeBytes(), stamp.modified(), readTag);
+    var read = new Fingerprint(fingerprint.sizeBytes(), fingerprint.modified(), readTag);
     var record = hash == null ? null : new FileRecord(origin, "k", read, hash, NEW, corruptHash);
-    return new FileReplica(new Source(origin, "", 10), 0, "k", stamp, record);
+    return new FileReplica(new Source(origin, "", 10), 0, "k", fingerprint, record);
   }
 
   private static HealAction planHeal(List<FileReplica> copies, Map<String, String> unreachable) {

@@ -317,11 +317,11 @@ class TreeFaultsTest extends TreeMaintenanceFixture {
 
   @Test
   void missingCorruptFileIsReportedAgainWhenItReturns() {
-    var stamp =
+    var fingerprint =
         new io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint(
             5, FakeFileOrigins.AT, null);
     var corruptRecord =
-        new FileRecord("a", "k", stamp, "1".repeat(64), FakeFileOrigins.AT, "2".repeat(64));
+        new FileRecord("a", "k", fingerprint, "1".repeat(64), FakeFileOrigins.AT, "2".repeat(64));
     files.records.put(new FileName("a", "k"), corruptRecord);
     var reported = new ArrayList<CorruptReplica>();
     var registry =
