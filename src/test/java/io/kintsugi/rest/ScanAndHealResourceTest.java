@@ -56,7 +56,7 @@ class ScanAndHealResourceTest extends RestFixture {
   void forwardsOtherStrategiesToScanner() {
     client.call(
         "POST", "/admin/scan/start", "{\"strategy\":{\"type\":\"Smart\",\"sample_rate\":0.1}}");
-    assertThat(stubs.lastRequest(ScanContract.START_SCAN).strategy()).isEqualTo("Smart");
+    assertThat(stubs.lastRequest(ScanContract.START_SCAN).strategy()).isEqualTo(ScanStrategy.SMART);
   }
 
   @Test

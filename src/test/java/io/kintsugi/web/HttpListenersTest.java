@@ -72,7 +72,7 @@ class HttpListenersTest {
       var client = vertx.createHttpClient(new HttpClientOptions().setKeepAlive(false));
       names.add(
           client
-              .request(HttpMethod.GET, port, host, "/")
+              .request(HttpMethod.GET, port, host.contains(":") ? "[" + host + "]" : host, "/")
               .compose(request -> request.send())
               .compose(response -> response.body())
               .await()
