@@ -1,8 +1,8 @@
 package io.kintsugi.cache;
 
 import io.kintsugi.cache.CacheConfig.Mode;
+import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import io.kintsugi.core.Pure;
-import java.util.Locale;
 
 /// Decides whether an object version is admitted to the offline cache.
 @Pure
@@ -12,27 +12,12 @@ final class CacheAdmissionPolicy {
 
   static final long MIN_FREE_BYTES = 1L << 30;
 
-  enum Reason {
-    WANTED,
-    OFF,
-    LOCAL,
-    TOO_LARGE,
-    THERE,
-    DISK_FULL,
-    /// The limit of concurrent cache writes is reached.
-    BUSY;
-
-    String wireName() {
-      return name().toLowerCase(Locale.ROOT).replace('_', '-');
-    }
-  }
-
   private CacheAdmissionPolicy() {}
 
   /// @param remote whether any shard is on a remote origin
   /// @param alreadyCached whether an entry exists or is being written
   /// @param freeBytes the free space on the cache disk
-  static Reason decide(
+  static AdmissionDecision decide(
       CacheConfig config,
       long sizeBytes,
       boolean remote,
@@ -40,20 +25,22 @@ final class CacheAdmissionPolicy {
       boolean busy,
       long freeBytes) {
     if (config.mode() == Mode.OFF || config.limitBytes() == 0) {
-      return Reason.OFF;
+      return AdmissionDecision.DISABLED;
     }
     if (config.mode() == Mode.REMOTE && !remote) {
-      return Reason.LOCAL;
+      return AdmissionDecision.NOT_REMOTE;
     }
     if (alreadyCached) {
-      return Reason.THERE;
+      return AdmissionDecision.ALREADY_CACHED;
     }
     if (CacheFile.fileBytes(sizeBytes) > config.limitBytes() / MAX_ENTRY_DIVISOR) {
-      return Reason.TOO_LARGE;
+      return AdmissionDecision.TOO_LARGE;
     }
     if (busy) {
-      return Reason.BUSY;
+      return AdmissionDecision.TOO_MANY_WRITES;
     }
-    return freeBytes - sizeBytes < MIN_FREE_BYTES ? Reason.DISK_FULL : Reason.WANTED;
+    return freeBytes - sizeBytes < MIN_FREE_BYTES
+        ? AdmissionDecision.DISK_FULL
+        : AdmissionDecision.ADMITTED;
   }
 }

@@ -1,6 +1,7 @@
 package io.kintsugi.cache;
 
 import io.kintsugi.cache.CacheIndex.Entry;
+import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import io.kintsugi.contract.CacheContract.AdmissionResult;
 import io.kintsugi.contract.CacheContract.CacheView;
 import io.kintsugi.contract.CacheContract.CheckAdmission;
@@ -104,7 +105,7 @@ final class OfflineCache {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST, "Invalid version id or size for version " + version);
     }
-    var reason =
+    var decision =
         CacheAdmissionPolicy.decide(
             config,
             request.sizeBytes(),
@@ -112,16 +113,17 @@ final class OfflineCache {
             index.contains(version) || lockedVersions.contains(version),
             lockedVersions.size() >= MAX_CONCURRENT_WRITES,
             freeBytes);
-    return new AdmissionResult(reason == CacheAdmissionPolicy.Reason.WANTED, reason.wireName());
+    return new AdmissionResult(decision);
   }
 
   Future<EmptyResponse> store(StoreCopy request) {
     var version = request.versionId();
     var admission = checkAdmission(new CheckAdmission(version, request.sizeBytes(), true));
-    if (!admission.admitted()) {
+    if (admission.decision() != AdmissionDecision.ADMITTED) {
       return Future.failedFuture(
           KintsugiException.of(
-              FailureCode.CONFLICT, "The cache did not admit the version: " + admission.reason()));
+              FailureCode.CONFLICT,
+              "The cache did not admit the version: " + admission.decision()));
     }
     lockedVersions.add(version);
     var source = env.streams().accept(request.body(), StreamTransport.OBJECT_WINDOW_BYTES);
@@ -193,12 +195,14 @@ final class OfflineCache {
       return Future.succeededFuture(
           cause instanceof IOException
               ? KintsugiException.of(
-                  FailureCode.UNAVAILABLE, "Cannot read the cache entry: " + cause.getMessage())
+                      FailureCode.UNAVAILABLE, "Cannot read the cache entry: " + cause.getMessage())
+                  .withCause(cause)
               : KintsugiException.from(cause));
     }
     var damage =
         KintsugiException.of(
-            FailureCode.CORRUPT, "The cache entry is corrupt: " + cause.getMessage());
+                FailureCode.CORRUPT, "The cache entry is corrupt: " + cause.getMessage())
+            .withCause(cause);
     // Lock the version, so that the pending delete cannot remove a newly stored file.
     if (!lockedVersions.add(version)) {
       return Future.succeededFuture(damage);

@@ -1,6 +1,7 @@
 package io.kintsugi.common;
 
 import io.kintsugi.contract.CacheContract;
+import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import io.kintsugi.contract.CacheContract.CheckAdmission;
 import io.kintsugi.contract.CacheContract.CopyOpened;
 import io.kintsugi.contract.CacheContract.ReadCopy;
@@ -50,9 +51,9 @@ public final class OfflineCacheClient {
     return env.bus()
         .request(CacheContract.CHECK_ADMISSION, new CheckAdmission(id, sizeBytes, isRemote))
         .map(admission -> {
-          disabled = admission.reason().equals("off");
-          remoteOnly = remoteOnly || admission.reason().equals("local");
-          return admission.admitted()
+          disabled = admission.decision() == AdmissionDecision.DISABLED;
+          remoteOnly = remoteOnly || admission.decision() == AdmissionDecision.NOT_REMOTE;
+          return admission.decision() == AdmissionDecision.ADMITTED
               ? Optional.of(startStore(id, sizeBytes))
               : Optional.<CacheWriteTee>empty();
         })

@@ -35,9 +35,18 @@ public final class CacheContract {
   /// @param remote whether any of its shards is on a remote origin
   public record CheckAdmission(String versionId, long sizeBytes, boolean remote) {}
 
-  /// The admission decision and its reason. The reasons `off` and `local` apply until the node
-  /// restarts.
-  public record AdmissionResult(boolean admitted, String reason) {}
+  public record AdmissionResult(AdmissionDecision decision) {}
+
+  /// Whether a version is admitted, or why not. `DISABLED` and `NOT_REMOTE` apply until a restart.
+  public enum AdmissionDecision {
+    ADMITTED,
+    DISABLED,
+    NOT_REMOTE,
+    TOO_LARGE,
+    ALREADY_CACHED,
+    DISK_FULL,
+    TOO_MANY_WRITES
+  }
 
   public record StoreCopy(String versionId, long sizeBytes, StreamOffer body) {}
 

@@ -1,6 +1,9 @@
 package io.kintsugi.core;
 
+import org.jspecify.annotations.Nullable;
+
 /// Stable error codes shared by all features, each with the HTTP status that the REST API returns.
+
 public enum FailureCode {
   /// The input is malformed or has one invalid field.
   INVALID_REQUEST(400),
@@ -36,5 +39,15 @@ public enum FailureCode {
 
   public int status() {
     return status;
+  }
+
+  /// Returns the named code, or `fallback` if it is absent or unknown to this version.
+  public static FailureCode parse(@Nullable String name, FailureCode fallback) {
+    for (var code : values()) {
+      if (code.name().equals(name)) {
+        return code;
+      }
+    }
+    return fallback;
   }
 }

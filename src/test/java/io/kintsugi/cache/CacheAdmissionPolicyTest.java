@@ -2,8 +2,8 @@ package io.kintsugi.cache;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import io.kintsugi.cache.CacheAdmissionPolicy.Reason;
 import io.kintsugi.cache.CacheConfig.Mode;
+import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import java.nio.file.Path;
 import org.junit.jupiter.api.Test;
 
@@ -19,9 +19,9 @@ class CacheAdmissionPolicyTest {
   void admitsNothingWhenDisabled() {
     assertThat(
             CacheAdmissionPolicy.decide(config(Mode.OFF, 1 << 20), 1, true, false, false, PLENTY))
-        .isEqualTo(Reason.OFF);
+        .isEqualTo(AdmissionDecision.DISABLED);
     assertThat(CacheAdmissionPolicy.decide(config(Mode.ALL, 0), 0, true, false, false, PLENTY))
-        .isEqualTo(Reason.OFF);
+        .isEqualTo(AdmissionDecision.DISABLED);
   }
 
   @Test
@@ -29,14 +29,14 @@ class CacheAdmissionPolicyTest {
     assertThat(
             CacheAdmissionPolicy.decide(
                 config(Mode.REMOTE, 1 << 20), 1, false, false, false, PLENTY))
-        .isEqualTo(Reason.LOCAL);
+        .isEqualTo(AdmissionDecision.NOT_REMOTE);
     assertThat(
             CacheAdmissionPolicy.decide(
                 config(Mode.REMOTE, 1 << 20), 1, true, false, false, PLENTY))
-        .isEqualTo(Reason.WANTED);
+        .isEqualTo(AdmissionDecision.ADMITTED);
     assertThat(
             CacheAdmissionPolicy.decide(config(Mode.ALL, 1 << 20), 1, false, false, false, PLENTY))
-        .isEqualTo(Reason.WANTED);
+        .isEqualTo(AdmissionDecision.ADMITTED);
   }
 
   @Test
@@ -44,21 +44,21 @@ class CacheAdmissionPolicyTest {
     var config = config(Mode.ALL, 1 << 20);
     long largest = (1 << 20) / CacheAdmissionPolicy.MAX_ENTRY_DIVISOR;
     assertThat(CacheAdmissionPolicy.decide(config, largest, true, false, false, PLENTY))
-        .isEqualTo(Reason.TOO_LARGE);
+        .isEqualTo(AdmissionDecision.TOO_LARGE);
     assertThat(CacheAdmissionPolicy.decide(config, largest - 100, true, false, false, PLENTY))
-        .isEqualTo(Reason.WANTED);
+        .isEqualTo(AdmissionDecision.ADMITTED);
   }
 
   @Test
   void rejectsWhenCachedBusyOrDiskFull() {
     var config = config(Mode.ALL, 1 << 20);
     assertThat(CacheAdmissionPolicy.decide(config, 1, true, true, false, PLENTY))
-        .isEqualTo(Reason.THERE);
+        .isEqualTo(AdmissionDecision.ALREADY_CACHED);
     assertThat(CacheAdmissionPolicy.decide(config, 1, true, false, true, PLENTY))
-        .isEqualTo(Reason.BUSY);
+        .isEqualTo(AdmissionDecision.TOO_MANY_WRITES);
     assertThat(
             CacheAdmissionPolicy.decide(
                 config, 1, true, false, false, CacheAdmissionPolicy.MIN_FREE_BYTES))
-        .isEqualTo(Reason.DISK_FULL);
+        .isEqualTo(AdmissionDecision.DISK_FULL);
   }
 }

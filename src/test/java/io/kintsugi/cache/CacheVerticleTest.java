@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.CacheContract;
+import io.kintsugi.contract.CacheContract.AdmissionDecision;
 import io.kintsugi.contract.CacheContract.CacheView;
 import io.kintsugi.contract.CacheContract.CheckAdmission;
 import io.kintsugi.contract.CacheContract.CopyOpened;
@@ -130,7 +131,7 @@ class CacheVerticleTest {
     return caller.request(CacheContract.GET_CACHE, new GetCache());
   }
 
-  private String checkAdmission(int number, long sizeBytes) {
+  private AdmissionDecision checkAdmission(int number, long sizeBytes) {
     return caller
         .runOnContext(() ->
             caller
@@ -139,7 +140,7 @@ class CacheVerticleTest {
                 .request(
                     CacheContract.CHECK_ADMISSION,
                     new CheckAdmission(version(number), sizeBytes, true)))
-        .reason();
+        .decision();
   }
 
   private Path file(int number) {
@@ -198,7 +199,7 @@ class CacheVerticleTest {
         .satisfies(e -> assertThat(KintsugiException.from(e).is(FailureCode.CORRUPT)).isTrue());
     assertReadFails(1, FailureCode.NOT_FOUND);
     assertThat(view().damaged()).isEqualTo(1);
-    assertThat(checkAdmission(1, 300_000)).isEqualTo("wanted");
+    assertThat(checkAdmission(1, 300_000)).isEqualTo(AdmissionDecision.ADMITTED);
     store(1, content(1, 300_000));
     assertThat(read(1, 0, 300_000)).isEqualTo(content(1, 300_000));
   }
@@ -232,11 +233,11 @@ class CacheVerticleTest {
     while (view().damaged() == 0) {
       vertx.timer(10, TimeUnit.MILLISECONDS).await();
     }
-    assertThat(checkAdmission(1, 1000)).isEqualTo("there");
+    assertThat(checkAdmission(1, 1000)).isEqualTo(AdmissionDecision.ALREADY_CACHED);
     beforeRemoving.countDown();
     assertThatThrownBy(() -> opened.future().await())
         .satisfies(e -> assertThat(KintsugiException.from(e).is(FailureCode.CORRUPT)).isTrue());
-    assertThat(checkAdmission(1, 1000)).isEqualTo("wanted");
+    assertThat(checkAdmission(1, 1000)).isEqualTo(AdmissionDecision.ADMITTED);
   }
 
   @Test
@@ -268,7 +269,7 @@ class CacheVerticleTest {
             .bus()
             .request(CacheContract.READ_COPY, request)
             .onComplete(_ ->
-                source.cancel(KintsugiException.of(FailureCode.CANCELLED, "the client went away")));
+                source.cancel(KintsugiException.of(FailureCode.CANCELLED, "client disconnected")));
       });
     }
     assertThat(read(19, 0, content.length - 19)).hasSize(content.length - 19);
@@ -339,23 +340,23 @@ class CacheVerticleTest {
               var stored =
                   caller.env().bus().requestWithBody(sink, CacheContract.STORE_COPY, request);
               sink.write(Buffer.buffer(new byte[100]));
-              sink.abort(KintsugiException.of(FailureCode.CANCELLED, "the client went away"));
+              sink.abort(KintsugiException.of(FailureCode.CANCELLED, "client disconnected"));
               return stored;
             }))
         .isInstanceOf(Exception.class);
     assertReadFails(1, FailureCode.NOT_FOUND);
-    assertThat(checkAdmission(1, 100)).isEqualTo("wanted");
+    assertThat(checkAdmission(1, 100)).isEqualTo(AdmissionDecision.ADMITTED);
   }
 
   @Test
   void reportsAdmissionReasons() {
-    assertThat(checkAdmission(1, 100)).isEqualTo("wanted");
+    assertThat(checkAdmission(1, 100)).isEqualTo(AdmissionDecision.ADMITTED);
     store(1, content(1, 100));
-    assertThat(checkAdmission(1, 100)).isEqualTo("there");
-    assertThat(checkAdmission(2, LIMIT_BYTES)).isEqualTo("too-large");
+    assertThat(checkAdmission(1, 100)).isEqualTo(AdmissionDecision.ALREADY_CACHED);
+    assertThat(checkAdmission(2, LIMIT_BYTES)).isEqualTo(AdmissionDecision.TOO_LARGE);
     vertx.undeploy(deployment).await();
     start("off");
-    assertThat(checkAdmission(3, 100)).isEqualTo("off");
+    assertThat(checkAdmission(3, 100)).isEqualTo(AdmissionDecision.DISABLED);
     assertThat(read(1, 0, 100)).as("existing entries are still served").hasSize(100);
   }
 }

@@ -262,7 +262,7 @@ public final class ObjectFixture extends VerticleBase {
     }
     switch (ending) {
       case END -> sink.end();
-      case ABORT -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "the client went away"));
+      case ABORT -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "client disconnected"));
       case NONE -> {}
     }
   }

@@ -25,20 +25,13 @@ public record FailureBody(
       var details = body.details() == null ? Map.<String, String>of() : body.details();
       var message =
           body.message() == null ? "The peer reported a failure without a message" : body.message();
-      return new KintsugiException(parseCode(body.code()), message, details);
+      return new KintsugiException(
+          FailureCode.parse(body.code(), FailureCode.INTERNAL_ERROR), message, details);
     } catch (IllegalArgumentException e) {
       LOG.warn("Failed to parse failure from peer body={}", json, e);
       return KintsugiException.of(
-          FailureCode.INTERNAL_ERROR, "The peer reported a failure that cannot be parsed");
+              FailureCode.INTERNAL_ERROR, "The peer reported a failure that cannot be parsed")
+          .withCause(e);
     }
-  }
-
-  private static FailureCode parseCode(@Nullable String name) {
-    for (var code : FailureCode.values()) {
-      if (code.name().equals(name)) {
-        return code;
-      }
-    }
-    return FailureCode.INTERNAL_ERROR;
   }
 }

@@ -14,6 +14,9 @@ import org.jspecify.annotations.Nullable;
 
 /// Holds the trace id of the current request. The id is propagated with every bus message and
 /// included in every log line.
+///
+/// Uses Vert.x internals because no public API identifies a per-request (duplicated) context, and
+/// the service provider interface takes an internal type.
 public final class TraceContext {
   private static final ContextLocal<String> LOCAL = ContextLocal.registerLocal(String.class);
   public static final String HEADER = "trace";

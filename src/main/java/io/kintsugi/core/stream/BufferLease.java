@@ -61,6 +61,7 @@ public final class BufferLease implements AutoCloseable {
     }
   }
 
+  /// Extends an internal class because Vert.x casts every buffer to its own implementation.
   private final class LeasedBuffer extends BufferImpl {
     private final AtomicBoolean held = new AtomicBoolean(true);
 

@@ -10,6 +10,8 @@ import org.jspecify.annotations.Nullable;
 
 /// The base class of both stream ends: handshake, failure propagation, pings and timeouts. Handlers
 /// run on the context that created the endpoint, which preserves its [TraceContext].
+///
+/// Uses `ContextInternal.dispatch` because the public `runOnContext` would queue a task per frame.
 abstract class StreamEndpoint {
   private static final long NANOS_PER_MILLI = 1_000_000;
 
@@ -104,7 +106,7 @@ abstract class StreamEndpoint {
       lastSentNanos = System.nanoTime();
       peer.producer()
           .write(new StreamFrame(kind, peer.address().streamId(), number, self, data))
-          .onFailure(_ -> fail(unreachable(), false));
+          .onFailure(cause -> fail(unreachable().withCause(cause), false));
     }
   }
 

@@ -22,6 +22,9 @@ import java.util.Map;
 /// The production [StreamTransport]. All streams of a verticle share one event bus address, because
 /// registering an address costs more than most streams. When the verticle stops, open streams fail
 /// and their peers are notified.
+///
+/// Uses `ContextInternal` because the public API has no close hooks and cannot relate a per-request
+/// context to its verticle.
 public final class StreamMultiplexer implements StreamTransport, Closeable {
   /// Liveness settings for streams.
   ///

@@ -20,7 +20,6 @@ import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
-import java.util.List;
 
 /// Reads a segment's manifest from a shard footer and verifies it against the digest in the
 /// catalog.
@@ -35,18 +34,18 @@ public final class ManifestReader {
 
   /// Returns the manifest from the first shard with an intact footer, or fails with `UNAVAILABLE`.
   public Future<SegmentManifest> read(Segment segment) {
-    return read(segment, segment.locations().stream().filter(ShardLocation::durable).toList(), 0);
-  }
-
-  private Future<SegmentManifest> read(Segment segment, List<ShardLocation> locations, int index) {
-    if (index == locations.size()) {
-      return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, "Cannot read the segment manifest from any shard"));
+    var unavailable =
+        KintsugiException.of(
+            FailureCode.UNAVAILABLE, "Cannot read the segment manifest from any shard");
+    Future<SegmentManifest> manifest = Future.failedFuture("The segment has no durable shard");
+    for (var location : segment.locations()) {
+      if (location.durable()) {
+        manifest =
+            manifest.recover(
+                _ -> readFooter(segment, location).map(footer -> decode(segment, footer)));
+      }
     }
-    return readFooter(segment, locations.get(index))
-        .map(footer -> decode(segment, footer))
-        .recover(_ -> read(segment, locations, index + 1));
+    return manifest.recover(cause -> Future.failedFuture(unavailable.withCause(cause)));
   }
 
   private Future<byte[]> readFooter(Segment segment, ShardLocation location) {

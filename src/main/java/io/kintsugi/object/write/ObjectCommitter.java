@@ -132,17 +132,19 @@ public final class ObjectCommitter {
             sessions.retire(session);
             return Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.TIMEOUT,
-                    "The commit timed out; the write may or may not have taken effect"));
+                        FailureCode.TIMEOUT,
+                        "The commit timed out; the write may or may not have taken effect")
+                    .withCause(failure));
           }
           reservation.release();
           if (failure.is(FailureReason.SESSION)) {
             sessions.invalidate(session, failure.text());
             return Future.failedFuture(
                 KintsugiException.of(
-                    FailureCode.UNAVAILABLE,
-                    "The write session expired. Retry the request.",
-                    FailureReason.SESSION));
+                        FailureCode.UNAVAILABLE,
+                        "The write session expired. Retry the request.",
+                        FailureReason.SESSION)
+                    .withCause(failure));
           }
           return Future.failedFuture(failure);
         })

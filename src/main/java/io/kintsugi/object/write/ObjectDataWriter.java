@@ -114,7 +114,8 @@ public final class ObjectDataWriter {
       segment =
           new StripedSegmentWriter(context, draft, origins, write.quorum(), session, etagHasher);
     } catch (IllegalArgumentException e) {
-      throw KintsugiException.of(FailureCode.INVALID_REQUEST, String.valueOf(e.getMessage()));
+      throw KintsugiException.of(FailureCode.INVALID_REQUEST, String.valueOf(e.getMessage()))
+          .withCause(e);
     }
   }
 
@@ -131,7 +132,8 @@ public final class ObjectDataWriter {
       return Future.failedFuture(e);
     } catch (IllegalArgumentException e) {
       return Future.failedFuture(
-          KintsugiException.of(FailureCode.INVALID_REQUEST, String.valueOf(e.getMessage())));
+          KintsugiException.of(FailureCode.INVALID_REQUEST, String.valueOf(e.getMessage()))
+              .withCause(e));
     }
   }
 

@@ -40,7 +40,9 @@ final class PackedShardSender implements WriteQuorumTracker.ShardWrite {
     var code = response.failureCode();
     if (code != null) {
       var text = response.failureMessage();
-      drop(KintsugiException.of(parseCode(code), text == null ? code : text));
+      drop(
+          KintsugiException.of(
+              FailureCode.parse(code, FailureCode.UNAVAILABLE), text == null ? code : text));
     } else if (failure == null) {
       record = null;
       packed = response.packLocation();
@@ -48,15 +50,6 @@ final class PackedShardSender implements WriteQuorumTracker.ShardWrite {
       flushLatencyNanos = env.nanos() - startNanos;
       onStateChanged.run();
     }
-  }
-
-  private static FailureCode parseCode(String name) {
-    for (var code : FailureCode.values()) {
-      if (code.name().equals(name)) {
-        return code;
-      }
-    }
-    return FailureCode.UNAVAILABLE;
   }
 
   @Override

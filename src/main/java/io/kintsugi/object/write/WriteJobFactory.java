@@ -48,7 +48,7 @@ public final class WriteJobFactory {
       return Future.succeededFuture(
           new WriteJob(bucket, key, sizeBytes, attributes, upload, created));
     } catch (IllegalArgumentException e) {
-      return Future.failedFuture(invalid(String.valueOf(e.getMessage())));
+      return Future.failedFuture(invalid(String.valueOf(e.getMessage())).withCause(e));
     }
   }
 

@@ -30,7 +30,7 @@ public record AuthenticatedRequest(
     var key = credentials.signingKey(signature.date(), signature.region());
     signature.checkSignature(head, payload.headerValue(), key);
     return new AuthenticatedRequest(
-        signature.presigned() ? head.withQueryHeaders() : head,
+        signature.presigned() ? SigV4Signature.withQueryHeaders(head) : head,
         payload,
         payload instanceof PayloadSigningMode.Streaming(var signed, _) && signed
             ? new ChunkSigner(key, signature.timestamp(), signature.scope(), signature.signature())

@@ -3,6 +3,7 @@ package io.kintsugi.s3.auth;
 import io.kintsugi.common.Digests;
 import io.kintsugi.common.SigV4;
 import io.kintsugi.core.Pure;
+import io.kintsugi.s3.protocol.HttpHeaderFormat;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
@@ -11,15 +12,13 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.LocalDateTime;
 import java.time.ZoneOffset;
-import java.time.ZonedDateTime;
-import java.time.format.DateTimeFormatter;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /// Parses and verifies an AWS Signature Version 4 from the `Authorization` header or a presigned
 /// URL.
@@ -57,10 +56,6 @@ public record SigV4Signature(
           "x-amz-signedheaders",
           "x-amz-signature",
           "x-amz-content-sha256");
-
-  public static boolean isSignatureParam(String lowerCaseName) {
-    return SIGNATURE_PARAMS.contains(lowerCaseName);
-  }
 
   public static SigV4Signature parse(S3RequestHead head) {
     var authorization = head.header("authorization");
@@ -285,25 +280,13 @@ public record SigV4Signature(
     if (timestamp != null) {
       return timestamp;
     }
-    var date = parseHttpDate(head.header("date"));
+    var date = HttpHeaderFormat.parseDate(head.header("date"));
     if (date == null) {
       throw S3GatewayException.of(
           S3ErrorCode.ACCESS_DENIED,
           "AWS authentication requires a valid Date or x-amz-date header.");
     }
     return SigV4.TIMESTAMP_FORMAT.format(date.atOffset(ZoneOffset.UTC));
-  }
-
-  /// Returns null if the date is missing or malformed.
-  public static @Nullable Instant parseHttpDate(@Nullable String text) {
-    if (text == null) {
-      return null;
-    }
-    try {
-      return ZonedDateTime.parse(text.strip(), DateTimeFormatter.RFC_1123_DATE_TIME).toInstant();
-    } catch (DateTimeException e) {
-      return null;
-    }
   }
 
   private static Instant parseTimestamp(String timestamp, boolean presigned) {
@@ -316,5 +299,17 @@ public record SigV4Signature(
               S3ErrorCode.ACCESS_DENIED,
               "AWS authentication requires a valid Date or x-amz-date header.");
     }
+  }
+
+  /// Returns a copy that includes the headers from a presigned URL's query.
+  static S3RequestHead withQueryHeaders(S3RequestHead head) {
+    var merged = new LinkedHashMap<>(head.headers());
+    for (var param : head.params()) {
+      var name = param.name().toLowerCase(Locale.ROOT);
+      if (name.startsWith("x-amz-") && !SIGNATURE_PARAMS.contains(name)) {
+        merged.putIfAbsent(name, param.value());
+      }
+    }
+    return new S3RequestHead(head.method(), head.path(), head.params(), merged);
   }
 }

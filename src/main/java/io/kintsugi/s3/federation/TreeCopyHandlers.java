@@ -9,6 +9,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.s3.handler.FederatedBucketCache;
 import io.kintsugi.s3.handler.ObjectSource;
 import io.kintsugi.s3.handler.PutHandlers;
 import io.kintsugi.s3.handler.ShardedObjectSource;
@@ -25,6 +26,7 @@ import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.function.BiFunction;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Handles copies from or to a federated bucket by streaming the data through the gateway.
@@ -172,7 +174,7 @@ public final class TreeCopyHandlers {
           var result =
               ReadPreconditions.parse(context.head(), SOURCE_CONDITION_PREFIX)
                   .evaluate(opened.info());
-          if (result != ReadPreconditions.Result.GO_ON) {
+          if (result != ReadPreconditions.Result.PROCEED) {
             return Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED));
           }
           range.requireWithin(opened.info().sizeBytes());
@@ -198,8 +200,7 @@ public final class TreeCopyHandlers {
   }
 
   /// Pipes a stream into a write. A source failure aborts the write, so that nothing is stored.
-  <T> Future<T> pipe(
-      ByteStreamSource from, java.util.function.Function<ByteStreamSink, Future<T>> store) {
+  <T> Future<T> pipe(ByteStreamSource from, Function<ByteStreamSink, Future<T>> store) {
     var sink = env.streams().offer();
     var stored = store.apply(sink);
     from.pipe()

@@ -1,24 +1,19 @@
 package io.kintsugi.s3.federation;
 
 import io.kintsugi.contract.TreeContract;
-import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.GetTree;
-import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.Tree;
-import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.handler.BucketHandlers;
 import io.kintsugi.s3.handler.GetHandlers;
+import io.kintsugi.s3.handler.ListHandlers;
 import io.kintsugi.s3.http.S3RequestContext;
-import io.kintsugi.s3.protocol.HttpHeaderFormat;
-import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.util.Map;
-import org.jspecify.annotations.Nullable;
 
 /// Routes S3 operations on federated buckets. These buckets have no versions or tags, and are
 /// read-only unless their tree allows writes.
@@ -26,6 +21,7 @@ public final class TreeHandlers {
   private final RuntimeEnvironment env;
   private final String region;
   private final GetHandlers getHandlers;
+  private final ListHandlers listHandlers;
   private final TreeWriteHandlers writeHandlers;
   private final TreeCopyHandlers copyHandlers;
   private final TreeMultipartHandlers multipartHandlers;
@@ -42,6 +38,7 @@ public final class TreeHandlers {
     this.copyHandlers = copyHandlers;
     this.multipartHandlers = multipartHandlers;
     getHandlers = new GetHandlers(env, new TreeObjectSource(env));
+    listHandlers = new ListHandlers(env, new TreeObjectSource(env));
   }
 
   public Future<Void> handle(S3RequestContext context, S3Operation operation) {
@@ -66,8 +63,8 @@ public final class TreeHandlers {
                   _ -> BucketHandlers.respondWithSetting(context.exchange(), get.setting(), false))
               .mapEmpty();
       case S3Operation.GetObjectSetting get -> getHandlers.getSetting(context, get);
-      case S3Operation.ListObjectsV1 list -> listV1(context, list);
-      case S3Operation.ListObjectsV2 list -> listV2(context, list);
+      case S3Operation.ListObjectsV1 list -> listHandlers.listV1(context, list);
+      case S3Operation.ListObjectsV2 list -> listHandlers.listV2(context, list);
       case S3Operation.GetObject get -> getHandlers.get(context, get);
       case S3Operation.GetObjectAttributes get -> getHandlers.getAttributes(context, get);
       case S3Operation.ListObjectVersions _, S3Operation.ListUploads _ ->
@@ -107,56 +104,5 @@ public final class TreeHandlers {
           }
           return tree;
         });
-  }
-
-  private Future<Void> listV1(S3RequestContext context, S3Operation.ListObjectsV1 list) {
-    return fetchPage(context, list.bucket(), list.listOptions(), list.marker())
-        .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV1(list, page)))
-        .mapEmpty();
-  }
-
-  private Future<Void> listV2(S3RequestContext context, S3Operation.ListObjectsV2 list) {
-    var token = list.token();
-    var after = token == null ? list.startAfter() : ListResponseWriter.decodeToken(token);
-    return fetchPage(context, list.bucket(), list.listOptions(), after)
-        .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV2(list, page)))
-        .mapEmpty();
-  }
-
-  private Future<CatalogContract.ObjectPage> fetchPage(
-      S3RequestContext context,
-      String bucket,
-      S3Operation.ListOptions listOptions,
-      @Nullable String after) {
-    return env.bus()
-        .request(
-            TreeContract.LIST_ENTRIES,
-            new ListEntries(
-                bucket, listOptions.prefix(), listOptions.delimiter(), after, listOptions.max()))
-        .map(page -> {
-          TreeObjectSource.addCompletenessHeaders(context.exchange(), page.unreachable());
-          if (page.asOf() != null) {
-            context
-                .exchange()
-                .addResponseHeader(
-                    TreeObjectSource.AS_OF_HEADER, HttpHeaderFormat.formatDate(page.asOf()));
-          }
-          return toObjectPage(page);
-        });
-  }
-
-  private static CatalogContract.ObjectPage toObjectPage(EntryPage page) {
-    return new CatalogContract.ObjectPage(
-        page.entries().stream()
-            .map(entry ->
-                new CatalogContract.ListedObject(
-                    entry.key(),
-                    entry.etag(),
-                    entry.fingerprint().sizeBytes(),
-                    entry.etag(),
-                    entry.fingerprint().modified()))
-            .toList(),
-        page.commonPrefixes(),
-        page.next());
   }
 }

@@ -3,7 +3,9 @@ package io.kintsugi.s3.federation;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.Entry;
+import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FindEntry;
+import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.ReadEntry;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -94,5 +96,40 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
         Map.of(),
         Map.of(),
         entry.fingerprint().modified());
+  }
+
+  @Override
+  public Future<CatalogContract.ObjectPage> list(
+      S3Exchange exchange,
+      String bucket,
+      S3Operation.ListOptions listOptions,
+      @Nullable String after) {
+    return env.bus()
+        .request(
+            TreeContract.LIST_ENTRIES,
+            new ListEntries(
+                bucket, listOptions.prefix(), listOptions.delimiter(), after, listOptions.max()))
+        .map(page -> {
+          addCompletenessHeaders(exchange, page.unreachable());
+          if (page.asOf() != null) {
+            exchange.addResponseHeader(AS_OF_HEADER, HttpHeaderFormat.formatDate(page.asOf()));
+          }
+          return toObjectPage(page);
+        });
+  }
+
+  private static CatalogContract.ObjectPage toObjectPage(EntryPage page) {
+    return new CatalogContract.ObjectPage(
+        page.entries().stream()
+            .map(entry ->
+                new CatalogContract.ListedObject(
+                    entry.key(),
+                    entry.etag(),
+                    entry.fingerprint().sizeBytes(),
+                    entry.etag(),
+                    entry.fingerprint().modified()))
+            .toList(),
+        page.commonPrefixes(),
+        page.next());
   }
 }

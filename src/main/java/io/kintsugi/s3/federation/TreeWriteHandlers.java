@@ -14,14 +14,11 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.s3.handler.DeleteHandlers;
 import io.kintsugi.s3.handler.PutHandlers;
-import io.kintsugi.s3.http.BufferedRequestBody;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.ObjectHeaders;
 import io.kintsugi.s3.protocol.ReadPreconditions;
-import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
-import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
 import io.vertx.core.Future;
 import java.util.LinkedHashMap;
@@ -30,7 +27,6 @@ import java.util.List;
 /// Handles puts and deletes in federated buckets. Files cannot store a content type or user
 /// metadata; a response header reports discarded metadata.
 public final class TreeWriteHandlers {
-  private static final int MAX_DOCUMENT_BYTES = 4 * 1024 * 1024;
 
   private final RuntimeEnvironment env;
   private final PutHandlers putHandlers;
@@ -91,12 +87,7 @@ public final class TreeWriteHandlers {
   }
 
   Future<Void> deleteMany(S3RequestContext context, String bucket) {
-    if (!context.hasIntegrityCheck()) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST, "Missing required header for this request: Content-MD5");
-    }
-    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
-        .map(XmlRequestParser::parseDelete)
+    return DeleteHandlers.readDeleteRequest(env, context)
         .compose(document -> {
           var entries = new LinkedHashMap<String, DeleteEntry>();
           for (var key : document.keys()) {

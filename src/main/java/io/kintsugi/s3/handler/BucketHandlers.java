@@ -2,7 +2,6 @@ package io.kintsugi.s3.handler;
 
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.s3.federation.FederatedBucketCache;
 import io.kintsugi.s3.http.BufferedRequestBody;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;

@@ -163,7 +163,7 @@ public final class CopyHandlers {
             CatalogContract.HEAD_OBJECT,
             new CatalogContract.HeadObject(source.bucket(), source.key(), source.versionId()))
         .compose(found ->
-            conditions.evaluate(found.info()) == ReadPreconditions.Result.GO_ON
+            conditions.evaluate(found.info()) == ReadPreconditions.Result.PROCEED
                 ? Future.succeededFuture(new WritePrecondition(found.info().etag(), null))
                 : Future.failedFuture(S3GatewayException.of(S3ErrorCode.PRECONDITION_FAILED)));
   }

@@ -70,12 +70,7 @@ public final class DeleteHandlers {
   }
 
   public Future<Void> deleteObjects(S3RequestContext context, String bucket) {
-    if (!context.hasIntegrityCheck()) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_REQUEST, "Missing required header for this request: Content-MD5");
-    }
-    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
-        .map(XmlRequestParser::parseDelete)
+    return readDeleteRequest(env, context)
         .compose(document ->
             delete(bucket, distinct(document.keys()))
                 .onSuccess(
@@ -123,11 +118,18 @@ public final class DeleteHandlers {
   }
 
   private static S3GatewayException toError(String failureCode) {
-    for (var code : FailureCode.values()) {
-      if (code.name().equals(failureCode)) {
-        return S3GatewayException.from(KintsugiException.of(code, "The object was not deleted."));
-      }
+    var code = FailureCode.parse(failureCode, FailureCode.INTERNAL_ERROR);
+    return S3GatewayException.from(KintsugiException.of(code, "The object was not deleted."));
+  }
+
+  /// Reads a DeleteObjects body, which S3 requires to be covered by a checksum.
+  public static Future<XmlRequestParser.DeleteRequest> readDeleteRequest(
+      RuntimeEnvironment env, S3RequestContext context) {
+    if (!context.hasIntegrityCheck()) {
+      throw S3GatewayException.of(
+          S3ErrorCode.INVALID_REQUEST, "Missing required header for this request: Content-MD5");
     }
-    return S3GatewayException.of(S3ErrorCode.INTERNAL_ERROR);
+    return BufferedRequestBody.read(env, context, MAX_DOCUMENT_BYTES, true)
+        .map(XmlRequestParser::parseDelete);
   }
 }

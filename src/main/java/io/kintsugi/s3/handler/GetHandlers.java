@@ -9,7 +9,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
-import io.kintsugi.s3.auth.SigV4Signature;
 import io.kintsugi.s3.http.ResponseBodyStreamer;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
@@ -74,7 +73,7 @@ public final class GetHandlers {
     return find(context, get)
         .compose(object -> {
           var result = conditions.evaluate(object.info());
-          if (result == ReadPreconditions.Result.GO_ON) {
+          if (result == ReadPreconditions.Result.PROCEED) {
             return Future.failedFuture(cause);
           }
           respondToUnmetCondition(context.exchange(), result, object.info());
@@ -181,7 +180,7 @@ public final class GetHandlers {
     if (text == null) {
       return true;
     }
-    var date = SigV4Signature.parseHttpDate(text);
+    var date = HttpHeaderFormat.parseDate(text);
     return date == null
         ? ReadPreconditions.unquote(text).equals(info.etag())
         : HttpHeaderFormat.formatDate(info.created()).equals(text.strip());
@@ -223,7 +222,7 @@ public final class GetHandlers {
     var exchange = context.exchange();
     exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, opened.publicId());
     var result = ReadPreconditions.parse(context.head(), "").evaluate(opened.info());
-    if (result != ReadPreconditions.Result.GO_ON) {
+    if (result != ReadPreconditions.Result.PROCEED) {
       source.cancel(KintsugiException.of(FailureCode.CANCELLED, "A precondition is not met"));
       respondToUnmetCondition(exchange, result, opened.info());
       return;
@@ -248,7 +247,7 @@ public final class GetHandlers {
     var info = object.info();
     exchange.addResponseHeader(PutHandlers.VERSION_ID_HEADER, object.publicId());
     var result = ReadPreconditions.parse(context.head(), "").evaluate(info);
-    if (result != ReadPreconditions.Result.GO_ON) {
+    if (result != ReadPreconditions.Result.PROCEED) {
       respondToUnmetCondition(exchange, result, info);
       return null;
     }

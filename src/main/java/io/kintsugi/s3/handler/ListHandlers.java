@@ -6,18 +6,20 @@ import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.ListResponseWriter;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.vertx.core.Future;
-import org.jspecify.annotations.Nullable;
 
 /// Handles ListObjects, ListObjectsV2 and ListObjectVersions.
 public final class ListHandlers {
   private final RuntimeEnvironment env;
+  private final ObjectSource objectSource;
 
-  public ListHandlers(RuntimeEnvironment env) {
+  public ListHandlers(RuntimeEnvironment env, ObjectSource objectSource) {
     this.env = env;
+    this.objectSource = objectSource;
   }
 
   public Future<Void> listV1(S3RequestContext context, S3Operation.ListObjectsV1 list) {
-    return fetchPage(list.bucket(), list.listOptions(), list.marker())
+    return objectSource
+        .list(context.exchange(), list.bucket(), list.listOptions(), list.marker())
         .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV1(list, page)))
         .mapEmpty();
   }
@@ -25,7 +27,8 @@ public final class ListHandlers {
   public Future<Void> listV2(S3RequestContext context, S3Operation.ListObjectsV2 list) {
     var token = list.token();
     var after = token == null ? list.startAfter() : ListResponseWriter.decodeToken(token);
-    return fetchPage(list.bucket(), list.listOptions(), after)
+    return objectSource
+        .list(context.exchange(), list.bucket(), list.listOptions(), after)
         .onSuccess(page -> context.exchange().respond(200, ListResponseWriter.writeV2(list, page)))
         .mapEmpty();
   }
@@ -45,14 +48,5 @@ public final class ListHandlers {
         .onSuccess(
             page -> context.exchange().respond(200, ListResponseWriter.writeVersions(list, page)))
         .mapEmpty();
-  }
-
-  private Future<CatalogContract.ObjectPage> fetchPage(
-      String bucket, S3Operation.ListOptions listOptions, @Nullable String after) {
-    return env.bus()
-        .request(
-            CatalogContract.LIST_OBJECTS,
-            new CatalogContract.ListObjects(
-                bucket, listOptions.prefix(), listOptions.delimiter(), after, listOptions.max()));
   }
 }

@@ -5,10 +5,17 @@ import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.vertx.core.Future;
+import org.jspecify.annotations.Nullable;
 
-/// Reads object metadata and data from either a regular or a federated bucket.
+/// Lists and reads the objects of either a regular or a federated bucket.
 public interface ObjectSource {
   Future<CatalogContract.ObjectHead> head(S3Exchange exchange, S3Operation.GetObject get);
 
   Future<ObjectContract.ObjectOpened> open(S3Exchange exchange, ObjectContract.GetObject request);
+
+  Future<CatalogContract.ObjectPage> list(
+      S3Exchange exchange,
+      String bucket,
+      S3Operation.ListOptions listOptions,
+      @Nullable String after);
 }

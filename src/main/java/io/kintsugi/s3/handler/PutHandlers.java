@@ -6,6 +6,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.s3.http.RequestBodyPump;
+import io.kintsugi.s3.http.RequestBodyVerifier;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.http.S3RequestContext;
 import io.kintsugi.s3.protocol.ObjectHeaders;
@@ -56,7 +57,10 @@ public final class PutHandlers {
     var head = context.head();
     ObjectHeaders.rejectUnsupported(head);
     long size = context.payloadBytes();
-    var info = ObjectHeaders.parseInfoWithChecksums(head, size, env.clock().instant());
+    var info = ObjectHeaders.parseInfo(head, size, env.clock().instant());
+    // Checksum headers can be stored, because the body is verified against them before the commit.
+    var headers = new HashMap<>(info.headers());
+    headers.putAll(RequestBodyVerifier.checksumHeaders(head));
     return store(
             context,
             size,
@@ -70,7 +74,7 @@ public final class PutHandlers {
                             put.key(),
                             size,
                             info.contentType(),
-                            info.headers(),
+                            headers,
                             info.metadata(),
                             ReadPreconditions.parseWriteCondition(head),
                             sink.offer()))

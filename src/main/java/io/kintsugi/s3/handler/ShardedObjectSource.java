@@ -6,6 +6,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.http.S3Exchange;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.vertx.core.Future;
+import org.jspecify.annotations.Nullable;
 
 /// Reads the erasure-coded objects of regular buckets through the catalog and the object verticle.
 public record ShardedObjectSource(RuntimeEnvironment env) implements ObjectSource {
@@ -21,5 +22,18 @@ public record ShardedObjectSource(RuntimeEnvironment env) implements ObjectSourc
   public Future<ObjectContract.ObjectOpened> open(
       S3Exchange exchange, ObjectContract.GetObject request) {
     return env.bus().request(ObjectContract.GET_OBJECT, request);
+  }
+
+  @Override
+  public Future<CatalogContract.ObjectPage> list(
+      S3Exchange exchange,
+      String bucket,
+      S3Operation.ListOptions listOptions,
+      @Nullable String after) {
+    return env.bus()
+        .request(
+            CatalogContract.LIST_OBJECTS,
+            new CatalogContract.ListObjects(
+                bucket, listOptions.prefix(), listOptions.delimiter(), after, listOptions.max()));
   }
 }

@@ -6,7 +6,8 @@ import io.kintsugi.s3.protocol.RunningChecksum;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
-import org.jspecify.annotations.Nullable;
+import java.util.Arrays;
+import java.util.Map;
 
 /// An authenticated request and its HTTP exchange, as passed to the handlers.
 public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest authenticated) {
@@ -26,7 +27,7 @@ public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest authent
       throw new S3GatewayException(
           S3ErrorCode.ENTITY_TOO_LARGE,
           S3ErrorCode.ENTITY_TOO_LARGE.defaultMessage(),
-          java.util.Map.of(
+          Map.of(
               "ProposedSize", Long.toString(length),
               "MaxSizeAllowed", Long.toString(MAX_PUT_BYTES)));
     }
@@ -42,15 +43,7 @@ public record S3RequestContext(S3Exchange exchange, AuthenticatedRequest authent
   public boolean hasIntegrityCheck() {
     return !(authenticated.payload() instanceof PayloadSigningMode.Unsigned)
         || head().header("content-md5") != null
-        || findChecksumHeader() != null;
-  }
-
-  private @Nullable String findChecksumHeader() {
-    for (var kind : RunningChecksum.Algorithm.values()) {
-      if (head().header(kind.header()) != null) {
-        return kind.header();
-      }
-    }
-    return null;
+        || Arrays.stream(RunningChecksum.Algorithm.values())
+            .anyMatch(algorithm -> head().header(algorithm.header()) != null);
   }
 }

@@ -2,11 +2,14 @@ package io.kintsugi.s3.protocol;
 
 import io.kintsugi.core.Pure;
 import java.nio.charset.StandardCharsets;
+import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.ZoneOffset;
+import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.Locale;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /// Formats and validates HTTP header values.
 @Pure
@@ -46,5 +49,17 @@ public final class HttpHeaderFormat {
     return value.chars().allMatch(c -> c < 0x80)
         ? value
         : new String(value.getBytes(StandardCharsets.UTF_8), StandardCharsets.ISO_8859_1);
+  }
+
+  /// Returns null if the date is missing or malformed.
+  public static @Nullable Instant parseDate(@Nullable String text) {
+    if (text == null) {
+      return null;
+    }
+    try {
+      return ZonedDateTime.parse(text.strip(), DateTimeFormatter.RFC_1123_DATE_TIME).toInstant();
+    } catch (DateTimeException e) {
+      return null;
+    }
   }
 }

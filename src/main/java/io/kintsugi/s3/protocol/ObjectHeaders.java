@@ -2,7 +2,6 @@ package io.kintsugi.s3.protocol;
 
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.Pure;
-import io.kintsugi.s3.http.RequestBodyVerifier;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
@@ -75,16 +74,6 @@ public final class ObjectHeaders {
     if (storageClass != null && !STORAGE_CLASSES.contains(storageClass)) {
       throw S3GatewayException.of(S3ErrorCode.INVALID_STORAGE_CLASS);
     }
-  }
-
-  /// Like [#parseInfo], but also stores checksum headers. The body is verified against them before
-  /// the commit.
-  public static ObjectInfo parseInfoWithChecksums(S3RequestHead head, long sizeBytes, Instant now) {
-    var info = parseInfo(head, sizeBytes, now);
-    var headers = new LinkedHashMap<>(info.headers());
-    headers.putAll(RequestBodyVerifier.checksumHeaders(head));
-    return new ObjectInfo(
-        sizeBytes, info.etag(), info.contentType(), headers, info.metadata(), info.created());
   }
 
   /// Returns the metadata that a request specifies for a new object.

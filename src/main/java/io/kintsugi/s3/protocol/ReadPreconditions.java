@@ -3,7 +3,6 @@ package io.kintsugi.s3.protocol;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.Pure;
-import io.kintsugi.s3.auth.SigV4Signature;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
@@ -20,7 +19,7 @@ public record ReadPreconditions(
     @Nullable Instant ifModifiedSince,
     @Nullable Instant ifUnmodifiedSince) {
   public enum Result {
-    GO_ON,
+    PROCEED,
     NOT_MODIFIED,
     FAILED
   }
@@ -30,8 +29,8 @@ public record ReadPreconditions(
     return new ReadPreconditions(
         parseEtags(head.header(prefix + "if-match")),
         parseEtags(head.header(prefix + "if-none-match")),
-        SigV4Signature.parseHttpDate(head.header(prefix + "if-modified-since")),
-        SigV4Signature.parseHttpDate(head.header(prefix + "if-unmodified-since")));
+        HttpHeaderFormat.parseDate(head.header(prefix + "if-modified-since")),
+        HttpHeaderFormat.parseDate(head.header(prefix + "if-unmodified-since")));
   }
 
   public boolean isEmpty() {
@@ -53,11 +52,11 @@ public record ReadPreconditions(
       return Result.FAILED;
     }
     if (ifNoneMatch != null) {
-      return matches(ifNoneMatch, info.etag()) ? Result.NOT_MODIFIED : Result.GO_ON;
+      return matches(ifNoneMatch, info.etag()) ? Result.NOT_MODIFIED : Result.PROCEED;
     }
     return ifModifiedSince != null && !modified.isAfter(ifModifiedSince)
         ? Result.NOT_MODIFIED
-        : Result.GO_ON;
+        : Result.PROCEED;
   }
 
   private static boolean matches(List<String> etags, String etag) {

@@ -1,7 +1,6 @@
 package io.kintsugi.s3.protocol;
 
 import io.kintsugi.core.Pure;
-import io.kintsugi.s3.auth.SigV4Signature;
 import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
@@ -93,17 +92,5 @@ public record S3RequestHead(
 
   public boolean hasParam(String param) {
     return param(param) != null;
-  }
-
-  /// Returns a copy that includes the headers from a presigned URL's query.
-  public S3RequestHead withQueryHeaders() {
-    var merged = new LinkedHashMap<>(headers);
-    for (var param : params) {
-      var name = param.name().toLowerCase(Locale.ROOT);
-      if (name.startsWith("x-amz-") && !SigV4Signature.isSignatureParam(name)) {
-        merged.putIfAbsent(name, param.value());
-      }
-    }
-    return new S3RequestHead(method, path, params, merged);
   }
 }

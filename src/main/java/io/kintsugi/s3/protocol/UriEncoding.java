@@ -5,6 +5,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.HexFormat;
+import java.util.Map;
 
 /// Decodes percent-encoded URI components, rejecting malformed input with `InvalidURI`.
 @Pure
@@ -57,7 +58,7 @@ public final class UriEncoding {
       return StandardCharsets.UTF_8.newDecoder().decode(bytes).toString();
     } catch (CharacterCodingException e) {
       throw new S3GatewayException(
-          S3ErrorCode.INVALID_URI, "The specified URI is not UTF-8.", java.util.Map.of());
+          S3ErrorCode.INVALID_URI, "The specified URI is not UTF-8.", Map.of());
     }
   }
 }

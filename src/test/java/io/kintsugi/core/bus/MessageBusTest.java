@@ -128,7 +128,7 @@ class MessageBusTest {
       var response = env.bus().requestWithBody(sink, COUNT, new CountRequest("go", sink.offer()));
       var written = sink.write(Buffer.buffer("half"));
       written.onComplete(
-          _ -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "the client went away")));
+          _ -> sink.abort(KintsugiException.of(FailureCode.CANCELLED, "client disconnected")));
       response.onComplete(
           test.failing(cause ->
               test.verify(() -> {

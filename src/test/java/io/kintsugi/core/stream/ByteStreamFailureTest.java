@@ -120,7 +120,7 @@ class ByteStreamFailureTest {
     var peer = new ScriptedPeer();
     var sink = left.call(() -> left.multiplexer().offer());
     peer.send(sink.offer(), StreamFrame.Kind.ACCEPT, WINDOW);
-    assertThat(awaitFailure(sink.done()).text()).contains("silent");
+    assertThat(awaitFailure(sink.done()).text()).contains("unresponsive");
     assertThat(peer.next().kind()).isEqualTo(StreamFrame.Kind.ERROR);
   }
 

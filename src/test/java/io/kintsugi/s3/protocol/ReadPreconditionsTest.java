@@ -24,19 +24,19 @@ class ReadPreconditionsTest {
   @CsvSource(
       delimiter = '|',
       value = {
-        "if-match|\"e1\"|GO_ON",
-        "if-match|e1|GO_ON",
-        "if-match|*|GO_ON",
-        "if-match|\"e2\", \"e1\"|GO_ON",
+        "if-match|\"e1\"|PROCEED",
+        "if-match|e1|PROCEED",
+        "if-match|*|PROCEED",
+        "if-match|\"e2\", \"e1\"|PROCEED",
         "if-match|\"e2\"|FAILED",
         "if-none-match|\"e1\"|NOT_MODIFIED",
         "if-none-match|W/\"e1\"|NOT_MODIFIED",
         "if-none-match|*|NOT_MODIFIED",
-        "if-none-match|\"e2\"|GO_ON",
+        "if-none-match|\"e2\"|PROCEED",
         "if-modified-since|Fri, 02 Jan 2026 03:04:05 GMT|NOT_MODIFIED",
-        "if-modified-since|Fri, 02 Jan 2026 03:04:04 GMT|GO_ON",
-        "if-modified-since|nonsense|GO_ON",
-        "if-unmodified-since|Fri, 02 Jan 2026 03:04:05 GMT|GO_ON",
+        "if-modified-since|Fri, 02 Jan 2026 03:04:04 GMT|PROCEED",
+        "if-modified-since|nonsense|PROCEED",
+        "if-unmodified-since|Fri, 02 Jan 2026 03:04:05 GMT|PROCEED",
         "if-unmodified-since|Fri, 02 Jan 2026 03:04:04 GMT|FAILED"
       })
   void evaluatesSingleCondition(String header, String value, ReadPreconditions.Result expected) {
@@ -46,9 +46,9 @@ class ReadPreconditionsTest {
   @Test
   void etagTakesPrecedenceOverDate() {
     assertThat(parse(Map.of("if-match", "e1", "if-unmodified-since", BEFORE)).evaluate(INFO))
-        .isEqualTo(ReadPreconditions.Result.GO_ON);
+        .isEqualTo(ReadPreconditions.Result.PROCEED);
     assertThat(parse(Map.of("if-none-match", "e2", "if-modified-since", SAME)).evaluate(INFO))
-        .isEqualTo(ReadPreconditions.Result.GO_ON);
+        .isEqualTo(ReadPreconditions.Result.PROCEED);
   }
 
   private static ReadPreconditions parse(Map<String, String> headers) {

@@ -1,4 +1,4 @@
-package io.kintsugi.s3.federation;
+package io.kintsugi.s3.handler;
 
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.ListTrees;
