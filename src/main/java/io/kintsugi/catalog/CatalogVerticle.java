@@ -7,7 +7,6 @@ import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.bucket.DurabilityReportQuery;
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
-import io.kintsugi.catalog.changelog.SnapshotRepository;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.federation.FileMetadataRepository;
@@ -20,7 +19,6 @@ import io.kintsugi.catalog.gc.OrphanCandidateRepository;
 import io.kintsugi.catalog.gc.OrphanLifecycleRepository;
 import io.kintsugi.catalog.gc.PackCompactionRepository;
 import io.kintsugi.catalog.gc.SafeModeRepository;
-import io.kintsugi.catalog.heal.ActiveHealQuery;
 import io.kintsugi.catalog.heal.BackfillEnqueuer;
 import io.kintsugi.catalog.heal.DamageReportRepository;
 import io.kintsugi.catalog.heal.ExcessReplicaRepository;
@@ -45,6 +43,7 @@ import io.kintsugi.catalog.origin.OriginDefinitionRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.catalog.origin.OriginRepository;
 import io.kintsugi.catalog.recovery.CatalogRebuildRepository;
+import io.kintsugi.catalog.recovery.SnapshotRepository;
 import io.kintsugi.catalog.scan.PackScanRepository;
 import io.kintsugi.catalog.scan.PartitionScanRepository;
 import io.kintsugi.catalog.scan.ScanRepository;
@@ -74,6 +73,7 @@ import io.vertx.core.VerticleBase;
 import io.vertx.core.json.JsonObject;
 import io.vertx.sqlclient.Pool;
 import io.vertx.sqlclient.SqlConnection;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -145,7 +145,7 @@ public final class CatalogVerticle extends VerticleBase {
     return Future.join(pools.stream().map(Pool::close).toList());
   }
 
-  private static PgConnectionConfig migrateSchema(JsonObject config) throws java.io.IOException {
+  private static PgConnectionConfig migrateSchema(JsonObject config) throws IOException {
     var file = config.getString("postgresFile");
     var uri = file == null ? config.getString("postgres") : Files.readString(Path.of(file)).strip();
     if (uri == null) {
@@ -378,7 +378,7 @@ public final class CatalogVerticle extends VerticleBase {
     fenceChecked.handle(CatalogHealContract.CLAIM_HEALS, claims::claim);
     fenceChecked.handle(CatalogHealContract.RENEW_HEAL, claims::renew);
     fenceChecked.handle(CatalogHealContract.RESET_HEAL_BACKOFF, claims::resetBackoff);
-    dispatcher.handle(CatalogHealContract.LIST_ACTIVE_HEALS, new ActiveHealQuery(db)::list);
+    dispatcher.handle(CatalogHealContract.LIST_ACTIVE_HEALS, claims::listActive);
     dispatcher.handle(
         CatalogHealContract.GET_HEAL_QUEUE, new HealClaimRepository(countDb)::getQueueStats);
     var journalAsync = dispatcher.withMode(Mode.JOURNAL_ASYNC);

@@ -1,8 +1,10 @@
 package io.kintsugi.catalog;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRows;
@@ -13,7 +15,6 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 
 /// Stores policies as named JSON documents with optimistic locking.
 final class PolicyRepository {
@@ -25,11 +26,7 @@ final class PolicyRepository {
 
   Future<PolicyRows> list(ListPolicyRows request) {
     return db.query("SELECT name, json, version FROM policy ORDER BY name")
-        .map(rows -> {
-          var policies = new ArrayList<PolicyRow>();
-          rows.forEach(row -> policies.add(toPolicy(row)));
-          return new PolicyRows(policies);
-        });
+        .map(rows -> new PolicyRows(SqlRows.map(rows, PolicyRepository::toPolicy)));
   }
 
   /// Saves a policy. A retry with the same content returns the same result.
@@ -42,9 +39,7 @@ final class PolicyRepository {
                 return findAlreadySaved(tx, request);
               }
               var saved = toPolicy(rows.iterator().next());
-              var sequencer = new ChangeSequencer();
-              sequencer.addChange(ChangeKind.POLICY_SAVED, saved);
-              return sequencer.append(tx).map(_ -> saved);
+              return ChangeSequencer.appendOne(tx, ChangeKind.POLICY_SAVED, saved);
             }));
   }
 
@@ -76,7 +71,7 @@ final class PolicyRepository {
             request.expectedVersion() + 1)
         .map(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.conflict(
+            throw CatalogErrors.conflict(
                 FailureReason.POLICY,
                 "Cannot save policy "
                     + request.name()

@@ -2,8 +2,10 @@ package io.kintsugi.catalog.bucket;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.AdvisoryLocks;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.federation.TreeRepository;
 import io.kintsugi.catalog.object.MultipartUploadRepository;
 import io.kintsugi.contract.catalog.CatalogContract;
@@ -26,7 +28,6 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.Instant;
-import java.util.ArrayList;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -99,11 +100,7 @@ public final class BucketRepository {
 
   public Future<CatalogContract.BucketList> list(ListBuckets request) {
     return db.query("SELECT " + COLUMNS + " FROM bucket ORDER BY name")
-        .map(rows -> {
-          var buckets = new ArrayList<Bucket>();
-          rows.forEach(row -> buckets.add(toBucket(row)));
-          return new CatalogContract.BucketList(buckets);
-        });
+        .map(rows -> new CatalogContract.BucketList(SqlRows.map(rows, BucketRepository::toBucket)));
   }
 
   public Future<Bucket> update(UpdateBucket request) {
@@ -148,7 +145,7 @@ public final class BucketRepository {
               tx, "SELECT bucket_id FROM bucket WHERE name = $1 FOR UPDATE", request.name())
           .compose(rows -> {
             if (rows.size() == 0) {
-              throw SqlIds.bucketNotFound(request.name());
+              throw CatalogErrors.bucketNotFound(request.name());
             }
             return deleteIfEmpty(tx, rows.iterator().next().getInteger(0), request);
           });
@@ -165,7 +162,7 @@ public final class BucketRepository {
             bucketId)
         .compose(rows -> {
           if (rows.rowCount() == 0) {
-            throw SqlIds.conflict(
+            throw CatalogErrors.conflict(
                 FailureReason.BUCKET_NOT_EMPTY,
                 "Cannot delete bucket " + request.name() + ": it is not empty");
           }
@@ -195,25 +192,25 @@ public final class BucketRepository {
 
   private static Future<Row> logChange(SqlConnection tx, Row row, ChangeKind kind) {
     var bucket = toBucket(row);
-    var sequencer = new ChangeSequencer();
-    sequencer.addChange(
-        kind,
-        new BucketChange(
-            bucket.name(),
-            bucket.layout(),
-            bucket.bucketClass(),
-            bucket.strategy(),
-            bucket.onShortage(),
-            row.getString("region"),
-            bucket.created(),
-            bucket.version(),
-            bucket.versioning()));
-    return sequencer.append(tx).map(_ -> row);
+    return ChangeSequencer.appendOne(
+            tx,
+            kind,
+            new BucketChange(
+                bucket.name(),
+                bucket.layout(),
+                bucket.bucketClass(),
+                bucket.strategy(),
+                bucket.onShortage(),
+                row.getString("region"),
+                bucket.created(),
+                bucket.version(),
+                bucket.versioning()))
+        .map(_ -> row);
   }
 
   private static Row requireInserted(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
-      throw SqlIds.conflict(FailureReason.BUCKET, "Bucket " + name + " already exists");
+      throw CatalogErrors.conflict(FailureReason.BUCKET, "Bucket " + name + " already exists");
     }
     return rows.iterator().next();
   }
@@ -224,14 +221,14 @@ public final class BucketRepository {
 
   private static Row requireRow(RowSet<Row> rows, String name) {
     if (rows.size() == 0) {
-      throw SqlIds.bucketNotFound(name);
+      throw CatalogErrors.bucketNotFound(name);
     }
     return rows.iterator().next();
   }
 
   private static void requireVersion(RowSet<Row> rows, UpdateBucket request) {
     if (rows.size() == 0) {
-      throw SqlIds.bucketNotFound(request.name());
+      throw CatalogErrors.bucketNotFound(request.name());
     }
     @Nullable Long expectedVersion = request.ifVersion();
     long version = rows.iterator().next().getLong(0);
@@ -252,7 +249,7 @@ public final class BucketRepository {
   /// A name that PostgreSQL cannot store cannot belong to any bucket.
   private static String requireStorableName(String name) {
     if (!SqlIds.isStorable(name)) {
-      throw SqlIds.bucketNotFound("(invalid name)");
+      throw CatalogErrors.bucketNotFound("(invalid name)");
     }
     return name;
   }

@@ -1,6 +1,6 @@
 package io.kintsugi.catalog.bucket;
 
-import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.core.Pure;
@@ -49,7 +49,7 @@ public final class BucketValidator {
                 && !INVALID_IN_HOSTNAME.matcher(name).find()
                 && !IPV4.matcher(name).matches());
     if (!valid) {
-      throw SqlIds.invalid(
+      throw CatalogErrors.invalid(
           "Invalid bucket name: use 3 to 63 characters from a-z, 0-9, '.' and '-'. Each"
               + " dot-separated label must start and end with a letter or digit, and the name must"
               + " not be an IP address.");
@@ -73,7 +73,7 @@ public final class BucketValidator {
 
   private static void requireOneOf(String field, String value, Set<String> allowed) {
     if (!allowed.contains(value)) {
-      throw SqlIds.invalid(field + " must be one of " + allowed.stream().sorted().toList());
+      throw CatalogErrors.invalid(field + " must be one of " + allowed.stream().sorted().toList());
     }
   }
 }

@@ -47,7 +47,7 @@ public final class DurabilityReportQuery {
           FROM segment s JOIN location l USING (write_id)
           LEFT JOIN origin o USING (origin_id)
           LEFT JOIN damaged d USING (write_id, shard_index, attempt_id)
-          -- a look at a leaf sees files, and nothing of what lies in packs
+          -- A partition scan covers shard files, but not packed shards.
           LEFT JOIN coverage c ON c.partition_id = s.partition_id AND c.origin_id = l.origin_id
                               AND l.container IS NULL
                               AND c.depth = 'deep' AND c.at >= s.created
@@ -111,7 +111,7 @@ public final class DurabilityReportQuery {
         JOIN version x ON x.version_id = s.owner_id
         JOIN bucket b ON b.bucket_id = x.bucket_id
        WHERE s.live AND l.state = 'landed'
-         -- mostly there is none, and no shard needs to be looked at
+         -- Skips the scan in the common case that all origins are reachable.
          AND EXISTS (SELECT FROM origin WHERE state <> 'removed' AND NOT origin_id = ANY ($1))
          AND l.origin_id IN (SELECT origin_id FROM origin
                               WHERE state <> 'removed' AND NOT origin_id = ANY ($1))

@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.bucket;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.CommitDecision.VersionRef;
 import io.kintsugi.core.Pure;
@@ -48,7 +49,7 @@ public enum VersioningMode {
 
   static void requireValidStatus(@Nullable String status) {
     if (status != null && fromStatus(status) == NEVER) {
-      throw SqlIds.invalid("versioning must be one of [Enabled, Suspended]");
+      throw CatalogErrors.invalid("versioning must be one of [Enabled, Suspended]");
     }
   }
 

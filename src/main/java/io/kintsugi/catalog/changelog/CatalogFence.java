@@ -1,8 +1,8 @@
 package io.kintsugi.catalog.changelog;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FenceState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
@@ -64,7 +64,8 @@ public final class CatalogFence {
   /// Throws CONFLICT unless the catalog is fenced, which protects a live catalog from a rebuild.
   public void requireFenced() {
     if (state.isUnfenced()) {
-      throw SqlIds.conflict(FailureReason.CATALOG, "Cannot rebuild the catalog while it is in use");
+      throw CatalogErrors.conflict(
+          FailureReason.CATALOG, "Cannot rebuild the catalog while it is in use");
     }
   }
 
@@ -82,7 +83,6 @@ public final class CatalogFence {
   }
 
   public Future<FenceState> set(SetFence request) {
-
     rollbackDetector.disable();
     var clusterId = request.clusterId();
     Future<?> adopted = clusterId == null ? Future.succeededFuture() : adoptClusterId(clusterId);
@@ -112,7 +112,7 @@ public final class CatalogFence {
             clusterId)
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw SqlIds.conflict(
+            throw CatalogErrors.conflict(
                 FailureReason.CLUSTER, "The catalog belongs to a different cluster");
           }
           return rows;

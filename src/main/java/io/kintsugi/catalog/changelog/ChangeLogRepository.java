@@ -1,13 +1,14 @@
 package io.kintsugi.catalog.changelog;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.CatalogRollbackDetector;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ChangePage;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ChangesAvailable;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
@@ -77,9 +78,9 @@ public final class ChangeLogRepository {
         });
   }
 
-  public Future<CatalogJournalContract.ChangePage> read(ReadChanges request) {
+  public Future<ChangePage> read(ReadChanges request) {
     if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
-      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
+      throw CatalogErrors.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
     // The cursor proves that this sequence number was once committed.
     rollbackDetector.recordCommit(request.afterSeq(), rollbackDetector.watermark());
@@ -89,30 +90,30 @@ public final class ChangeLogRepository {
   }
 
   /// Returns an empty page after checking that a rollback is not the reason it is empty.
-  private Future<CatalogJournalContract.ChangePage> verifyEndOfLog() {
+  private Future<ChangePage> verifyEndOfLog() {
     var watermark = rollbackDetector.watermark();
     return db.query("SELECT seq FROM change_sequence")
         .map(rows -> {
           rollbackDetector.checkDatabaseSeq(rows.iterator().next().getLong(0), watermark);
           rollbackDetector.requireNoRollback();
-          return new CatalogJournalContract.ChangePage(List.of(), false);
+          return new ChangePage(List.of(), false);
         });
   }
 
-  private static CatalogJournalContract.ChangePage toPage(ReadChanges request, RowSet<Row> rows) {
+  private static ChangePage toPage(ReadChanges request, RowSet<Row> rows) {
     var changes = new ArrayList<Change>();
     long bytes = 0;
     for (var row : rows) {
       var body = row.getString(3);
       if (changes.size() == request.max()
           || (bytes + body.length() > request.maxBytes() && !changes.isEmpty())) {
-        return new CatalogJournalContract.ChangePage(changes, true);
+        return new ChangePage(changes, true);
       }
       bytes += body.length();
       changes.add(
           new Change(row.getLong(0), row.getString(1), row.getOffsetDateTime(2).toInstant(), body));
     }
-    return new CatalogJournalContract.ChangePage(changes, false);
+    return new ChangePage(changes, false);
   }
 
   /// Schedules a notification to the journal and returns `response` unchanged.

@@ -1,5 +1,12 @@
 package io.kintsugi.catalog.changelog;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
+
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.contract.catalog.ChangeKind;
@@ -11,6 +18,7 @@ import io.vertx.sqlclient.SqlConnection;
 import java.time.ZoneOffset;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.UUID;
 import java.util.stream.Collectors;
 
@@ -23,7 +31,8 @@ public final class ChangeSequencer {
   private static final String SQL =
       """
       WITH allocated AS (
-        UPDATE change_sequence SET seq = seq + $1, written = written OR $2 RETURNING seq - $1 AS base
+        UPDATE change_sequence SET seq = seq + $1, written = written OR $2 RETURNING seq - $1
+          AS base
       ), logged AS (
         INSERT INTO change (seq, kind, body)
         SELECT base + i, kind, body::json
@@ -55,26 +64,11 @@ public final class ChangeSequencer {
           SELECT base\
           """);
 
-  private final UnnestParameters changes =
-      new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT);
+  private final UnnestParameters changes = new UnnestParameters(TEXT, TEXT);
   private final UnnestParameters newVersions =
       new UnnestParameters(
-          UnnestParameters.Type.ID,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.LONG,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TIME,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.BOOL,
-          UnnestParameters.Type.BOOL,
-          UnnestParameters.Type.INT);
-  private final UnnestParameters deletedVersions =
-      new UnnestParameters(UnnestParameters.Type.ID, UnnestParameters.Type.INT);
+          ID, INT, TEXT, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL, INT);
+  private final UnnestParameters deletedVersions = new UnnestParameters(ID, INT);
   private boolean dataWritten;
 
   /// A version or delete marker to insert.
@@ -140,11 +134,18 @@ public final class ChangeSequencer {
     return rows.map(result -> result.iterator().next().getLong(0));
   }
 
-  public static String toSortedJson(java.util.Map<String, String> entries) {
+  public static String toSortedJson(Map<String, String> entries) {
     var json = new JsonObject();
     entries.entrySet().stream()
-        .sorted(Comparator.comparing(java.util.Map.Entry::getKey))
+        .sorted(Comparator.comparing(Map.Entry::getKey))
         .forEach(entry -> json.put(entry.getKey(), entry.getValue()));
     return json.encode();
+  }
+
+  /// Appends the only change of a transaction and returns its body.
+  public static <R extends Record> Future<R> appendOne(SqlConnection tx, ChangeKind kind, R body) {
+    var sequencer = new ChangeSequencer();
+    sequencer.addChange(kind, body);
+    return sequencer.append(tx).map(_ -> body);
   }
 }

@@ -1,5 +1,4 @@
-/// The ordered change log and the snapshots that feed the journal, and the fence that blocks a
-/// stale catalog.
+/// The ordered change log that feeds the journal, and the fence that blocks a stale catalog.
 @NullMarked
 package io.kintsugi.catalog.changelog;
 

@@ -1,7 +1,5 @@
 package io.kintsugi.catalog.db;
 
-import io.kintsugi.catalog.object.SegmentRowMapper;
-import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -13,7 +11,6 @@ import io.vertx.sqlclient.SqlConnection;
 import io.vertx.sqlclient.Tuple;
 import java.time.Duration;
 import java.util.List;
-import java.util.UUID;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -80,13 +77,6 @@ public final class Database {
   /// Runs one idempotent statement in its own transaction.
   public Future<RowSet<Row>> query(String sql, @Nullable Object... values) {
     return withRetries(_ -> failIfRolledBack(run(pool, sql, values)), new RetryState());
-  }
-
-  /// Returns the segments of a version or part that overlap the inclusive byte range.
-  public Future<List<Segment>> findSegments(UUID owner, long first, long last) {
-    return withRetries(
-        _ -> failIfRolledBack(SegmentRowMapper.findByOwner(pool, owner, first, last)),
-        new RetryState());
   }
 
   private <T> Future<T> failIfRolledBack(Future<T> response) {

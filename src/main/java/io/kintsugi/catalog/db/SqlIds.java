@@ -1,8 +1,5 @@
 package io.kintsugi.catalog.db;
 
-import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.FailureReason;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Pure;
 import io.kintsugi.format.WriteId;
 import java.nio.charset.StandardCharsets;
@@ -23,7 +20,7 @@ public final class SqlIds {
   /// Parses an internal id; throws INVALID_REQUEST if it is malformed.
   public static UUID uuid(String hex) {
     if (!WriteId.isValid(hex)) {
-      throw invalid("Invalid id '" + hex + "': expected 32 hex digits");
+      throw CatalogErrors.invalid("Invalid id '" + hex + "': expected 32 hex digits");
     }
     return new UUID(
         HexFormat.fromHexDigitsToLong(hex, 0, 16), HexFormat.fromHexDigitsToLong(hex, 16, 32));
@@ -52,11 +49,11 @@ public final class SqlIds {
 
   public static void requireKey(String key) {
     if (key.isEmpty()) {
-      throw invalid("The key must not be empty");
+      throw CatalogErrors.invalid("The key must not be empty");
     }
     requireText("key", key);
     if (key.getBytes(StandardCharsets.UTF_8).length > MAX_KEY_BYTES) {
-      throw invalid("The key is longer than " + MAX_KEY_BYTES + " bytes");
+      throw CatalogErrors.invalid("The key is longer than " + MAX_KEY_BYTES + " bytes");
     }
   }
 
@@ -71,7 +68,8 @@ public final class SqlIds {
   /// become `?`.
   public static void requireText(String field, @Nullable String text) {
     if (text != null && !isStorable(text)) {
-      throw invalid("Invalid " + field + ": contains a NUL character or malformed Unicode");
+      throw CatalogErrors.invalid(
+          "Invalid " + field + ": contains a NUL character or malformed Unicode");
     }
   }
 
@@ -80,7 +78,7 @@ public final class SqlIds {
     requireText(field, json);
     // Remove escaped backslashes first, because they do not start an escape sequence.
     if (json.replace("\\\\", "").contains("\\u0000")) {
-      throw invalid("Invalid " + field + ": contains a NUL character");
+      throw CatalogErrors.invalid("Invalid " + field + ": contains a NUL character");
     }
   }
 
@@ -102,21 +100,5 @@ public final class SqlIds {
       }
     }
     return true;
-  }
-
-  public static KintsugiException invalid(String message) {
-    return KintsugiException.of(FailureCode.INVALID_REQUEST, message);
-  }
-
-  public static KintsugiException notFound(FailureReason reason, String message) {
-    return KintsugiException.of(FailureCode.NOT_FOUND, message, reason);
-  }
-
-  public static KintsugiException bucketNotFound(String name) {
-    return notFound(FailureReason.BUCKET, "Bucket " + name + " does not exist");
-  }
-
-  public static KintsugiException conflict(FailureReason reason, String message) {
-    return KintsugiException.of(FailureCode.CONFLICT, message, reason);
   }
 }

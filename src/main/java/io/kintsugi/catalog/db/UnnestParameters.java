@@ -3,6 +3,7 @@ package io.kintsugi.catalog.db;
 import io.vertx.core.buffer.Buffer;
 import java.time.OffsetDateTime;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -69,6 +70,13 @@ public final class UnnestParameters {
       var column = columns.get(i);
       values[leading.length + i] = column.toArray(types.get(i).newArray(column.size()));
     }
+    return values;
+  }
+
+  /// Returns the column arrays followed by the `trailing` parameters.
+  public @Nullable Object[] valuesFollowedBy(@Nullable Object... trailing) {
+    @Nullable Object[] values = Arrays.copyOf(values(), columns.size() + trailing.length);
+    System.arraycopy(trailing, 0, values, columns.size(), trailing.length);
     return values;
   }
 }

@@ -1,7 +1,9 @@
 package io.kintsugi.catalog.federation;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
@@ -14,7 +16,6 @@ import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.time.Instant;
-import java.util.ArrayList;
 
 /// Stores the checksums of federated files and the root identities of their origins. Both can be
 /// read again from the origins, so they are not journaled.
@@ -31,9 +32,7 @@ public final class FileMetadataRepository {
   }
 
   public Future<FileRecords> find(FindFileRecords request) {
-    if (request.files().size() > MAX_FILES) {
-      throw SqlIds.invalid("at most " + MAX_FILES + " files at once");
-    }
+    CatalogErrors.requireAtMost(MAX_FILES, request.files(), "files");
     var storable = request.files().stream().filter(file -> SqlIds.isStorable(file.path())).toList();
     return db.query(
             "SELECT "
@@ -42,11 +41,7 @@ public final class FileMetadataRepository {
                 + " JOIN tree_file f ON f.origin_id = u.origin_id AND f.path = u.path",
             storable.stream().map(FileName::originId).toArray(String[]::new),
             storable.stream().map(FileName::path).toArray(String[]::new))
-        .map(rows -> {
-          var records = new ArrayList<FileRecord>();
-          rows.forEach(row -> records.add(toFileRecord(row)));
-          return new FileRecords(records);
-        });
+        .map(rows -> new FileRecords(SqlRows.map(rows, FileMetadataRepository::toFileRecord)));
   }
 
   static FileRecord toFileRecord(Row row) {

@@ -3,8 +3,10 @@ package io.kintsugi.catalog.federation;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.TreeContract.ConflictPolicy;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
@@ -72,7 +74,8 @@ public final class TreeRepository {
         .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", name))
         .map(rows -> {
           if (rows.size() > 0) {
-            throw SqlIds.conflict(FailureReason.BUCKET, "Bucket " + name + " already exists");
+            throw CatalogErrors.conflict(
+                FailureReason.BUCKET, "Bucket " + name + " already exists");
           }
           return rows;
         });
@@ -95,7 +98,7 @@ public final class TreeRepository {
             .compose(_ -> Database.run(tx, "SELECT FROM bucket WHERE name = $1", name))
             .compose(rows -> {
               if (rows.size() > 0) {
-                throw SqlIds.conflict(
+                throw CatalogErrors.conflict(
                     FailureReason.BUCKET,
                     "Cannot create tree "
                         + name
@@ -137,9 +140,7 @@ public final class TreeRepository {
             json)
         .compose(savedRows -> {
           var tree = toTree(savedRows.iterator().next());
-          var sequencer = new ChangeSequencer();
-          sequencer.addChange(ChangeKind.TREE_SAVED, tree);
-          return sequencer.append(tx).map(_ -> tree);
+          return ChangeSequencer.appendOne(tx, ChangeKind.TREE_SAVED, tree);
         });
   }
 
@@ -184,9 +185,8 @@ public final class TreeRepository {
               if (rows.rowCount() == 0) {
                 return Future.succeededFuture(new EmptyResponse());
               }
-              var sequencer = new ChangeSequencer();
-              sequencer.addChange(ChangeKind.TREE_DROPPED, request);
-              return sequencer.append(tx).map(_ -> new EmptyResponse());
+              return ChangeSequencer.appendOne(tx, ChangeKind.TREE_DROPPED, request)
+                  .map(_ -> new EmptyResponse());
             }));
   }
 
@@ -217,10 +217,6 @@ public final class TreeRepository {
             "SELECT name FROM tree, jsonb_array_elements(definition -> 'sources') s"
                 + " WHERE s ->> 'originId' = $1 GROUP BY name ORDER BY name",
             originId)
-        .map(rows -> {
-          var names = new ArrayList<String>();
-          rows.forEach(row -> names.add(row.getString(0)));
-          return names;
-        });
+        .map(SqlRows::strings);
   }
 }

@@ -1,7 +1,9 @@
 package io.kintsugi.catalog.federation;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.TreeMaintenanceContract.Verification;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
@@ -14,7 +16,6 @@ import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.JsonCodec;
 import io.vertx.core.Future;
-import java.util.ArrayList;
 import java.util.Objects;
 
 /// Stores the verification progress of federated buckets and lists their corrupt files. This state
@@ -47,7 +48,7 @@ public final class TreeVerificationRepository {
             json)
         .map(rows -> {
           if (rows.rowCount() == 0) {
-            throw SqlIds.conflict(
+            throw CatalogErrors.conflict(
                 FailureReason.LEASE,
                 "Another node is verifying tree " + request.verification().bucket());
           }
@@ -57,12 +58,9 @@ public final class TreeVerificationRepository {
 
   public Future<VerificationList> load(LoadVerifications request) {
     return db.query("SELECT body::text FROM tree_verification ORDER BY tree")
-        .map(rows -> {
-          var verifications = new ArrayList<Verification>();
-          rows.forEach(
-              row -> verifications.add(JsonCodec.decode(row.getString(0), Verification.class)));
-          return new VerificationList(verifications);
-        });
+        .map(rows ->
+            new VerificationList(
+                SqlRows.map(rows, row -> JsonCodec.decode(row.getString(0), Verification.class))));
   }
 
   public Future<FileRecords> listCorrupt(ListCorruptFiles request) {
@@ -75,11 +73,7 @@ public final class TreeVerificationRepository {
             Objects.requireNonNullElse(request.afterOriginId(), ""),
             Objects.requireNonNullElse(request.afterPath(), ""),
             Math.clamp(request.max(), 1, MAX_PAGE_SIZE))
-        .map(rows -> {
-          var records = new ArrayList<FileRecord>();
-          rows.forEach(row -> records.add(FileMetadataRepository.toFileRecord(row)));
-          return new FileRecords(records);
-        });
+        .map(rows -> new FileRecords(SqlRows.map(rows, FileMetadataRepository::toFileRecord)));
   }
 
   /// Stores an unverified checksum, unless a record with the same size and modification time

@@ -2,10 +2,11 @@ package io.kintsugi.catalog.federation;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
-import io.kintsugi.contract.catalog.CatalogWriteIntentContract;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ClaimWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.FindWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.IntentKind;
@@ -16,6 +17,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ReleaseWriteInten
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UndoWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.UpdateWriteIntent;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
+import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntentList;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
@@ -131,7 +133,7 @@ public final class WriteIntentRepository {
             .compose(_ -> Database.run(tx, "SELECT FROM tree WHERE name = $1", request.tree()))
             .compose(rows -> {
               if (rows.size() == 0) {
-                throw SqlIds.bucketNotFound(request.tree());
+                throw CatalogErrors.bucketNotFound(request.tree());
               }
               return findExisting(tx, request);
             })
@@ -158,7 +160,7 @@ public final class WriteIntentRepository {
           // previous state would be unknown.
           boolean busy = row.getBoolean(10) || request.open();
           if (intent.open() && busy && !intent.id().equals(request.id())) {
-            throw SqlIds.conflict(
+            throw CatalogErrors.conflict(
                 FailureReason.KEY_BUSY,
                 "Another write to key " + request.key() + " is in progress. Try again.");
           }
@@ -275,11 +277,11 @@ public final class WriteIntentRepository {
   }
 
   private static Future<EmptyResponse> logCompletion(SqlConnection tx, UpdateWriteIntent request) {
-    var sequencer = new ChangeSequencer();
-    sequencer.addChange(
-        ChangeKind.WRITE_INTENT_COMPLETED,
-        new IntentCompleted(request.tree(), request.key(), request.id()));
-    return sequencer.append(tx).map(_ -> new EmptyResponse());
+    return ChangeSequencer.appendOne(
+            tx,
+            ChangeKind.WRITE_INTENT_COMPLETED,
+            new IntentCompleted(request.tree(), request.key(), request.id()))
+        .map(_ -> new EmptyResponse());
   }
 
   private static Future<Void> saveFileRecords(SqlConnection tx, List<SaveFileRecord> files) {
@@ -317,11 +319,8 @@ public final class WriteIntentRepository {
               }
               var intent = toIntent(rows.iterator().next());
               return saveFileRecords(tx, request.written())
-                  .compose(_ -> {
-                    var sequencer = new ChangeSequencer();
-                    sequencer.addChange(ChangeKind.WRITE_INTENT_RETAINED, intent);
-                    return sequencer.append(tx);
-                  })
+                  .compose(
+                      _ -> ChangeSequencer.appendOne(tx, ChangeKind.WRITE_INTENT_RETAINED, intent))
                   .map(_ -> new EmptyResponse());
             }));
   }
@@ -367,10 +366,8 @@ public final class WriteIntentRepository {
         completed.key());
   }
 
-  public Future<CatalogWriteIntentContract.WriteIntentList> find(FindWriteIntents request) {
-    if (request.keys().size() > MAX_KEYS) {
-      throw SqlIds.invalid("at most " + MAX_KEYS + " keys at once");
-    }
+  public Future<WriteIntentList> find(FindWriteIntents request) {
+    CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
     var keys = request.keys().stream().filter(SqlIds::isStorable).toArray(String[]::new);
     return db.query(
             "SELECT " + COLUMNS + " FROM tree_write_intent WHERE tree = $1 AND key = ANY($2)",
@@ -379,7 +376,7 @@ public final class WriteIntentRepository {
         .map(WriteIntentRepository::toIntentList);
   }
 
-  public Future<CatalogWriteIntentContract.WriteIntentList> claim(ClaimWriteIntents request) {
+  public Future<WriteIntentList> claim(ClaimWriteIntents request) {
     return db.query(
             CLAIM,
             request.originIds().toArray(String[]::new),
@@ -396,7 +393,7 @@ public final class WriteIntentRepository {
         .map(_ -> new EmptyResponse());
   }
 
-  public Future<CatalogWriteIntentContract.WriteIntentList> list(ListWriteIntents request) {
+  public Future<WriteIntentList> list(ListWriteIntents request) {
     return db.query(
             "SELECT "
                 + COLUMNS
@@ -407,10 +404,9 @@ public final class WriteIntentRepository {
         .map(WriteIntentRepository::toIntentList);
   }
 
-  private static CatalogWriteIntentContract.WriteIntentList toIntentList(RowSet<Row> rows) {
-    var intents = new ArrayList<WriteIntent>();
-    rows.forEach(row -> intents.add(toIntent(row)));
-    return new CatalogWriteIntentContract.WriteIntentList(intents);
+  private static WriteIntentList toIntentList(RowSet<Row> rows) {
+    var intents = SqlRows.map(rows, WriteIntentRepository::toIntent);
+    return new WriteIntentList(intents);
   }
 
   private static WriteIntent toIntent(Row row) {

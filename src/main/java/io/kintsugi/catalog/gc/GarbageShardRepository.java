@@ -1,12 +1,19 @@
 package io.kintsugi.catalog.gc;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
+
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.WriteSessionRepository;
-import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.ConfirmDeleted;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
+import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShardPage;
 import io.kintsugi.contract.catalog.CatalogGcContract.ListGarbageShards;
 import io.kintsugi.contract.catalog.CatalogGcContract.RetireSegments;
 import io.kintsugi.contract.catalog.CatalogGcContract.SegmentsRetired;
@@ -16,7 +23,6 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 import java.util.UUID;
 
 /// Tracks unreferenced shards until their origin confirms their deletion.
@@ -113,7 +119,8 @@ public final class GarbageShardRepository {
       SELECT $1, u.name, max(u.since)
         FROM unnest($2::text[], $3::timestamptz[]) AS u(name, since)
        WHERE NOT EXISTS (SELECT FROM location l WHERE l.origin_id = $1 AND l.container = u.name)
-         AND NOT EXISTS (SELECT FROM garbage_shard r WHERE r.origin_id = $1 AND r.container = u.name)
+         AND NOT EXISTS (SELECT FROM garbage_shard r WHERE r.origin_id = $1
+           AND r.container = u.name)
        GROUP BY u.name ORDER BY u.name
       ON CONFLICT DO NOTHING
       """;
@@ -177,7 +184,7 @@ public final class GarbageShardRepository {
         });
   }
 
-  public Future<CatalogGcContract.GarbageShardPage> list(ListGarbageShards request) {
+  public Future<GarbageShardPage> list(ListGarbageShards request) {
     requireMax(request.max());
     return db.inTransaction(tx ->
             GcLeaseRepository.requireEpoch(tx, request.epoch())
@@ -191,17 +198,17 @@ public final class GarbageShardRepository {
                         request.skip(),
                         request.max())))
         .map(rows -> {
-          var shards = new ArrayList<GarbageShard>();
-          for (var row : rows) {
-            shards.add(
-                new GarbageShard(
-                    SqlIds.hex(row.getUUID(0)),
-                    row.getInteger(1),
-                    SqlIds.hex(row.getUUID(2)),
-                    row.getBoolean(3),
-                    row.getLong(4)));
-          }
-          return new CatalogGcContract.GarbageShardPage(shards);
+          var shards =
+              SqlRows.map(
+                  rows,
+                  row ->
+                      new GarbageShard(
+                          SqlIds.hex(row.getUUID(0)),
+                          row.getInteger(1),
+                          SqlIds.hex(row.getUUID(2)),
+                          row.getBoolean(3),
+                          row.getLong(4)));
+          return new GarbageShardPage(shards);
         });
   }
 
@@ -209,9 +216,7 @@ public final class GarbageShardRepository {
   /// concurrent confirmations sees the others and purges the tombstones.
   public Future<EmptyResponse> confirmDeleted(ConfirmDeleted request) {
     requireMax(request.shards().size());
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.ID, UnnestParameters.Type.INT, UnnestParameters.Type.ID);
+    var params = new UnnestParameters(ID, INT, ID);
     for (var shard : request.shards()) {
       params.add(SqlIds.uuid(shard.writeId()), shard.shardIndex(), SqlIds.uuid(shard.attemptId()));
     }
@@ -243,7 +248,7 @@ public final class GarbageShardRepository {
 
   private static Future<?> recordEmptyPacks(
       SqlConnection tx, String originId, RowSet<Row> confirmed) {
-    var params = new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TIME);
+    var params = new UnnestParameters(TEXT, TIME);
     for (var row : confirmed) {
       if (row.getString(0) != null) {
         params.add(row.getString(0), row.getOffsetDateTime(1));
@@ -255,8 +260,6 @@ public final class GarbageShardRepository {
   }
 
   static void requireMax(int max) {
-    if (max < 1 || max > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
-    }
+    CatalogErrors.requirePageSize(max, 1, MAX_PAGE_SIZE);
   }
 }

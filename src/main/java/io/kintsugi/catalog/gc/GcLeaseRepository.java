@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.gc;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogGcContract.AcquireGcLease;
@@ -45,7 +46,7 @@ public final class GcLeaseRepository {
   public Future<GcLeaseStatus> acquire(AcquireGcLease request) {
     SqlIds.requireText("holder", request.holder());
     if (request.holder().isEmpty()) {
-      throw SqlIds.invalid("holder must not be empty");
+      throw CatalogErrors.invalid("holder must not be empty");
     }
     return request.release()
         ? db.query(RELEASE, request.holder()).compose(_ -> notAcquired())
@@ -75,7 +76,7 @@ public final class GcLeaseRepository {
         .compose(rows ->
             rows.size() == 0
                 ? Future.failedFuture(
-                    SqlIds.conflict(
+                    CatalogErrors.conflict(
                         FailureReason.LEASE,
                         "The GC lease has expired or was taken over by another node"))
                 : Future.succeededFuture());

@@ -25,13 +25,29 @@ enum OrphanAction {
   /// The quarantine period has not elapsed.
   KEEP_IN_QUARANTINE;
 
+  /// The progress of a candidate, as stored in `orphan_candidate.state`.
+  enum State {
+    SEEN,
+    MARKED,
+    QUARANTINED;
+
+    static State fromSql(String value) {
+      return switch (value) {
+        case "seen" -> SEEN;
+        case "condemned" -> MARKED;
+        case "quarantined" -> QUARANTINED;
+        default -> throw new IllegalArgumentException("Unknown orphan state: " + value);
+      };
+    }
+  }
+
   /// The facts about a candidate, read from one database snapshot.
   ///
   /// @param referenced whether a location or garbage shard refers to it
   /// @param uncommittable whether its session is closed or its counter is below the low watermark
   /// @param markVisible whether all transactions that started before it was marked have ended
   record CandidateFacts(
-      String state,
+      State state,
       boolean referenced,
       boolean uncommittable,
       boolean graceElapsed,
@@ -40,16 +56,16 @@ enum OrphanAction {
 
   static OrphanAction decide(CandidateFacts candidate) {
     if (candidate.referenced()) {
-      return candidate.state().equals("seen") ? DISMISS : RESTORE;
+      return candidate.state() == State.SEEN ? DISMISS : RESTORE;
     }
     if (!candidate.uncommittable()) {
       return AWAIT_SESSION;
     }
     return switch (candidate.state()) {
-      case "seen" -> candidate.graceElapsed() ? MARK : AWAIT_GRACE;
+      case SEEN -> candidate.graceElapsed() ? MARK : AWAIT_GRACE;
       // The file may have been moved before a crash; the origin handles that case.
-      case "condemned" -> candidate.markVisible() ? QUARANTINE : AWAIT_TRANSACTIONS;
-      default ->
+      case MARKED -> candidate.markVisible() ? QUARANTINE : AWAIT_TRANSACTIONS;
+      case QUARANTINED ->
           candidate.quarantineElapsed() && candidate.markVisible() ? REMOVE : KEEP_IN_QUARANTINE;
     };
   }

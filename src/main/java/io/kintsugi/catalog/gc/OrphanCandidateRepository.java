@@ -1,11 +1,17 @@
 package io.kintsugi.catalog.gc;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.WriteSessionRepository;
 import io.kintsugi.catalog.scan.PartitionScanRepository;
-import io.kintsugi.contract.catalog.CatalogScanContract;
+import io.kintsugi.contract.catalog.CatalogScanContract.ConfirmedOrphans;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordOrphanCandidates;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StoragePaths.ShardName;
@@ -72,10 +78,8 @@ public final class OrphanCandidateRepository {
 
   /// Records the candidates and returns the orphans among them. Closes expired sessions first, so
   /// that none can commit after the reference check.
-  public Future<CatalogScanContract.ConfirmedOrphans> record(RecordOrphanCandidates request) {
-    if (request.names().size() > MAX_FILES) {
-      throw SqlIds.invalid("at most " + MAX_FILES + " names at once");
-    }
+  public Future<ConfirmedOrphans> record(RecordOrphanCandidates request) {
+    CatalogErrors.requireAtMost(MAX_FILES, request.names(), "names");
     request.names().forEach(name -> SqlIds.requireText("name", name));
     PartitionScanRepository.parsePartition(request.partition());
     return db.inTransaction(tx ->
@@ -88,12 +92,7 @@ public final class OrphanCandidateRepository {
   }
 
   private static UnnestParameters toShardParameters(RecordOrphanCandidates request) {
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.INT,
-            UnnestParameters.Type.ID);
+    var params = new UnnestParameters(TEXT, ID, INT, ID);
     for (var name : request.names()) {
       parse(name)
           .ifPresent(shard ->
@@ -106,7 +105,7 @@ public final class OrphanCandidateRepository {
     return params;
   }
 
-  private Future<CatalogScanContract.ConfirmedOrphans> updateCandidates(
+  private Future<ConfirmedOrphans> updateCandidates(
       SqlConnection tx, RecordOrphanCandidates request, RowSet<Row> referenced) {
     var referencedNames = new HashSet<String>();
     referenced.forEach(row -> referencedNames.add(row.getString(0)));
@@ -119,7 +118,7 @@ public final class OrphanCandidateRepository {
         .compose(_ -> findOrphans(tx, originId, unreferenced));
   }
 
-  private Future<CatalogScanContract.ConfirmedOrphans> findOrphans(
+  private Future<ConfirmedOrphans> findOrphans(
       SqlConnection tx, String originId, List<String> names) {
     var shards = new ArrayList<String>();
     var sessions = new ArrayList<String>();
@@ -140,11 +139,7 @@ public final class OrphanCandidateRepository {
             sessions.toArray(String[]::new),
             counters.toArray(Long[]::new),
             (double) graceMillis)
-        .map(rows -> {
-          var orphans = new ArrayList<String>();
-          rows.forEach(row -> orphans.add(row.getString(0)));
-          return new CatalogScanContract.ConfirmedOrphans(orphans);
-        });
+        .map(rows -> new ConfirmedOrphans(SqlRows.strings(rows)));
   }
 
   /// Accepts a path relative to the origin or a bare file name.

@@ -1,7 +1,13 @@
 package io.kintsugi.catalog.gc;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.gc.OrphanAction.CandidateFacts;
 import io.kintsugi.catalog.object.WriteSessionRepository;
@@ -36,7 +42,8 @@ public final class OrphanLifecycleRepository {
       INSERT INTO orphan_candidate (origin_id, name, size_bytes)
       SELECT $1, u.name, u.size FROM unnest($2::text[], $3::bigint[]) AS u(name, size)
        WHERE NOT EXISTS (SELECT FROM location l WHERE l.origin_id = $1 AND l.container = u.name)
-         AND NOT EXISTS (SELECT FROM garbage_shard r WHERE r.origin_id = $1 AND r.container = u.name)
+         AND NOT EXISTS (SELECT FROM garbage_shard r WHERE r.origin_id = $1
+           AND r.container = u.name)
        ORDER BY u.name
       ON CONFLICT (origin_id, name) DO UPDATE SET size_bytes = excluded.size_bytes
       """;
@@ -182,7 +189,7 @@ public final class OrphanLifecycleRepository {
     var after = request.after() == null ? "" : request.after();
     return GcLeaseRepository.requireEpoch(tx, request.epoch())
         .compose(_ -> Database.run(tx, LOCK_PAGE, request.originId(), after, request.max()))
-        .compose(rows -> classifyFiles(tx, request, names(rows)));
+        .compose(rows -> classifyFiles(tx, request, SqlRows.strings(rows)));
   }
 
   private Future<PageResult> classifyFiles(
@@ -225,15 +232,7 @@ public final class OrphanLifecycleRepository {
   }
 
   private @Nullable Object[] toParameters(ClassifyOrphans request, List<String> names) {
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.INT,
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.LONG,
-            UnnestParameters.Type.TEXT);
+    var params = new UnnestParameters(TEXT, ID, INT, ID, TEXT, LONG, TEXT);
     for (var name : names) {
       addFile(params, name);
     }
@@ -267,7 +266,7 @@ public final class OrphanLifecycleRepository {
     for (var row : rows) {
       var facts =
           new CandidateFacts(
-              row.getString("state"),
+              OrphanAction.State.fromSql(row.getString("state")),
               row.getBoolean("referenced"),
               row.getBoolean("uncommittable"),
               row.getBoolean("grace_elapsed"),
@@ -295,12 +294,6 @@ public final class OrphanLifecycleRepository {
   private static @Nullable List<String> resolvedPacks(RecordOrphanResults request) {
     var packs = request.resolved().stream().filter(n -> PackName.parse(n).isPresent()).toList();
     return packs.isEmpty() ? null : packs;
-  }
-
-  private static List<String> names(RowSet<Row> rows) {
-    var names = new ArrayList<String>();
-    rows.forEach(row -> names.add(row.getString(0)));
-    return names;
   }
 
   public Future<EmptyResponse> recordResults(RecordOrphanResults request) {

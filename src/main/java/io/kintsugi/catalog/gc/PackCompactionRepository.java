@@ -1,23 +1,29 @@
 package io.kintsugi.catalog.gc;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.CommitDecision;
 import io.kintsugi.catalog.object.WriteSessionRepository;
-import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.FindSparsePacks;
 import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
 import io.kintsugi.contract.catalog.CatalogGcContract.RecordMove;
 import io.kintsugi.contract.catalog.CatalogGcContract.RecordsMoved;
 import io.kintsugi.contract.catalog.CatalogGcContract.SealedPack;
 import io.kintsugi.contract.catalog.CatalogGcContract.SparsePack;
+import io.kintsugi.contract.catalog.CatalogGcContract.SparsePacks;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.ShardLocation;
-import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
@@ -98,12 +104,10 @@ public final class PackCompactionRepository {
     this.db = db;
   }
 
-  public Future<CatalogGcContract.SparsePacks> findSparse(FindSparsePacks request) {
-    if (request.packs().size() > MAX_PACKS) {
-      throw SqlIds.invalid("at most " + MAX_PACKS + " packs at once");
-    }
+  public Future<SparsePacks> findSparse(FindSparsePacks request) {
+    CatalogErrors.requireAtMost(MAX_PACKS, request.packs(), "packs");
     if (request.livePercent() < 0 || request.livePercent() > 100) {
-      throw SqlIds.invalid("livePercent must be between 0 and 100");
+      throw CatalogErrors.invalid("livePercent must be between 0 and 100");
     }
     return db.query(
             FIND,
@@ -113,24 +117,21 @@ public final class PackCompactionRepository {
             request.packs().stream().map(SealedPack::sizeBytes).toArray(Long[]::new),
             request.livePercent())
         .map(rows -> {
-          var packs = new ArrayList<SparsePack>();
-          rows.forEach(row ->
-              packs.add(
-                  new SparsePack(
-                      row.getString(0), row.getLong(1), row.getLong(2), row.getLong(3))));
-          return new CatalogGcContract.SparsePacks(packs);
+          var packs =
+              SqlRows.map(
+                  rows,
+                  row ->
+                      new SparsePack(
+                          row.getString(0), row.getLong(1), row.getLong(2), row.getLong(3)));
+          return new SparsePacks(packs);
         });
   }
 
   /// Updates the locations. Follows the global lock order: GC lease, session, segments.
   public Future<RecordsMoved> move(MoveRecords request) {
-    if (request.moves().size() > MAX_MOVES) {
-      throw SqlIds.invalid("at most " + MAX_MOVES + " moves at once");
-    }
-    for (var move : request.moves()) {
-      CommitDecision.requireIdOfSession(request.sessionId(), move.attemptId());
-      CommitDecision.requirePackLocation(newLocation(request, move));
-    }
+    CatalogErrors.requireAtMost(MAX_MOVES, request.moves(), "moves");
+    var locations = request.moves().stream().map(move -> newLocation(request, move)).toList();
+    CommitDecision.requireValidLocations(request.sessionId(), locations);
     Object ids =
         request.moves().stream()
             .map(move -> SqlIds.uuid(move.writeId()))
@@ -138,20 +139,16 @@ public final class PackCompactionRepository {
             .toArray(UUID[]::new);
     return db.inTransaction(tx ->
             GcLeaseRepository.requireEpoch(tx, request.epoch())
-                .compose(_ ->
-                    Future.all(
-                        WriteSessionRepository.lock(tx, request.sessionId()),
-                        Database.run(tx, LOCK_LIVE, ids),
-                        PackDeletionFence.findMarked(
-                            tx, request.moves().stream().map(move -> newLocation(request, move)))))
-                .compose(results -> {
-                  RowSet<Row> sessions = results.resultAt(0);
-                  Set<ShardLocation> markedForDeletion = results.resultAt(2);
-                  requireSession(request, sessions);
-                  if (!markedForDeletion.isEmpty()) {
-                    throw PackDeletionFence.packMarkedForDeletion();
-                  }
-                  return move(tx, request, toWriteIds(results.resultAt(1)));
+                .compose(_ -> {
+                  var sessions = WriteSessionRepository.lock(tx, request.sessionId());
+                  var live = Database.run(tx, LOCK_LIVE, ids);
+                  return Future.all(
+                          sessions, live, PackDeletionFence.requireUnmarked(tx, locations))
+                      .compose(_ -> {
+                        WriteSessionRepository.requireCanCommit(
+                            request.sessionId(), sessions.result(), locations);
+                        return move(tx, request, Set.copyOf(SqlRows.uuids(live.result())));
+                      });
                 })
                 .onSuccess(_ -> CrashPoint.RECORDS_COMMITTING.hit()))
         .onSuccess(_ -> CrashPoint.RECORDS_COMMITTED.hit());
@@ -165,25 +162,6 @@ public final class PackCompactionRepository {
         request.incarnation(),
         true,
         move.packed());
-  }
-
-  private static void requireSession(MoveRecords request, RowSet<Row> sessions) {
-    if (sessions.size() == 0) {
-      throw WriteSessionRepository.sessionClosed(request.sessionId());
-    }
-    long lowWatermark = sessions.iterator().next().getLong(1);
-    for (var move : request.moves()) {
-      if (CommitDecision.isBelowWatermark(move.attemptId(), lowWatermark)) {
-        throw SqlIds.conflict(
-            FailureReason.SESSION, "the move is below the low water of its session");
-      }
-    }
-  }
-
-  private static Set<UUID> toWriteIds(RowSet<Row> rows) {
-    var live = new HashSet<UUID>();
-    rows.forEach(row -> live.add(row.getUUID(0)));
-    return live;
   }
 
   private static Future<RecordsMoved> move(SqlConnection tx, MoveRecords request, Set<UUID> live) {
@@ -205,15 +183,7 @@ public final class PackCompactionRepository {
   }
 
   private static Object[] toParameters(MoveRecords request, List<RecordMove> moves) {
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.INT,
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.LONG,
-            UnnestParameters.Type.LONG);
+    var params = new UnnestParameters(ID, INT, ID, ID, TEXT, LONG, LONG);
     for (var move : moves) {
       params.add(
           SqlIds.uuid(move.writeId()),

@@ -1,13 +1,14 @@
 package io.kintsugi.catalog.gc;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 
@@ -53,8 +54,17 @@ public final class PackDeletionFence {
         });
   }
 
+  /// Fails with CONFLICT if any location is in a pack marked for deletion.
+  public static Future<Void> requireUnmarked(SqlConnection tx, List<ShardLocation> locations) {
+    return findMarked(tx, locations.stream())
+        .compose(marked ->
+            marked.isEmpty()
+                ? Future.succeededFuture()
+                : Future.failedFuture(packMarkedForDeletion()));
+  }
+
   public static KintsugiException packMarkedForDeletion() {
-    return SqlIds.conflict(
+    return CatalogErrors.conflict(
         FailureReason.SESSION, "Cannot commit the shard: its pack is marked for deletion");
   }
 

@@ -1,6 +1,10 @@
 package io.kintsugi.catalog.gc;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageStats;
 import io.kintsugi.contract.catalog.CatalogGcContract.GetGarbageStats;
@@ -83,9 +87,7 @@ public final class SafeModeRepository {
   }
 
   public Future<EmptyResponse> recordVerifyStats(RecordVerifyStats request) {
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.TEXT, UnnestParameters.Type.INT, UnnestParameters.Type.INT);
+    var params = new UnnestParameters(TEXT, INT, INT);
     for (var sample : request.samples()) {
       if (sample.verified() > 0) {
         params.add(sample.originId(), sample.verified(), sample.damaged());
@@ -165,22 +167,22 @@ public final class SafeModeRepository {
     var rows = db.query(GARBAGE_STATS, (double) graceMillis, MANY_ORPHANS);
     return Future.all(deadSegments, rows)
         .map(_ -> {
-          var origins = new ArrayList<OriginGarbageStats>();
-          for (var row : rows.result()) {
-            origins.add(
-                new OriginGarbageStats(
-                    row.getString(0),
-                    row.getLong(1),
-                    row.getLong(2),
-                    row.getLong(3),
-                    row.getLong(4),
-                    row.getLong(5),
-                    row.getLong(6),
-                    row.getLong(7),
-                    row.getLong(8),
-                    row.getLong(9),
-                    row.getString(10)));
-          }
+          var origins =
+              SqlRows.map(
+                  rows.result(),
+                  row ->
+                      new OriginGarbageStats(
+                          row.getString(0),
+                          row.getLong(1),
+                          row.getLong(2),
+                          row.getLong(3),
+                          row.getLong(4),
+                          row.getLong(5),
+                          row.getLong(6),
+                          row.getLong(7),
+                          row.getLong(8),
+                          row.getLong(9),
+                          row.getString(10)));
           return new GarbageStats(
               origins, deadSegments.result().iterator().next().getLong(0), graceMillis);
         });

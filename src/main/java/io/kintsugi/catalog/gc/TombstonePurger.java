@@ -1,11 +1,11 @@
 package io.kintsugi.catalog.gc;
 
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlRows;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 import java.util.UUID;
 
 /// Purges the rows of deleted segments, versions and uploads once none of their shards remain on
@@ -79,8 +79,7 @@ final class TombstonePurger {
   }
 
   static UUID[] ids(RowSet<Row> rows) {
-    var ids = new ArrayList<UUID>();
-    rows.forEach(row -> ids.add(row.getUUID(0)));
+    var ids = SqlRows.uuids(rows);
     return ids.stream().distinct().toArray(UUID[]::new);
   }
 }

@@ -1,7 +1,12 @@
 package io.kintsugi.catalog.heal;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
@@ -112,10 +117,13 @@ public final class BackfillEnqueuer {
             FROM page p JOIN location l USING (write_id)
            WHERE l.origin_id IN (SELECT origin_id FROM removed)
              AND NOT EXISTS (SELECT FROM (SELECT task_id FROM heal_task t
-                                          WHERE t.write_id = l.write_id AND t.state = 'open' OFFSET 0) t
+                                          WHERE t.write_id = l.write_id
+                                            AND t.state = 'open' OFFSET 0) t
                               JOIN LATERAL (SELECT FROM heal_damage d
-                                             WHERE d.task_id = t.task_id AND d.shard_index = l.shard_index
-                                               AND d.attempt_id = l.attempt_id OFFSET 0) d ON true OFFSET 0)
+                                             WHERE d.task_id = t.task_id
+                                               AND d.shard_index = l.shard_index
+                                               AND d.attempt_id = l.attempt_id OFFSET 0) d
+                                                 ON true OFFSET 0)
            ORDER BY l.write_id, l.shard_index
           """;
 
@@ -129,9 +137,7 @@ public final class BackfillEnqueuer {
 
   public Future<BackfillsEnqueued> enqueueBackfills(EnqueueBackfills request) {
     var after = parseCursor(request.after(), request.max());
-    var candidates =
-        new UnnestParameters(
-            UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT, UnnestParameters.Type.BOOL);
+    var candidates = new UnnestParameters(TEXT, TEXT, BOOL);
     request
         .candidates()
         .forEach(candidate ->
@@ -190,8 +196,7 @@ public final class BackfillEnqueuer {
         .compose(page ->
             db.inTransaction(tx -> Database.run(tx, SHARDS_ON_REMOVED_ORIGINS, after, page.end()))
                 .compose(rows -> {
-                  var damages = new ArrayList<Damage>();
-                  rows.forEach(row -> damages.add(toMissingShard(row)));
+                  var damages = SqlRows.map(rows, BackfillEnqueuer::toMissingShard);
                   return reports.report(new ReportDamage(damages, HealCause.REMOVED, null, null));
                 })
                 .map(reported -> new RemovedShardsEnqueued(reported.reported(), page.nextAfter())));
@@ -220,9 +225,7 @@ public final class BackfillEnqueuer {
   }
 
   static UUID parseCursor(@Nullable String after, int max) {
-    if (max < 1 || max > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
-    }
+    CatalogErrors.requirePageSize(max, 1, MAX_PAGE_SIZE);
     return after == null ? MIN_UUID : SqlIds.uuid(after);
   }
 

@@ -1,5 +1,10 @@
 package io.kintsugi.catalog.heal;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
@@ -17,7 +22,6 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
@@ -102,7 +106,8 @@ public final class DamageReportRepository {
                                 WHERE h.task_id = t.task_id AND h.shard_index = d.shard_index
                                   AND h.attempt_id = d.attempt_id OFFSET 0) AS fresh
               FROM damage d CROSS JOIN LATERAL (
-                   SELECT task_id, CASE WHEN owner IS NULL THEN 0 ELSE attempt END AS reported_in_attempt
+                   SELECT task_id, CASE WHEN owner IS NULL
+                     THEN 0 ELSE attempt END AS reported_in_attempt
                      FROM heal_task t WHERE t.write_id = d.write_id AND t.state = 'open'
                    OFFSET 0) t
           ), made_due AS (
@@ -203,15 +208,7 @@ public final class DamageReportRepository {
   }
 
   private static UnnestParameters toParameters(List<Damage> damages) {
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.INT,
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.BOOL,
-            UnnestParameters.Type.TEXT);
+    var params = new UnnestParameters(ID, INT, ID, TEXT, TEXT, BOOL, TEXT);
     for (var damage : damages) {
       SqlIds.requireText("detail", damage.detail());
       params.add(
@@ -227,15 +224,14 @@ public final class DamageReportRepository {
   }
 
   private static @Nullable Object[] taskParameters(UnnestParameters params, ReportDamage request) {
-    var values = params.values();
-    @Nullable Object[] all = Arrays.copyOf(values, values.length + 4);
+
     var priority = request.priority();
     boolean foreground = request.cause() == HealCause.READ || request.cause() == HealCause.WRITE;
-    all[values.length] = request.cause().toString();
-    all[values.length + 1] = request.scanId();
-    all[values.length + 2] = priority == null ? null : PriorityCodec.encode(priority);
-    all[values.length + 3] = (foreground ? HealMode.REAL_TIME : HealMode.BACKGROUND).toString();
-    return all;
+    return params.valuesFollowedBy(
+        request.cause().toString(),
+        request.scanId(),
+        priority == null ? null : PriorityCodec.encode(priority),
+        (foreground ? HealMode.REAL_TIME : HealMode.BACKGROUND).toString());
   }
 
   /// Recomputes how many more losses the segments of these tasks tolerate.

@@ -1,8 +1,12 @@
 package io.kintsugi.catalog.heal;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.OriginOutageRepository;
@@ -12,7 +16,6 @@ import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
 
@@ -94,12 +97,7 @@ public final class ExcessReplicaRepository {
 
   private static Future<ShardsTrimmed> trimLive(
       SqlConnection tx, TrimShards request, UUID writeId) {
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.INT,
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.ID,
-            UnnestParameters.Type.INT);
+    var params = new UnnestParameters(INT, ID, ID, INT);
     for (var trim : request.trims()) {
       params.add(
           trim.shardIndex(),
@@ -109,22 +107,12 @@ public final class ExcessReplicaRepository {
     }
     return Database.run(tx, TRIM, params.values(writeId))
         .compose(rows -> {
-          var attemptIds = new ArrayList<String>();
-          rows.forEach(row -> attemptIds.add(SqlIds.hex(row.getUUID(0))));
+          var attemptIds = SqlRows.map(rows, row -> SqlIds.hex(row.getUUID(0)));
           var response = new ShardsTrimmed(attemptIds);
           if (attemptIds.isEmpty()) {
             return Future.succeededFuture(response);
           }
           var applied = request.trims().stream().filter(t -> attemptIds.contains(t.attemptId()));
-          var sequencer = new ChangeSequencer();
-          sequencer.addChange(
-              ChangeKind.SHARDS_TRIMMED,
-              new TrimShards(
-                  request.sessionId(),
-                  request.taskId(),
-                  request.attempt(),
-                  request.writeId(),
-                  applied.toList()));
           return Database.run(tx, ShardLocationUpdater.REFRESH_PACKED, writeId)
               .compose(_ ->
                   DrainRepository.recordProgress(
@@ -132,14 +120,23 @@ public final class ExcessReplicaRepository {
                       request.taskId(),
                       writeId,
                       attemptIds.stream().map(SqlIds::uuid).toList()))
-              .compose(_ -> sequencer.append(tx))
+              .compose(_ ->
+                  ChangeSequencer.appendOne(
+                      tx,
+                      ChangeKind.SHARDS_TRIMMED,
+                      new TrimShards(
+                          request.sessionId(),
+                          request.taskId(),
+                          request.attempt(),
+                          request.writeId(),
+                          applied.toList())))
               .map(_ -> response);
         });
   }
 
   public static Future<?> replay(SqlConnection tx, TrimShards trimmed) {
     var writeId = SqlIds.uuid(trimmed.writeId());
-    var params = new UnnestParameters(UnnestParameters.Type.INT, UnnestParameters.Type.ID);
+    var params = new UnnestParameters(INT, ID);
     for (ShardTrim trim : trimmed.trims()) {
       params.add(trim.shardIndex(), SqlIds.uuid(trim.attemptId()));
     }

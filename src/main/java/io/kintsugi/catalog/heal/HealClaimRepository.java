@@ -2,11 +2,15 @@ package io.kintsugi.catalog.heal;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeal;
+import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
@@ -14,6 +18,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealBackoffReset;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -41,6 +46,7 @@ import org.jspecify.annotations.Nullable;
 /// Leases heal tasks to workers, lowest redundancy first, and renews and releases those claims.
 public final class HealClaimRepository {
   private static final int MAX_CLAIMS = 100;
+  private static final int MAX_PAGE_SIZE = 1_000;
   private static final int MAX_PACKED_CLAIMS = 512;
   private static final int MAX_BACKOFF_RESETS = 10_000;
 
@@ -110,6 +116,14 @@ public final class HealClaimRepository {
           + " AND l.attempt_id = d.attempt_id WHERE t.task_id = ANY($1::bigint[])"
           + " ORDER BY d.task_id, d.shard_index, d.attempt_id";
 
+  private static final String LIST_ACTIVE =
+      "SELECT t.task_id, t.attempt, b.name AS bucket, coalesce(v.key, u.key) AS key, v.version_id,"
+          + " t.priority, t.mode, t.cause, t.claimed"
+          + " FROM heal_task t JOIN segment s ON s.write_id = t.write_id"
+          + DamageReportRepository.JOIN_OWNERS
+          + " WHERE t.state = 'open' AND t.owner IS NOT NULL AND t.lease_until >= now()"
+          + " ORDER BY t.claimed, t.task_id LIMIT $1";
+
   private static final String CLOSE_OBSOLETE =
       "UPDATE heal_task t SET state = 'done', outcome = 'gone', completed = now(), owner = NULL,"
           + " lease_until = NULL, requested = false WHERE t.task_id = ANY($1::bigint[])";
@@ -171,7 +185,7 @@ public final class HealClaimRepository {
   /// Claims due tasks. Not retried if the outcome is unknown; such claims expire with their lease.
   public Future<ClaimedHeals> claim(ClaimHeals request) {
     if (request.max() < 1 || request.leaseMillis() < 1) {
-      throw SqlIds.invalid("max and leaseMillis must be positive");
+      throw CatalogErrors.invalid("max and leaseMillis must be positive");
     }
     return db.inTransactionAtMostOnce(
         tx -> requireOpenSession(tx, request.owner()).compose(_ -> claim(tx, request)));
@@ -203,7 +217,7 @@ public final class HealClaimRepository {
             (long) Math.min(request.max(), MAX_CLAIMS),
             request.heldTaskIds() == null ? null : request.heldTaskIds().toArray(Long[]::new))
         .compose(rows -> {
-          var ids = HealRequestCompleter.ids(rows);
+          var ids = SqlRows.longs(rows);
           if (ids.isEmpty()) {
             return Future.succeededFuture(new ClaimedHeals(List.of()));
           }
@@ -227,14 +241,13 @@ public final class HealClaimRepository {
             (double) request.leaseMillis(),
             request.onDemandOnly(),
             (long) Math.min(max, MAX_PACKED_CLAIMS))
-        .map(HealRequestCompleter::ids);
+        .map(SqlRows::longs);
   }
 
   /// Releases the claims of closed sessions. The attempt counter is retained to fence their late
   /// requests.
   public static Future<Void> releaseClaims(SqlClient client, RowSet<Row> closedSessions) {
-    var owners = new ArrayList<String>();
-    closedSessions.forEach(row -> owners.add(row.getString(0)));
+    var owners = SqlRows.strings(closedSessions);
     if (owners.isEmpty()) {
       return Future.succeededFuture();
     }
@@ -243,9 +256,7 @@ public final class HealClaimRepository {
   }
 
   public Future<HealBackoffReset> resetBackoff(ResetHealBackoff request) {
-    if (request.max() < 1 || request.max() > MAX_BACKOFF_RESETS) {
-      throw SqlIds.invalid("max must be 1 to " + MAX_BACKOFF_RESETS);
-    }
+    CatalogErrors.requirePageSize(request.max(), 1, MAX_BACKOFF_RESETS);
     return db.inTransaction(tx -> {
       Database.preferIndexOrder(tx);
       return Database.run(tx, RESET_BACKOFF, (long) request.max())
@@ -368,6 +379,27 @@ public final class HealClaimRepository {
   }
 
   static KintsugiException claimLost(long taskId) {
-    return SqlIds.conflict(FailureReason.CLAIM, "The claim on heal task " + taskId + " was lost");
+    return CatalogErrors.conflict(
+        FailureReason.CLAIM, "The claim on heal task " + taskId + " was lost");
+  }
+
+  public Future<ActiveHeals> listActive(ListActiveHeals request) {
+    CatalogErrors.requirePageSize(request.max(), 1, MAX_PAGE_SIZE);
+    return db.query(LIST_ACTIVE, (long) request.max())
+        .map(rows -> new ActiveHeals(SqlRows.map(rows, HealClaimRepository::toActiveHeal)));
+  }
+
+  private static ActiveHeal toActiveHeal(Row row) {
+    var version = row.getUUID("version_id");
+    return new ActiveHeal(
+        row.getLong("task_id"),
+        row.getInteger("attempt"),
+        row.getString("bucket"),
+        row.getString("key"),
+        version == null ? null : SqlIds.hex(version),
+        PriorityCodec.decodePriority(row.getInteger("priority")),
+        LabeledEnum.parse(HealMode.class, row.getString("mode")),
+        LabeledEnum.parse(HealCause.class, row.getString("cause")),
+        row.getOffsetDateTime("claimed").toInstant());
   }
 }

@@ -2,10 +2,7 @@ package io.kintsugi.catalog.heal;
 
 import io.kintsugi.catalog.db.Database;
 import io.vertx.core.Future;
-import io.vertx.sqlclient.Row;
-import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 import java.util.List;
 
 /// Completes heal requests when all of their tasks are done.
@@ -52,12 +49,6 @@ public final class HealRequestCompleter {
       """;
 
   private HealRequestCompleter() {}
-
-  public static List<Long> ids(RowSet<Row> rows) {
-    var ids = new ArrayList<Long>();
-    rows.forEach(row -> ids.add(row.getLong(0)));
-    return ids;
-  }
 
   /// Completes the requests of these tasks that have no open task left.
   public static Future<Void> completeRequests(SqlConnection tx, List<Long> taskIds) {

@@ -1,9 +1,11 @@
 package io.kintsugi.catalog.heal;
 
 import io.kintsugi.catalog.bucket.VersioningMode;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.object.ObjectRepository;
 import io.kintsugi.contract.catalog.CatalogHealContract.CreateHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
@@ -76,7 +78,7 @@ public final class HealRequestCreator {
   public Future<HealRequest> create(CreateHealRequest request) {
 
     if (request.maxRetries() < 0) {
-      throw SqlIds.invalid("max_retries must not be negative");
+      throw CatalogErrors.invalid("max_retries must not be negative");
     }
     SqlIds.requireText("key", request.key());
     SqlIds.requireText("bucket", request.bucket());
@@ -109,19 +111,19 @@ public final class HealRequestCreator {
     var versionId =
         request.versionId() == null || nullVersion ? null : SqlIds.uuidOrNull(request.versionId());
     if (request.versionId() != null && versionId == null && !nullVersion) {
-      throw SqlIds.notFound(
+      throw CatalogErrors.notFound(
           FailureReason.VERSION, "Version " + request.versionId() + " does not exist");
     }
     return Database.run(tx, FIND_VERSION, request.bucket(), request.key(), versionId, nullVersion)
         .map(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.bucketNotFound(request.bucket());
+            throw CatalogErrors.bucketNotFound(request.bucket());
           }
           @Nullable UUID version = rows.iterator().next().getUUID("version_id");
           if (version == null) {
             throw request.versionId() == null
                 ? ObjectRepository.keyNotFound(request.bucket(), request.key())
-                : SqlIds.notFound(
+                : CatalogErrors.notFound(
                     FailureReason.VERSION, "Version " + request.versionId() + " does not exist");
           }
           return version;
@@ -131,7 +133,7 @@ public final class HealRequestCreator {
   private static Future<Long> createForVersion(
       SqlConnection tx, CreateHealRequest request, UUID version) {
     return Database.run(tx, LOCK_SEGMENTS, version)
-        .map(HealRequestCreator::ids)
+        .map(SqlRows::uuids)
         .compose(segments ->
             Database.run(tx, REUSABLE_TASKS, (Object) segments.toArray(UUID[]::new))
                 .compose(rows -> upsertTasks(tx, request, segments, rows)))
@@ -155,7 +157,7 @@ public final class HealRequestCreator {
             PriorityCodec.encode(effectivePriority(request)),
             request.mode().toString())
         .compose(rows -> {
-          var openTaskIds = HealRequestCompleter.ids(rows);
+          var openTaskIds = SqlRows.longs(rows);
           taskIds.addAll(openTaskIds);
           return DamageReportRepository.refreshRedundancy(tx, openTaskIds).map(_ -> taskIds);
         });
@@ -187,11 +189,5 @@ public final class HealRequestCreator {
 
   private static Priority effectivePriority(CreateHealRequest request) {
     return request.mode() == HealMode.EMERGENCY ? Priority.EMERGENCY : request.priority();
-  }
-
-  private static List<UUID> ids(RowSet<Row> rows) {
-    var ids = new ArrayList<UUID>();
-    rows.forEach(row -> ids.add(row.getUUID(0)));
-    return ids;
   }
 }

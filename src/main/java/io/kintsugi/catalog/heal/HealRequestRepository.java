@@ -1,12 +1,13 @@
 package io.kintsugi.catalog.heal;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.CancelHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.FindHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListHealRequests;
 import io.kintsugi.contract.model.HealMode;
@@ -42,7 +43,8 @@ public final class HealRequestRepository {
                 OR (r.status IS NULL AND $2 IN ('Queued', 'Running')))
       ), queue_position AS (
         SELECT task_id, row_number() OVER (
-                 ORDER BY due > now(), redundancy, priority DESC, created, task_id) AS queue_position
+                 ORDER BY due > now(), redundancy, priority DESC, created, task_id)
+                   AS queue_position
           FROM heal_task
          WHERE state = 'open' AND (owner IS NULL OR lease_until < now())
            AND EXISTS (SELECT FROM selected WHERE status IS NULL)
@@ -95,25 +97,23 @@ public final class HealRequestRepository {
         });
   }
 
-  public Future<CatalogHealContract.HealRequestPage> list(ListHealRequests request) {
-    if (request.max() < 0 || request.max() > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
-    }
+  public Future<HealRequestPage> list(ListHealRequests request) {
+    CatalogErrors.requirePageSize(request.max(), 0, MAX_PAGE_SIZE);
     var after = request.after() == null ? null : parseId(request.after());
     return db.query(READ, null, Objects.toString(request.status(), null), after, request.max() + 1L)
         .map(rows -> toPage(rows, request.max()));
   }
 
-  private static CatalogHealContract.HealRequestPage toPage(RowSet<Row> rows, int max) {
+  private static HealRequestPage toPage(RowSet<Row> rows, int max) {
     var requests = new ArrayList<HealRequest>();
     for (var row : rows) {
       if (requests.size() == max) {
         var next = max == 0 ? null : requests.getLast().requestId();
-        return new CatalogHealContract.HealRequestPage(requests, next);
+        return new HealRequestPage(requests, next);
       }
       requests.add(toRequest(row));
     }
-    return new CatalogHealContract.HealRequestPage(requests, null);
+    return new HealRequestPage(requests, null);
   }
 
   public Future<HealRequest> cancel(CancelHealRequest request) {
@@ -136,7 +136,7 @@ public final class HealRequestRepository {
     if (existing.size() == 0) {
       throw requestNotFound(requestId);
     }
-    throw SqlIds.conflict(
+    throw CatalogErrors.conflict(
         FailureReason.REQUEST,
         "Cannot cancel heal request " + requestId + ": it has already ended");
   }
@@ -150,7 +150,8 @@ public final class HealRequestRepository {
   }
 
   private static KintsugiException requestNotFound(String requestId) {
-    return SqlIds.notFound(FailureReason.REQUEST, "Heal request " + requestId + " does not exist");
+    return CatalogErrors.notFound(
+        FailureReason.REQUEST, "Heal request " + requestId + " does not exist");
   }
 
   private static HealRequest toRequest(Row row) {

@@ -1,7 +1,9 @@
 package io.kintsugi.catalog.heal;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.catalog.CatalogHealContract.CompleteHeal;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.HealOutcome;
@@ -33,37 +35,47 @@ public final class HealTaskCompleter {
   private static final String DELETE_HEALED_DAMAGE =
       """
       DELETE FROM heal_damage d USING heal_task t
-       WHERE d.task_id = $1 AND t.task_id = d.task_id
-         AND NOT (d.reported_in_attempt = $2 AND EXISTS (
+       WHERE d.task_id = ANY($1::bigint[]) AND t.task_id = d.task_id
+         AND NOT (d.reported_in_attempt = t.attempt AND EXISTS (
                SELECT FROM location l WHERE l.write_id = t.write_id
                   AND l.shard_index = d.shard_index AND l.attempt_id = d.attempt_id))
       """;
 
+  private static final String DELETE_ALL_DAMAGE =
+      "DELETE FROM heal_damage WHERE task_id = ANY($1::bigint[])";
+
+  /// Ends the claims. A task that still has damage stays open and becomes due immediately.
   private static final String CLOSE =
       """
       UPDATE heal_task t
          SET completed_attempt = attempt, owner = NULL, lease_until = NULL, unrecoverable = false,
-             state = CASE WHEN has_damage THEN 'open' ELSE 'done' END,
-             due = CASE WHEN has_damage THEN now() ELSE due END, failures = 0,
-             requested = requested AND has_damage,
-             completed = CASE WHEN has_damage THEN NULL ELSE now() END,
-             outcome = $2, result = $3, reason = $4
-        FROM (SELECT EXISTS (SELECT FROM heal_damage WHERE task_id = $1) AS has_damage) d
-       WHERE t.task_id = $1
+             failures = 0, outcome = $2, reason = $4,
+             result = ($3::text[])[array_position($1::bigint[], t.task_id)],
+             (state, due, requested, completed) = (
+               SELECT CASE WHEN has_damage THEN 'open' ELSE 'done' END,
+                      CASE WHEN has_damage THEN now() ELSE t.due END,
+                      t.requested AND has_damage,
+                      CASE WHEN NOT has_damage THEN now() END
+                 FROM (SELECT count(*) > 0 AS has_damage FROM heal_damage h
+                        WHERE h.task_id = t.task_id) d)
+       WHERE t.task_id = ANY($1::bigint[])
+      RETURNING t.task_id, t.state = 'open' AS reopened
       """;
 
   private static final String REQUEUE =
       """
       UPDATE heal_task
          SET completed_attempt = attempt, owner = NULL, lease_until = NULL, unrecoverable = $2,
-             failures = failures + 1, due = now() + $3 * interval '1 ms', outcome = $4, result = $5, reason = $6
+             failures = failures + 1, due = now() + $3 * interval '1 ms', outcome = $4, result = $5,
+               reason = $6
        WHERE task_id = $1
       """;
 
   /// Requeues an interrupted task without backoff or a counted failure.
   private static final String RELEASE_CLAIM =
       """
-      UPDATE heal_task SET completed_attempt = attempt, owner = NULL, lease_until = NULL, due = now()
+      UPDATE heal_task SET completed_attempt = attempt, owner = NULL, lease_until = NULL,
+        due = now()
        WHERE task_id = $1
       """;
 
@@ -95,7 +107,7 @@ public final class HealTaskCompleter {
 
   public Future<EmptyResponse> complete(CompleteHeal request) {
     if (request.outcome() == HealOutcome.CLAIM_LOST) {
-      throw SqlIds.invalid("Cannot complete a heal task whose claim was lost");
+      throw CatalogErrors.invalid("Cannot complete a heal task whose claim was lost");
     }
     SqlIds.requireText("reason", request.reason());
     return db.<EmptyResponse>inTransaction(
@@ -106,14 +118,14 @@ public final class HealTaskCompleter {
                   .compose(_ ->
                       isAlreadyCompleted(task.result(), request)
                           ? Future.succeededFuture(new EmptyResponse())
-                          : apply(tx, request, isLive(segment.result())));
+                          : apply(tx, request, ShardLocationUpdater.isLive(segment.result())));
             })
         .onSuccess(_ -> CrashPoint.HEAL_COMMITTED.hit());
   }
 
   private static boolean isAlreadyCompleted(RowSet<Row> rows, CompleteHeal request) {
     if (rows.size() == 0) {
-      throw SqlIds.notFound(
+      throw CatalogErrors.notFound(
           FailureReason.TASK, "Heal task " + request.taskId() + " does not exist");
     }
     var row = rows.iterator().next();
@@ -133,10 +145,6 @@ public final class HealTaskCompleter {
     return false;
   }
 
-  private static boolean isLive(RowSet<Row> rows) {
-    return rows.size() > 0 && rows.iterator().next().getBoolean(0);
-  }
-
   /// A task reported as gone is requeued if its segment is still live, so a worker's mistake cannot
   /// discard damage.
   private static Future<EmptyResponse> apply(SqlConnection tx, CompleteHeal request, boolean live) {
@@ -144,11 +152,12 @@ public final class HealTaskCompleter {
     boolean intact =
         request.outcome() == HealOutcome.HEALED || request.outcome() == HealOutcome.HEALTHY;
     boolean finished = intact || (request.outcome() == HealOutcome.GONE && !live);
-    var outcome =
+    @Nullable String[] results = {resultJson(request)};
+    Future<?> outcome =
         finished
-            ? close(tx, request, intact)
+            ? close(tx, List.of(taskId), request.outcome(), results, request.reason())
             : request.outcome() == HealOutcome.INTERRUPTED
-                ? Database.run(tx, RELEASE_CLAIM, taskId).<Void>mapEmpty()
+                ? Database.run(tx, RELEASE_CLAIM, taskId)
                 : requeue(tx, request);
     var verified =
         intact && request.verified()
@@ -160,28 +169,31 @@ public final class HealTaskCompleter {
             : Future.<RowSet<Row>>succeededFuture();
     return Future.all(outcome, verified)
         .compose(_ -> DamageReportRepository.refreshRedundancy(tx, List.of(taskId)))
-        .compose(_ -> incrementCounter(tx, request.outcome()))
+        .compose(_ -> addToCounters(tx, request.outcome(), 1))
         .map(_ -> {
           CrashPoint.HEAL_COMMITTING.hit();
           return new EmptyResponse();
         });
   }
 
-  private static Future<Void> close(SqlConnection tx, CompleteHeal request, boolean intact) {
-    var dropped =
-        intact
-            ? Database.run(tx, DELETE_HEALED_DAMAGE, request.taskId(), request.attempt())
-            : Database.run(tx, "DELETE FROM heal_damage WHERE task_id = $1", request.taskId());
-    return dropped
-        .compose(_ ->
-            Database.run(
-                tx,
-                CLOSE,
-                request.taskId(),
-                request.outcome().toString(),
-                resultJson(request),
-                request.reason()))
-        .compose(_ -> HealRequestCompleter.completeRequests(tx, List.of(request.taskId())));
+  /// Closes locked tasks that have the same outcome and completes their requests. Returns the tasks
+  /// that stay open because new damage was reported.
+  static Future<List<Long>> close(
+      SqlConnection tx,
+      List<Long> taskIds,
+      HealOutcome outcome,
+      @Nullable String[] resultsJson,
+      @Nullable String reason) {
+    Object ids = taskIds.toArray(Long[]::new);
+    var deleteDamage = outcome == HealOutcome.GONE ? DELETE_ALL_DAMAGE : DELETE_HEALED_DAMAGE;
+    return Database.run(tx, deleteDamage, ids)
+        .compose(_ -> Database.run(tx, CLOSE, ids, outcome.toString(), resultsJson, reason))
+        .map(rows ->
+            rows.stream()
+                .filter(row -> row.getBoolean("reopened"))
+                .map(row -> row.getLong(0))
+                .toList())
+        .compose(reopened -> HealRequestCompleter.completeRequests(tx, taskIds).map(reopened));
   }
 
   private static Future<Void> requeue(SqlConnection tx, CompleteHeal request) {
@@ -198,14 +210,15 @@ public final class HealTaskCompleter {
         .compose(_ -> Database.run(tx, COUNT_FAILURE, request.taskId()))
         .compose(
             _ -> Database.run(tx, FAIL_REQUESTS, request.taskId(), unrecoverable, request.reason()))
-        .compose(rows -> HealRequestCompleter.clearRequested(tx, HealRequestCompleter.ids(rows)));
+        .compose(rows -> HealRequestCompleter.clearRequested(tx, SqlRows.longs(rows)));
   }
 
-  private static Future<Void> incrementCounter(SqlConnection tx, HealOutcome outcome) {
+  static Future<Void> addToCounters(SqlConnection tx, HealOutcome outcome, long tasks) {
     return switch (outcome) {
-      case HEALED -> Database.run(tx, "UPDATE heal_count SET completed = completed + 1").mapEmpty();
+      case HEALED ->
+          Database.run(tx, "UPDATE heal_count SET completed = completed + $1", tasks).mapEmpty();
       case RETRY, UNRECOVERABLE ->
-          Database.run(tx, "UPDATE heal_count SET failed = failed + 1").mapEmpty();
+          Database.run(tx, "UPDATE heal_count SET failed = failed + $1", tasks).mapEmpty();
       default -> Future.succeededFuture();
     };
   }

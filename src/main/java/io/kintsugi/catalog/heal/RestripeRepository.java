@@ -1,6 +1,11 @@
 package io.kintsugi.catalog.heal;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
@@ -88,12 +93,7 @@ public final class RestripeRepository {
 
   public Future<RestripesEnqueued> enqueue(EnqueueRestripes request) {
     var after = BackfillEnqueuer.parseCursor(request.after(), request.max());
-    var candidates =
-        new UnnestParameters(
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.BOOL,
-            UnnestParameters.Type.LONG);
+    var candidates = new UnnestParameters(TEXT, TEXT, BOOL, LONG);
     for (var candidate :
         Objects.requireNonNullElse(request.candidates(), List.<CandidateOrigin>of())) {
       candidates.add(
@@ -170,7 +170,7 @@ public final class RestripeRepository {
       throw HealClaimRepository.claimLost(request.taskId());
     }
     if (request.segment().sizeBytes() != old.getLong("size_bytes")) {
-      throw SqlIds.invalid("The replacement segment differs in size from the original");
+      throw CatalogErrors.invalid("The replacement segment differs in size from the original");
     }
   }
 

@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.bucket.VersioningMode;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
 import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
@@ -61,7 +62,7 @@ public sealed interface CommitDecision {
       return existing.bucketAndKey().equals(request.bucket() + "/" + request.key())
           ? new AlreadyCommitted(existing.committed())
           : new Rejected(
-              SqlIds.conflict(
+              CatalogErrors.conflict(
                   FailureReason.VERSION, "The version id is already used by another key"));
     }
     var sessionFailure =
@@ -71,7 +72,7 @@ public sealed interface CommitDecision {
     }
     var bucket = state.bucket();
     if (bucket == null) {
-      return new Rejected(SqlIds.bucketNotFound(request.bucket()));
+      return new Rejected(CatalogErrors.bucketNotFound(request.bucket()));
     }
     var head = state.head();
     if (!isSatisfied(request.condition(), head == null ? null : head.etag())) {
@@ -96,7 +97,7 @@ public sealed interface CommitDecision {
       if (isBelowWatermark(segment.writeId(), lowWatermark)
           || segment.locations().stream()
               .anyMatch(l -> isBelowWatermark(l.attemptId(), lowWatermark))) {
-        return SqlIds.conflict(
+        return CatalogErrors.conflict(
             FailureReason.SESSION,
             "Cannot commit: the write is below the low watermark of session " + sessionId);
       }
@@ -125,7 +126,7 @@ public sealed interface CommitDecision {
     SqlIds.uuid(request.versionId());
     requireSegments(request.sessionId(), request.segments(), request.info().sizeBytes());
     if (!request.segments().getFirst().writeId().equals(request.versionId())) {
-      throw SqlIds.invalid("The version id must equal the write id of the first segment");
+      throw CatalogErrors.invalid("The version id must equal the write id of the first segment");
     }
   }
 
@@ -139,19 +140,19 @@ public sealed interface CommitDecision {
   static void requireSegments(String sessionId, List<Segment> segments, long sizeBytes) {
     long offset = 0;
     if (segments.isEmpty()) {
-      throw SqlIds.invalid("At least one segment is required");
+      throw CatalogErrors.invalid("At least one segment is required");
     }
     for (int i = 0; i < segments.size(); i++) {
       var segment = segments.get(i);
       if (segment.ordinal() != i || segment.offset() != offset || segment.sizeBytes() < 0) {
-        throw SqlIds.invalid("Segments must be ordered and contiguous");
+        throw CatalogErrors.invalid("Segments must be ordered and contiguous");
       }
       offset += segment.sizeBytes();
       requireIdOfSession(sessionId, segment.writeId());
       requireShards(sessionId, segment);
     }
     if (offset != sizeBytes) {
-      throw SqlIds.invalid("The segments total " + offset + " bytes, expected " + sizeBytes);
+      throw CatalogErrors.invalid("The segments total " + offset + " bytes, expected " + sizeBytes);
     }
   }
 
@@ -161,12 +162,13 @@ public sealed interface CommitDecision {
     for (ShardLocation location : segment.locations()) {
       requireIdOfSession(sessionId, location.attemptId());
       if (location.index() < 0 || location.index() >= shards || !indexes.add(location.index())) {
-        throw SqlIds.invalid("Shard index " + location.index() + " is out of range or duplicated");
+        throw CatalogErrors.invalid(
+            "Shard index " + location.index() + " is out of range or duplicated");
       }
       requirePackLocation(location);
     }
     if (indexes.size() != shards || segment.shardSha256().size() != shards) {
-      throw SqlIds.invalid(
+      throw CatalogErrors.invalid(
           "A segment with layout " + segment.layout() + " must have " + shards + " shards");
     }
     requireDigest(segment.footerSha256());
@@ -176,7 +178,7 @@ public sealed interface CommitDecision {
   static void requirePackLocation(ShardLocation location) {
     var packed = location.packed();
     if (packed != null && (!packed.pack().startsWith("packs/") || packed.offset() < 0)) {
-      throw SqlIds.invalid("Invalid pack location: " + packed);
+      throw CatalogErrors.invalid("Invalid pack location: " + packed);
     }
   }
 
@@ -185,14 +187,21 @@ public sealed interface CommitDecision {
         hex.length() == 64
             && hex.chars().allMatch(c -> (c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'));
     if (!valid) {
-      throw SqlIds.invalid("A SHA-256 digest must have 64 hex digits");
+      throw CatalogErrors.invalid("A SHA-256 digest must have 64 hex digits");
     }
   }
 
   static void requireIdOfSession(String sessionId, String id) {
     SqlIds.uuid(id);
     if (!id.startsWith(sessionId.toLowerCase(Locale.ROOT)) || sessionId.length() != 16) {
-      throw SqlIds.invalid("Id " + id + " does not belong to session " + sessionId);
+      throw CatalogErrors.invalid("Id " + id + " does not belong to session " + sessionId);
+    }
+  }
+
+  static void requireValidLocations(String sessionId, List<ShardLocation> locations) {
+    for (var location : locations) {
+      requireIdOfSession(sessionId, location.attemptId());
+      requirePackLocation(location);
     }
   }
 }

@@ -5,6 +5,7 @@ import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.gc.PackDeletionFence;
 import io.kintsugi.catalog.object.CommitBatcher.Outcome;
 import io.kintsugi.catalog.object.CommitDecision.AlreadyCommitted;
@@ -26,7 +27,6 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
-import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -187,7 +187,7 @@ public final class CommitTransaction {
     }
     return Database.run(tx, ObjectRowMapper.CREATE_HEADS, keys.values())
         .map(rows -> {
-          var inserted = inserted(rows);
+          var inserted = SqlRows.uuids(rows);
           for (int i : indexes) {
             if (!inserted.contains(SqlIds.uuid(requests.get(i).versionId()))) {
               updated.set(i, new Raced());
@@ -195,12 +195,6 @@ public final class CommitTransaction {
           }
           return updated;
         });
-  }
-
-  private static List<UUID> inserted(RowSet<Row> rows) {
-    var ids = new ArrayList<UUID>();
-    rows.forEach(row -> ids.add(row.getUUID(0)));
-    return ids;
   }
 
   private static ChangeSequencer.NewVersion toNewVersion(

@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.db.Database;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.heal.HealRequestCompleter;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
@@ -47,6 +48,6 @@ final class DeadSegmentMarker {
     return locked
         .compose(_ -> marked)
         .compose(_ -> closed)
-        .compose(rows -> HealRequestCompleter.completeRequests(tx, HealRequestCompleter.ids(rows)));
+        .compose(rows -> HealRequestCompleter.completeRequests(tx, SqlRows.longs(rows)));
   }
 }

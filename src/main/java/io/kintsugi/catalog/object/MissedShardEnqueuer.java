@@ -1,5 +1,9 @@
 package io.kintsugi.catalog.object;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
@@ -27,15 +31,8 @@ public final class MissedShardEnqueuer {
           ON task.write_id = w
       """;
 
-  private final UnnestParameters tasks =
-      new UnnestParameters(
-          UnnestParameters.Type.ID, UnnestParameters.Type.INT, UnnestParameters.Type.INT);
-  private final UnnestParameters damages =
-      new UnnestParameters(
-          UnnestParameters.Type.ID,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.ID,
-          UnnestParameters.Type.TEXT);
+  private final UnnestParameters tasks = new UnnestParameters(ID, INT, INT);
+  private final UnnestParameters damages = new UnnestParameters(ID, INT, ID, TEXT);
 
   public void add(int bucketId, List<Segment> segments) {
     for (var segment : segments) {

@@ -1,8 +1,13 @@
 package io.kintsugi.catalog.object;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.TransactionConflictException;
@@ -134,17 +139,17 @@ public final class MultipartCompleter {
           var row = uploads.result().iterator().next();
           var lockedBucket = bucket.result().get(request.bucket());
           if (lockedBucket == null) {
-            throw SqlIds.bucketNotFound(request.bucket());
+            throw CatalogErrors.bucketNotFound(request.bucket());
           }
-          return switch (row.getString("state")) {
-            case "completed" -> findPreviousResult(tx, request, row);
-            case "open" ->
+          return switch (MultipartUploadRepository.UploadState.of(row)) {
+            case COMPLETED -> findPreviousResult(tx, request, row);
+            case OPEN ->
                 createVersion(
                     tx,
                     new LockedUpload(
                         request, uploadId, row, lockedBucket, toStoredParts(storedParts.result())),
                     etag);
-            default -> throw MultipartUploadRepository.uploadNotFound(request.uploadId());
+            case ABORTED -> throw MultipartUploadRepository.uploadNotFound(request.uploadId());
           };
         });
   }
@@ -287,9 +292,7 @@ public final class MultipartCompleter {
   }
 
   private static UnnestParameters partPositions(List<StoredPart> parts) {
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.ID, UnnestParameters.Type.INT, UnnestParameters.Type.LONG);
+    var params = new UnnestParameters(ID, INT, LONG);
     int ordinal = 0;
     long offset = 0;
     for (var part : parts) {

@@ -1,12 +1,13 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.TransactionConflictException;
 import io.kintsugi.catalog.gc.PackDeletionFence;
 import io.kintsugi.common.Utf8Order;
-import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
@@ -16,8 +17,10 @@ import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
 import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -60,6 +63,16 @@ public final class MultipartUploadRepository {
   private static final String LAST_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff";
   private static final String FIRST_ID = "00000000-0000-0000-0000-000000000000";
 
+  enum UploadState implements LabeledEnum {
+    OPEN,
+    COMPLETED,
+    ABORTED;
+
+    static UploadState of(Row upload) {
+      return LabeledEnum.parse(UploadState.class, upload.getString("state"));
+    }
+  }
+
   private final Database db;
   private final RuntimeEnvironment env;
 
@@ -81,7 +94,7 @@ public final class MultipartUploadRepository {
             .compose(buckets -> {
               var bucket = buckets.get(request.bucket());
               if (bucket == null) {
-                throw SqlIds.bucketNotFound(request.bucket());
+                throw CatalogErrors.bucketNotFound(request.bucket());
               }
               return Database.run(
                   tx,
@@ -97,7 +110,7 @@ public final class MultipartUploadRepository {
             })
             .compose(_ -> Database.run(tx, FIND, id, request.bucket(), request.key()))
             .map(rows -> toUpload(rows.iterator().next()))
-            .compose(upload -> logChange(tx, ChangeKind.UPLOAD_CREATED, upload)));
+            .compose(upload -> ChangeSequencer.appendOne(tx, ChangeKind.UPLOAD_CREATED, upload)));
   }
 
   public Future<Upload> find(FindUpload request) {
@@ -116,12 +129,11 @@ public final class MultipartUploadRepository {
   }
 
   private static PartPage toPartPage(Upload upload, RowSet<Row> rows, int max) {
-    var parts = new ArrayList<Part>();
-    rows.forEach(row -> parts.add(toPart(row)));
+    var parts = SqlRows.map(rows, MultipartUploadRepository::toPart);
     return new PartPage(upload, parts.subList(0, Math.min(max, parts.size())), parts.size() > max);
   }
 
-  public Future<CatalogMultipartContract.UploadPage> list(ListUploads request) {
+  public Future<UploadPage> list(ListUploads request) {
     SqlIds.requireText("prefix", request.prefix());
     var afterKey = request.afterKey() == null ? "" : request.afterKey();
     SqlIds.requireText("key marker", afterKey);
@@ -132,7 +144,7 @@ public final class MultipartUploadRepository {
     return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
         .compose(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.bucketNotFound(request.bucket());
+            throw CatalogErrors.bucketNotFound(request.bucket());
           }
           return db.query(
               LIST,
@@ -144,11 +156,9 @@ public final class MultipartUploadRepository {
               requireMax(request.max()) + 1);
         })
         .map(rows -> {
-          var uploads = new ArrayList<Upload>();
-          rows.forEach(row -> uploads.add(toUpload(row)));
+          var uploads = SqlRows.map(rows, MultipartUploadRepository::toUpload);
           int size = Math.min(request.max(), uploads.size());
-          return new CatalogMultipartContract.UploadPage(
-              uploads.subList(0, size), uploads.size() > request.max());
+          return new UploadPage(uploads.subList(0, size), uploads.size() > request.max());
         });
   }
 
@@ -201,11 +211,11 @@ public final class MultipartUploadRepository {
 
   private static void requirePart(CommitPart request) {
     if (request.number() < 1 || request.number() > MultipartPartValidator.MAX_PARTS) {
-      throw SqlIds.invalid(
+      throw CatalogErrors.invalid(
           "The part number must be between 1 and " + MultipartPartValidator.MAX_PARTS);
     }
     if (!MultipartPartValidator.isMd5(request.etag())) {
-      throw SqlIds.invalid("The part ETag must be an MD5 digest of 32 hex digits");
+      throw CatalogErrors.invalid("The part ETag must be an MD5 digest of 32 hex digits");
     }
     CommitDecision.requireSegments(request.sessionId(), request.segments(), request.sizeBytes());
   }
@@ -272,7 +282,7 @@ public final class MultipartUploadRepository {
         Database.run(tx, FIND + " FOR UPDATE OF u", uploadId, request.bucket(), request.key())
             .compose(rows -> {
               for (var row : rows) {
-                if (row.getString("state").equals("aborted")) {
+                if (UploadState.of(row) == UploadState.ABORTED) {
                   return Future.succeededFuture(new EmptyResponse());
                 }
               }
@@ -286,7 +296,7 @@ public final class MultipartUploadRepository {
     return Database.run(tx, "UPDATE upload SET state = 'aborted' WHERE upload_id = $1", uploadId)
         .compose(_ -> removeParts(tx, uploadId))
         .compose(parts -> DeadSegmentMarker.markDead(tx, parts))
-        .compose(_ -> logChange(tx, ChangeKind.UPLOAD_ABORTED, request))
+        .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.UPLOAD_ABORTED, request))
         .map(_ -> new EmptyResponse());
   }
 
@@ -320,18 +330,7 @@ public final class MultipartUploadRepository {
   }
 
   private static Future<List<UUID>> deleteParts(SqlConnection tx, String sql, Object... values) {
-    return Database.run(tx, sql, values)
-        .map(rows -> {
-          var ids = new ArrayList<UUID>();
-          rows.forEach(row -> ids.add(row.getUUID(0)));
-          return ids;
-        });
-  }
-
-  private static <R extends Record> Future<R> logChange(SqlConnection tx, ChangeKind kind, R body) {
-    var sequencer = new ChangeSequencer();
-    sequencer.addChange(kind, body);
-    return sequencer.append(tx).map(_ -> body);
+    return Database.run(tx, sql, values).map(SqlRows::uuids);
   }
 
   static UUID parseId(String uploadId) {
@@ -343,13 +342,13 @@ public final class MultipartUploadRepository {
   }
 
   static KintsugiException uploadNotFound(String uploadId) {
-    return SqlIds.notFound(
+    return CatalogErrors.notFound(
         FailureReason.UPLOAD, "Upload " + uploadId + " does not exist or has ended");
   }
 
   private static Row requireOpen(RowSet<Row> rows, String uploadId) {
     for (var row : rows) {
-      if (row.getString("state").equals("open")) {
+      if (UploadState.of(row) == UploadState.OPEN) {
         return row;
       }
     }
@@ -357,9 +356,7 @@ public final class MultipartUploadRepository {
   }
 
   private static int requireMax(int max) {
-    if (max < 0 || max > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
-    }
+    CatalogErrors.requirePageSize(max, 0, MAX_PAGE_SIZE);
     return max;
   }
 

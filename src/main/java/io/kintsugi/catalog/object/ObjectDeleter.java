@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.object;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.TransactionConflictException;
@@ -58,9 +59,7 @@ public final class ObjectDeleter {
   }
 
   public Future<DeleteResult> delete(DeleteObjects request) {
-    if (request.keys().size() > MAX_KEYS) {
-      throw SqlIds.invalid("at most " + MAX_KEYS + " keys at once");
-    }
+    CatalogErrors.requireAtMost(MAX_KEYS, request.keys(), "keys");
     request.keys().forEach(key -> SqlIds.requireText("key", key.key()));
     SqlIds.requireText("bucket", request.bucket());
     // A retry after an in-doubt commit could delete an object written since.
@@ -69,7 +68,7 @@ public final class ObjectDeleter {
                 .compose(buckets -> {
                   var bucket = buckets.get(request.bucket());
                   if (bucket == null) {
-                    throw SqlIds.bucketNotFound(request.bucket());
+                    throw CatalogErrors.bucketNotFound(request.bucket());
                   }
                   return planAndExecute(tx, bucket, request);
                 }))

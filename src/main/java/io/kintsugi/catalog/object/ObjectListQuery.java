@@ -1,5 +1,6 @@
 package io.kintsugi.catalog.object;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.common.Utf8Order;
@@ -69,16 +70,14 @@ public final class ObjectListQuery {
   }
 
   public Future<ObjectPage> list(ListObjects request) {
-    if (request.max() < 0 || request.max() > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
-    }
+    CatalogErrors.requirePageSize(request.max(), 0, MAX_PAGE_SIZE);
     SqlIds.requireText("prefix", request.prefix());
     SqlIds.requireText("delimiter", request.delimiter());
     SqlIds.requireText("after", request.after());
     return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
         .compose(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.bucketNotFound(request.bucket());
+            throw CatalogErrors.bucketNotFound(request.bucket());
           }
           return request.max() == 0
               ? Future.succeededFuture(new ObjectPage(List.of(), List.of(), null))
@@ -90,7 +89,7 @@ public final class ObjectListQuery {
     return db.query(COUNT, request.bucket())
         .map(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.bucketNotFound(request.bucket());
+            throw CatalogErrors.bucketNotFound(request.bucket());
           }
           return new ObjectCount(rows.iterator().next().getLong(0));
         });
@@ -142,7 +141,7 @@ public final class ObjectListQuery {
     int last = delimiter.codePointBefore(delimiter.length());
     var next = Utf8Order.prefixUpperBound(Character.toString(last));
     if (next == null) {
-      throw SqlIds.invalid("The delimiter must not end with U+10FFFF");
+      throw CatalogErrors.invalid("The delimiter must not end with U+10FFFF");
     }
     return next;
   }

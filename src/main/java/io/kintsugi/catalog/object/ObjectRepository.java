@@ -3,6 +3,7 @@ package io.kintsugi.catalog.object;
 import static java.util.Objects.requireNonNullElse;
 
 import io.kintsugi.catalog.bucket.VersioningMode;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.contract.catalog.CatalogContract.FindObject;
@@ -70,14 +71,15 @@ public final class ObjectRepository {
   private Future<List<Segment>> findSegments(Row row, @Nullable ByteRange range) {
     var owner = row.getUUID("version_id");
     if (range == null) {
-      return db.findSegments(owner, -1, Long.MAX_VALUE);
+      return SegmentRowMapper.findByOwner(db, owner, -1, Long.MAX_VALUE);
     }
     @Nullable Long suffix = range.suffixBytes();
     long first =
         suffix == null
             ? requireNonNullElse(range.first(), -1L)
             : row.getLong("size_bytes") - suffix;
-    return db.findSegments(owner, first, requireNonNullElse(range.last(), Long.MAX_VALUE));
+    return SegmentRowMapper.findByOwner(
+        db, owner, first, requireNonNullElse(range.last(), Long.MAX_VALUE));
   }
 
   public Future<ObjectHead> head(HeadObject request) {
@@ -94,7 +96,7 @@ public final class ObjectRepository {
 
   private Future<Row> findVersion(String bucket, String key, @Nullable String versionId) {
     if (!SqlIds.isStorable(bucket)) {
-      return Future.failedFuture(SqlIds.bucketNotFound("(invalid name)"));
+      return Future.failedFuture(CatalogErrors.bucketNotFound("(invalid name)"));
     }
     if (!SqlIds.isStorable(key)) {
       return Future.failedFuture(keyNotFound(bucket, key));
@@ -102,7 +104,7 @@ public final class ObjectRepository {
     return queryVersion(bucket, key, versionId)
         .map(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.bucketNotFound(bucket);
+            throw CatalogErrors.bucketNotFound(bucket);
           }
           var row = rows.iterator().next();
           if (row.getUUID("version_id") == null) {
@@ -159,12 +161,12 @@ public final class ObjectRepository {
   }
 
   public static KintsugiException keyNotFound(String bucket, String key) {
-    return SqlIds.notFound(
+    return CatalogErrors.notFound(
         FailureReason.KEY, "Object " + key + " does not exist in bucket " + bucket);
   }
 
   private static KintsugiException versionNotFound(String bucket, String key, String versionId) {
-    return SqlIds.notFound(
+    return CatalogErrors.notFound(
         FailureReason.VERSION,
         "Version " + versionId + " of object " + key + " does not exist in bucket " + bucket);
   }

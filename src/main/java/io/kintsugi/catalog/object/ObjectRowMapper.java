@@ -1,5 +1,12 @@
 package io.kintsugi.catalog.object;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
+
 import io.kintsugi.catalog.bucket.VersioningMode;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.AdvisoryLocks;
@@ -135,7 +142,7 @@ public final class ObjectRowMapper {
 
   /// Returns the parameters of [#LOCK_HEADS] in the global lock order.
   public static Object[] sortedKeyParameters(Stream<BucketKey> keys) {
-    var params = new UnnestParameters(UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT);
+    var params = new UnnestParameters(TEXT, TEXT);
     keys.distinct()
         .sorted(
             Comparator.comparing(BucketKey::bucket)
@@ -147,15 +154,7 @@ public final class ObjectRowMapper {
   public record BucketKey(String bucket, String key) {}
 
   static UnnestParameters newHeadParameters() {
-    return new UnnestParameters(
-        UnnestParameters.Type.INT,
-        UnnestParameters.Type.TEXT,
-        UnnestParameters.Type.ID,
-        UnnestParameters.Type.LONG,
-        UnnestParameters.Type.TEXT,
-        UnnestParameters.Type.TIME,
-        UnnestParameters.Type.BOOL,
-        UnnestParameters.Type.BOOL);
+    return new UnnestParameters(INT, TEXT, ID, LONG, TEXT, TIME, BOOL, BOOL);
   }
 
   static void addHead(UnnestParameters params, ChangeSequencer.NewVersion newVersion) {

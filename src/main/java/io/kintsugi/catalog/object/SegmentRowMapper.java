@@ -1,5 +1,12 @@
 package io.kintsugi.catalog.object;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BYTES;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
@@ -65,31 +72,9 @@ public final class SegmentRowMapper {
   private static final int SHA256_BYTES = 32;
 
   private final UnnestParameters segments =
-      new UnnestParameters(
-          UnnestParameters.Type.ID,
-          UnnestParameters.Type.ID,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.LONG,
-          UnnestParameters.Type.LONG,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.BYTES,
-          UnnestParameters.Type.BYTES,
-          UnnestParameters.Type.LONG,
-          UnnestParameters.Type.BOOL);
+      new UnnestParameters(ID, ID, INT, INT, LONG, LONG, INT, INT, INT, BYTES, BYTES, LONG, BOOL);
   private final UnnestParameters locations =
-      new UnnestParameters(
-          UnnestParameters.Type.ID,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.ID,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.LONG,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.LONG,
-          UnnestParameters.Type.BOOL);
+      new UnnestParameters(ID, INT, ID, TEXT, TEXT, LONG, TEXT, LONG, BOOL);
 
   public void add(UUID owner, List<Segment> added) {
     for (var segment : added) {
@@ -134,9 +119,9 @@ public final class SegmentRowMapper {
         .mapEmpty();
   }
 
-  public static Future<List<Segment>> findByOwner(
-      SqlClient client, UUID owner, long first, long last) {
-    return Database.run(client, FIND_BY_OWNER, owner, first, last)
+  /// Returns the segments of a version or part that overlap the inclusive byte range.
+  static Future<List<Segment>> findByOwner(Database db, UUID owner, long first, long last) {
+    return db.query(FIND_BY_OWNER, owner, first, last)
         .map(rows -> List.copyOf(toSegments(rows).values()));
   }
 

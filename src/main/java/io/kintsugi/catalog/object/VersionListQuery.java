@@ -1,6 +1,7 @@
 package io.kintsugi.catalog.object;
 
 import io.kintsugi.catalog.bucket.VersioningMode;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.common.Utf8Order;
@@ -83,16 +84,14 @@ public final class VersionListQuery {
   }
 
   public Future<VersionPage> list(ListVersions request) {
-    if (request.max() < 0 || request.max() > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
-    }
+    CatalogErrors.requirePageSize(request.max(), 0, MAX_PAGE_SIZE);
     SqlIds.requireText("prefix", request.prefix());
     SqlIds.requireText("delimiter", request.delimiter());
     SqlIds.requireText("key marker", request.afterKey());
     return db.query("SELECT 1 FROM bucket WHERE name = $1", request.bucket())
         .compose(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.bucketNotFound(request.bucket());
+            throw CatalogErrors.bucketNotFound(request.bucket());
           }
           return request.max() == 0
               ? Future.succeededFuture(emptyPage())
@@ -114,7 +113,7 @@ public final class VersionListQuery {
     }
     var versionId = SqlIds.uuidOrNull(version);
     if (versionId == null && !version.equals(VersioningMode.NULL_ID)) {
-      throw SqlIds.invalid("Invalid version id '" + version + "'");
+      throw CatalogErrors.invalid("Invalid version id '" + version + "'");
     }
     var rows =
         versionId == null

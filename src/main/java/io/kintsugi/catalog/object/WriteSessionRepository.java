@@ -3,8 +3,10 @@ package io.kintsugi.catalog.object;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.AdvisoryLocks;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.heal.HealClaimRepository;
 import io.kintsugi.contract.catalog.CatalogContract.CloseSession;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
@@ -12,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.Session;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
@@ -21,7 +24,6 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlClient;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HexFormat;
 import java.util.List;
@@ -107,7 +109,7 @@ public final class WriteSessionRepository {
         .compose(rows ->
             rows.rowCount() == 0
                 ? Future.failedFuture(
-                    SqlIds.conflict(
+                    CatalogErrors.conflict(
                         FailureReason.SESSION,
                         "Cannot open a write session: the generated id is already in use"))
                 : Future.succeededFuture());
@@ -117,7 +119,7 @@ public final class WriteSessionRepository {
   /// on its expiry.
   public Future<Session> renew(RenewSession request) {
     if (request.lowWatermark() < 0) {
-      throw SqlIds.invalid("The low watermark must not be negative");
+      throw CatalogErrors.invalid("The low watermark must not be negative");
     }
     boolean advanced =
         request.lowWatermark() > loggedWatermarks.getOrDefault(request.sessionId(), 0L);
@@ -167,7 +169,8 @@ public final class WriteSessionRepository {
                       "UPDATE write_session SET closed = coalesce(closed, clock_timestamp())"
                           + " WHERE session_id = $1 RETURNING session_id",
                       request.sessionId())
-                  .compose(closed -> HealClaimRepository.releaseClaims(tx, closed).map(ids(closed)))
+                  .compose(closed ->
+                      HealClaimRepository.releaseClaims(tx, closed).map(SqlRows.strings(closed)))
                   .compose(closed -> logClosed(tx, List.of(closed)))
                   .map(_ -> new EmptyResponse());
             }))
@@ -182,17 +185,12 @@ public final class WriteSessionRepository {
                 + "SELECT session_id FROM write_session WHERE closed IS NULL"
                 + " AND lease_until < clock_timestamp() ORDER BY session_id"
                 + " FOR UPDATE SKIP LOCKED) RETURNING session_id")
-        .compose(closed -> HealClaimRepository.releaseClaims(client, closed).map(ids(closed)));
+        .compose(closed ->
+            HealClaimRepository.releaseClaims(client, closed).map(SqlRows.strings(closed)));
   }
 
   public static Future<?> closeAndLogExpired(SqlConnection tx) {
     return closeExpired(tx).compose(closed -> logClosed(tx, List.of(closed)));
-  }
-
-  private static List<String> ids(RowSet<Row> rows) {
-    var ids = new ArrayList<String>();
-    rows.forEach(row -> ids.add(row.getString(0)));
-    return ids;
   }
 
   /// Must be the last statement of a transaction that closed sessions.
@@ -226,11 +224,28 @@ public final class WriteSessionRepository {
         ? Future.succeededFuture(List.of())
         : Database.run(
                 client, CLOSE_PREVIOUS_INSTANCES, request.holder(), request.processInstanceId())
-            .compose(closed -> HealClaimRepository.releaseClaims(client, closed).map(ids(closed)));
+            .compose(closed ->
+                HealClaimRepository.releaseClaims(client, closed).map(SqlRows.strings(closed)));
   }
 
   public static KintsugiException sessionClosed(String sessionId) {
-    return SqlIds.conflict(
+    return CatalogErrors.conflict(
         FailureReason.SESSION, "Write session " + sessionId + " is closed or has expired");
+  }
+
+  /// Fails with CONFLICT unless the session, as returned by [#lock], can commit the locations.
+  public static void requireCanCommit(
+      String sessionId, RowSet<Row> locked, List<ShardLocation> locations) {
+    if (locked.size() == 0) {
+      throw sessionClosed(sessionId);
+    }
+    long lowWatermark = locked.iterator().next().getLong(1);
+    for (var location : locations) {
+      if (CommitDecision.isBelowWatermark(location.attemptId(), lowWatermark)) {
+        throw CatalogErrors.conflict(
+            FailureReason.SESSION,
+            "Cannot move the shard: it is below the low watermark of session " + sessionId);
+      }
+    }
   }
 }

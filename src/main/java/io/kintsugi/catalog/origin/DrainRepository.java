@@ -1,14 +1,19 @@
 package io.kintsugi.catalog.origin;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+
 import com.fasterxml.jackson.annotation.JsonProperty;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.heal.DamageReportRepository;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueMoves;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.MovesEnqueued;
@@ -86,7 +91,8 @@ public final class DrainRepository {
       """
       EXISTS (
         SELECT FROM target s WHERE s.usable AND s.domain NOT IN (
-          SELECT coalesce(y.domain, x.origin_id) FROM location x LEFT JOIN target y USING (origin_id)
+          SELECT coalesce(y.domain, x.origin_id) FROM location x
+            LEFT JOIN target y USING (origin_id)
            WHERE x.write_id = c.write_id AND NOT x.origin_id = ANY($1::text[])))\
       """;
 
@@ -191,11 +197,10 @@ public final class DrainRepository {
     this.db = db;
   }
 
-  public Future<CatalogRegistryContract.DrainList> list(ListDrains request) {
+  public Future<DrainList> list(ListDrains request) {
     return db.query(LIST)
         .compose(rows -> {
-          var ids = new ArrayList<String>();
-          rows.forEach(row -> ids.add(row.getString("origin_id")));
+          var ids = SqlRows.map(rows, row -> row.getString("origin_id"));
           return request.countRemaining() && !ids.isEmpty()
               ? countRemaining(ids).map(remaining -> toDrains(rows, remaining))
               : Future.succeededFuture(toDrains(rows, null));
@@ -214,8 +219,7 @@ public final class DrainRepository {
     return query.remaining();
   }
 
-  private static CatalogRegistryContract.DrainList toDrains(
-      RowSet<Row> rows, @Nullable RowSet<Row> remaining) {
+  private static DrainList toDrains(RowSet<Row> rows, @Nullable RowSet<Row> remaining) {
     var drains = new ArrayList<Drain>();
     for (var row : rows) {
       var id = row.getString("origin_id");
@@ -238,7 +242,7 @@ public final class DrainRepository {
               row.getLong("moved_segments"),
               row.getLong("moved_bytes")));
     }
-    return new CatalogRegistryContract.DrainList(drains);
+    return new DrainList(drains);
   }
 
   /// The change log payload for a drain; a null `state` deletes it.
@@ -247,10 +251,10 @@ public final class DrainRepository {
       @Nullable DrainState state,
       @JsonProperty("towards") @Nullable String targetOriginId) {}
 
-  public Future<CatalogRegistryContract.DrainList> save(SaveDrain request) {
+  public Future<DrainList> save(SaveDrain request) {
     var state = request.state();
     if (state == DrainState.NONE || state == DrainState.DRAINED) {
-      throw SqlIds.invalid("The drain state must be running, paused or done");
+      throw CatalogErrors.invalid("The drain state must be running, paused or done");
     }
     var cause =
         request.originId().equals(CatalogRegistryContract.REBALANCE)
@@ -259,15 +263,13 @@ public final class DrainRepository {
     return db.inTransaction(
             tx -> {
               var saved = new DrainSaved(request.originId(), state, request.targetOriginId());
-              var sequencer = new ChangeSequencer();
-              sequencer.addChange(ChangeKind.DRAIN_SAVED, saved);
               return apply(tx, saved, null)
                   .compose(_ ->
                       state == DrainState.RUNNING
                           ? Future.succeededFuture()
                           : Database.run(tx, LOCK_QUEUED, cause.toString())
                               .compose(_ -> Database.run(tx, DEQUEUE, cause.toString())))
-                  .compose(_ -> sequencer.append(tx));
+                  .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.DRAIN_SAVED, saved));
             })
         .compose(_ -> list(new ListDrains(false)));
   }
@@ -294,13 +296,11 @@ public final class DrainRepository {
 
   /// Enqueues the next page of moves. Segments that have an open task are skipped.
   public Future<MovesEnqueued> enqueueMoves(EnqueueMoves request) {
-    requireMax(request.max());
+    CatalogErrors.requirePageSize(request.max(), 1, MAX_TASKS);
     if (!request.cause().isMove()) {
-      throw SqlIds.invalid("The move cause must be drain or rebalance");
+      throw CatalogErrors.invalid("The move cause must be drain or rebalance");
     }
-    var candidates =
-        new UnnestParameters(
-            UnnestParameters.Type.TEXT, UnnestParameters.Type.TEXT, UnnestParameters.Type.BOOL);
+    var candidates = new UnnestParameters(TEXT, TEXT, BOOL);
     request
         .candidates()
         .forEach(candidate ->
@@ -350,12 +350,6 @@ public final class DrainRepository {
         });
   }
 
-  private static void requireMax(int max) {
-    if (max < 1 || max > MAX_TASKS) {
-      throw SqlIds.invalid("max must be 1 to " + MAX_TASKS);
-    }
-  }
-
   /// Adds moved shards to the drain's counters, in the transaction that moved them.
   public static Future<?> recordProgress(
       SqlConnection tx, long taskId, UUID writeId, List<UUID> oldAttemptIds) {
@@ -367,13 +361,14 @@ public final class DrainRepository {
   public Future<UsageList> countUsage(CountUsage request) {
     return db.query(USAGE)
         .map(rows -> {
-          var usages = new ArrayList<OriginUsage>();
-          for (var row : rows) {
-            usages.add(
-                new OriginUsage(
-                    row.getString(0),
-                    new SpaceUsage(longOrZero(row, 1), longOrZero(row, 2), longOrZero(row, 3))));
-          }
+          var usages =
+              SqlRows.map(
+                  rows,
+                  row ->
+                      new OriginUsage(
+                          row.getString(0),
+                          new SpaceUsage(
+                              longOrZero(row, 1), longOrZero(row, 2), longOrZero(row, 3))));
           return new UsageList(usages);
         });
   }

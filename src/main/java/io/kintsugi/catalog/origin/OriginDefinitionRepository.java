@@ -1,10 +1,12 @@
 package io.kintsugi.catalog.origin;
 
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.federation.TreeRepository;
-import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
@@ -21,7 +23,6 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 import java.util.Map;
 
 /// Stores the origins defined at run time. Credentials are in a separate table that is never
@@ -51,16 +52,15 @@ public final class OriginDefinitionRepository {
     this.db = db;
   }
 
-  public Future<CatalogRegistryContract.DefinitionList> list(ListDefinitions request) {
+  public Future<DefinitionList> list(ListDefinitions request) {
     return db.query(LIST)
-        .map(rows -> {
-          var definitions = new ArrayList<DefinitionRow>();
-          for (var row : rows) {
-            definitions.add(
-                new DefinitionRow(toDefinition(row), row.getString("wrapped"), row.getLong(1)));
-          }
-          return new CatalogRegistryContract.DefinitionList(definitions);
-        });
+        .map(rows ->
+            new DefinitionList(
+                SqlRows.map(
+                    rows,
+                    row ->
+                        new DefinitionRow(
+                            toDefinition(row), row.getString("wrapped"), row.getLong(1)))));
   }
 
   private static OriginDefinition toDefinition(Row row) {
@@ -76,7 +76,7 @@ public final class OriginDefinitionRepository {
             .compose(rows -> {
               if (rows.size() > 0
                   && rows.iterator().next().getString(0).equals(OriginLifecycle.REMOVED.label())) {
-                throw SqlIds.conflict(
+                throw CatalogErrors.conflict(
                     FailureReason.ORIGIN,
                     "Origin "
                         + id
@@ -89,9 +89,8 @@ public final class OriginDefinitionRepository {
                 return findAlreadySaved(tx, request);
               }
               var saved = new DefinitionRow(request.definition(), null, version(rows));
-              var sequencer = new ChangeSequencer();
-              sequencer.addChange(ChangeKind.ORIGIN_DEFINED, saved);
-              return saveSecrets(tx, request).compose(_ -> sequencer.append(tx)).map(_ -> saved);
+              return saveSecrets(tx, request)
+                  .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_DEFINED, saved));
             }));
   }
 
@@ -133,7 +132,7 @@ public final class OriginDefinitionRepository {
             JsonCodec.encodeToString(request.definition()))
         .map(rows -> {
           if (rows.size() == 0) {
-            throw SqlIds.conflict(
+            throw CatalogErrors.conflict(
                 FailureReason.ORIGIN,
                 request.expectedVersion() == 0
                     ? "Origin " + id + " already exists"
@@ -192,10 +191,8 @@ public final class OriginDefinitionRepository {
                             "Drain the origin first, or set force=true if its data is lost."));
               }
               var removed = new OriginOutageRepository.OriginChange(id);
-              var sequencer = new ChangeSequencer();
-              sequencer.addChange(ChangeKind.ORIGIN_DROPPED, removed);
               return drop(tx, removed)
-                  .compose(_ -> sequencer.append(tx))
+                  .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_DROPPED, removed))
                   .map(_ -> new OriginDropped(segments));
             }));
   }

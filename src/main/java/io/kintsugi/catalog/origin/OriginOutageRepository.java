@@ -1,10 +1,14 @@
 package io.kintsugi.catalog.origin;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
+
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
-import io.kintsugi.catalog.recovery.ChangeReplayer;
 import io.kintsugi.contract.catalog.CatalogOutageContract.FindNeededOrigins;
 import io.kintsugi.contract.catalog.CatalogOutageContract.ListOutages;
 import io.kintsugi.contract.catalog.CatalogOutageContract.MarkLost;
@@ -18,7 +22,7 @@ import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlClient;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
+import java.time.ZoneOffset;
 import java.util.List;
 
 /// Stores origin outages. Only an operator's lost mark is written to the change log, since observed
@@ -81,11 +85,9 @@ public final class OriginOutageRepository {
   }
 
   public Future<OutageList> record(RecordOutages request) {
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.TEXT, UnnestParameters.Type.TIME, UnnestParameters.Type.BOOL);
+    var params = new UnnestParameters(TEXT, TIME, BOOL);
     for (var outage : request.down()) {
-      params.add(outage.originId(), ChangeReplayer.toUtc(outage.since()), outage.out());
+      params.add(outage.originId(), outage.since().atOffset(ZoneOffset.UTC), outage.out());
     }
     var recovered = request.recovered();
     return db.inTransaction(tx ->
@@ -124,16 +126,18 @@ public final class OriginOutageRepository {
         markLost(tx, request)
             .compose(_ -> Database.run(tx, LIST))
             .map(OriginOutageRepository::toOutages)
-            .compose(outages -> {
-              var sequencer = new ChangeSequencer();
-              sequencer.addChange(ChangeKind.ORIGIN_LOST_MARK_SET, request);
-              return sequencer.append(tx).map(outages);
-            }));
+            .compose(outages ->
+                ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_LOST_MARK_SET, request)
+                    .map(outages)));
   }
 
   public static Future<?> markLost(SqlClient client, MarkLost request) {
     return Database.run(
-        client, MARK_LOST, request.originId(), ChangeReplayer.toUtc(request.at()), request.lost());
+        client,
+        MARK_LOST,
+        request.originId(),
+        request.at().atOffset(ZoneOffset.UTC),
+        request.lost());
   }
 
   public static Future<?> deleteOutage(SqlClient client, OriginChange origin) {
@@ -146,22 +150,19 @@ public final class OriginOutageRepository {
       return Future.succeededFuture(new NeededOrigins(List.of()));
     }
     return db.query(FIND_NEEDED, (Object) request.originIds().toArray(String[]::new))
-        .map(rows -> {
-          var ids = new ArrayList<String>();
-          rows.forEach(row -> ids.add(row.getString(0)));
-          return new NeededOrigins(ids);
-        });
+        .map(rows -> new NeededOrigins(SqlRows.strings(rows)));
   }
 
   private static OutageList toOutages(RowSet<Row> rows) {
-    var outages = new ArrayList<Outage>();
-    rows.forEach(row ->
-        outages.add(
-            new Outage(
-                row.getString(0),
-                row.getOffsetDateTime(1).toInstant(),
-                row.getBoolean(2),
-                row.getBoolean(3))));
+    var outages =
+        SqlRows.map(
+            rows,
+            row ->
+                new Outage(
+                    row.getString(0),
+                    row.getOffsetDateTime(1).toInstant(),
+                    row.getBoolean(2),
+                    row.getBoolean(3)));
     return new OutageList(outages);
   }
 }

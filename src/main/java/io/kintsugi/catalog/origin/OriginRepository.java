@@ -2,14 +2,15 @@ package io.kintsugi.catalog.origin;
 
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.TransactionConflictException;
-import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.LabeledEnum;
@@ -23,7 +24,6 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -94,17 +94,14 @@ public final class OriginRepository {
         });
   }
 
-  public Future<CatalogOriginContract.OriginRows> list(ListOriginRows request) {
+  public Future<OriginRows> list(ListOriginRows request) {
     return db.query(
             "SELECT "
                 + COLUMNS
                 + ", reason FROM origin LEFT JOIN origin_safe_mode USING (origin_id)"
                 + " ORDER BY origin_id")
-        .map(rows -> {
-          var origins = new ArrayList<OriginRow>();
-          rows.forEach(row -> origins.add(toOrigin(row, row.getString("reason"))));
-          return new CatalogOriginContract.OriginRows(origins);
-        });
+        .map(rows ->
+            new OriginRows(SqlRows.map(rows, row -> toOrigin(row, row.getString("reason")))));
   }
 
   public Future<OriginRow> save(SaveOriginRow request) {
@@ -121,7 +118,7 @@ public final class OriginRepository {
                 case WRITE ->
                     requireReplaceable(tx, current, request).compose(_ -> write(tx, request));
                 case REJECT ->
-                    throw SqlIds.conflict(
+                    throw CatalogErrors.conflict(
                         FailureReason.ORIGIN,
                         "Origin " + request.originId() + " was modified concurrently");
               };
@@ -202,11 +199,8 @@ public final class OriginRepository {
             throw new TransactionConflictException();
           }
           var saved = toOrigin(rows.iterator().next());
-          var sequencer = new ChangeSequencer();
-          sequencer.addChange(ChangeKind.ORIGIN_SAVED, saved);
           return resetSafeModeIfReplaced(tx, request)
-              .compose(_ -> sequencer.append(tx))
-              .map(_ -> saved);
+              .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_SAVED, saved));
         });
   }
 

@@ -2,8 +2,10 @@ package io.kintsugi.catalog.recovery;
 
 import io.kintsugi.catalog.changelog.CatalogFence;
 import io.kintsugi.catalog.changelog.ChangeLogRepository;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CatalogContents;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
@@ -22,7 +24,6 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.UnknownWrites;
 import io.kintsugi.core.FailureReason;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.SqlConnection;
-import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -32,22 +33,25 @@ import java.util.UUID;
 /// transaction and the change sequence number records the progress, so an interrupted rebuild can
 /// resume.
 public final class CatalogRebuildRepository {
-  public static final String RESET_BUCKET_SEQUENCE =
+  static final String RESET_BUCKET_SEQUENCE =
       "SELECT setval(pg_get_serial_sequence('bucket', 'bucket_id'), greatest("
           + "(SELECT coalesce(max(bucket_id), 0) FROM bucket),"
           + " (SELECT coalesce(max(bucket_id), 0) FROM version),"
           + " (SELECT coalesce(max(bucket_id), 0) FROM upload)) + 1, false)";
 
   private static final String TRUNCATE_TABLES =
-      "TRUNCATE bucket, origin, policy, version, object, segment, location, upload, part, change,"
-          + " write_session, refused_write, garbage_shard, gc_stats, origin_verify_stats,"
-          + " origin_outage, scan, scan_issue, coverage, pack_coverage, origin_definition,"
-          + " origin_drain, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,"
-          + " heal_request, heal_request_task RESTART IDENTITY CASCADE";
+      """
+      TRUNCATE bucket, origin, policy, version, object, segment, location, upload, part, change,
+               write_session, refused_write, garbage_shard, gc_stats, origin_verify_stats,
+               origin_outage, scan, scan_issue, coverage, pack_coverage, origin_definition,
+               origin_drain, tree, tree_write_intent, orphan_candidate, heal_task, heal_damage,
+               heal_request, heal_request_task
+      RESTART IDENTITY CASCADE
+      """;
 
   /// Safe mode survives a rebuild, but sample numbers restart. Lowers the stored sample number so
   /// that new samples count as later.
-  public static final String REBASE_SAFE_MODE =
+  static final String REBASE_SAFE_MODE =
       "UPDATE origin_safe_mode b SET last_sample = least(b.last_sample, (SELECT"
           + " coalesce(max(number), 0) FROM origin_verify_stats v WHERE v.origin_id ="
           + " b.origin_id))";
@@ -91,12 +95,14 @@ public final class CatalogRebuildRepository {
 
   private static final String FIND_UNKNOWN_WRITES =
       """
-      SELECT u.id FROM (SELECT id, replace(id::text, '-', '') AS hex FROM unnest($1::uuid[]) i(id)) u
+      SELECT u.id FROM (SELECT id, replace(id::text, '-', '') AS hex
+        FROM unnest($1::uuid[]) i(id)) u
        WHERE NOT EXISTS (SELECT FROM segment s WHERE s.write_id = u.id)
          AND NOT EXISTS (SELECT FROM refused_write r WHERE r.write_id = u.id)
          AND NOT EXISTS (SELECT FROM write_session w WHERE w.session_id = left(u.hex, 16)
                           AND (w.closed IS NOT NULL
-                               OR right(u.hex, 16) < lpad(to_hex(w.low_watermark), 16, '0') COLLATE "C"))
+                               OR right(u.hex, 16) < lpad(to_hex(w.low_watermark), 16,
+                                 '0') COLLATE "C"))
       """;
 
   /// Pack records are contiguous and padded to multiples of 64 bytes.
@@ -151,7 +157,7 @@ public final class CatalogRebuildRepository {
     long previousSeq = lastSeq;
     for (var change : changes) {
       if (change.seq() <= previousSeq || (change.seq() > previousSeq + 1 && !acceptGap)) {
-        throw SqlIds.conflict(
+        throw CatalogErrors.conflict(
             FailureReason.JOURNAL_GAP,
             "Cannot replay the journal: change "
                 + previousSeq
@@ -166,11 +172,7 @@ public final class CatalogRebuildRepository {
   public Future<UnknownWrites> findUnknownWrites(FindUnknownWrites request) {
     var ids = request.writeIds().stream().map(SqlIds::uuid).toArray(UUID[]::new);
     return db.query(FIND_UNKNOWN_WRITES, (Object) ids)
-        .map(rows -> {
-          var unknown = new ArrayList<String>();
-          rows.forEach(row -> unknown.add(SqlIds.hex(row.getUUID(0))));
-          return new UnknownWrites(unknown);
-        });
+        .map(rows -> new UnknownWrites(SqlRows.map(rows, row -> SqlIds.hex(row.getUUID(0)))));
   }
 
   public Future<PacksWithGaps> findPacksWithGaps(FindPacksWithGaps request) {

@@ -1,7 +1,12 @@
 package io.kintsugi.catalog.recovery;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
+
 import io.kintsugi.catalog.bucket.BucketRepository;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
@@ -126,12 +131,7 @@ public final class ChangeReplayer {
   }
 
   private Future<?> appendToLog(List<Change> changes, boolean dataWritten) {
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.LONG,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.TIME);
+    var params = new UnnestParameters(LONG, TEXT, TEXT, TIME);
     changes.forEach(
         change -> params.add(change.seq(), change.kind(), change.bodyJson(), timeOf(change)));
     return Database.run(
@@ -207,7 +207,7 @@ public final class ChangeReplayer {
       case OBJECT_COMMITTED -> new ObjectCommitReplayer(tx, List.of(change)).apply();
       case UNKNOWN ->
           Future.failedFuture(
-              SqlIds.conflict(
+              CatalogErrors.conflict(
                   FailureReason.CHANGE,
                   "Cannot replay change "
                       + change.seq()

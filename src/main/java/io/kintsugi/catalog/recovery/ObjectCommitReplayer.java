@@ -2,7 +2,6 @@ package io.kintsugi.catalog.recovery;
 
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.object.CommitTransaction;
-import io.kintsugi.catalog.object.SegmentCommitTimes;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;

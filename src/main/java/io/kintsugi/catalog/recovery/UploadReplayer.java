@@ -1,12 +1,16 @@
 package io.kintsugi.catalog.recovery;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.catalog.object.MultipartCompleter;
 import io.kintsugi.catalog.object.MultipartCompleter.UploadCompleted;
 import io.kintsugi.catalog.object.MultipartPartValidator;
-import io.kintsugi.catalog.object.SegmentCommitTimes;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.recovery.VersionReplayer.ReplayedVersion;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
@@ -104,7 +108,7 @@ final class UploadReplayer {
     for (var part : body.parts()) {
       var storedPart = stored.get(SqlIds.uuid(part.partId()));
       if (storedPart == null) {
-        throw SqlIds.conflict(
+        throw CatalogErrors.conflict(
             FailureReason.CHANGE,
             "Cannot replay change " + change.seq() + ": a part of the completed upload is missing");
       }
@@ -116,9 +120,7 @@ final class UploadReplayer {
   private Future<?> complete(UploadCompleted body, UUID uploadId, List<StoredPart> parts) {
     var versionId = SqlIds.uuid(body.versionId());
     var at = ChangeReplayer.timeOf(change);
-    var partPositions =
-        new UnnestParameters(
-            UnnestParameters.Type.ID, UnnestParameters.Type.INT, UnnestParameters.Type.LONG);
+    var partPositions = new UnnestParameters(ID, INT, LONG);
     var partRefs = new ArrayList<PartRef>();
     int ordinal = 0;
     long offset = 0;

@@ -1,5 +1,12 @@
 package io.kintsugi.catalog.recovery;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.BOOL;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.LONG;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
+
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -77,32 +84,11 @@ final class VersionReplayer {
       @Nullable Boolean nullVersion,
       @Nullable List<String> deletedVersionIds) {}
 
-  private final UnnestParameters keys =
-      new UnnestParameters(
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.LONG,
-          UnnestParameters.Type.TIME,
-          UnnestParameters.Type.BOOL);
-  private final UnnestParameters deletedVersions =
-      new UnnestParameters(
-          UnnestParameters.Type.ID, UnnestParameters.Type.LONG, UnnestParameters.Type.TIME);
+  private final UnnestParameters keys = new UnnestParameters(TEXT, TEXT, LONG, TIME, BOOL);
+  private final UnnestParameters deletedVersions = new UnnestParameters(ID, LONG, TIME);
   private final UnnestParameters newVersions =
       new UnnestParameters(
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.LONG,
-          UnnestParameters.Type.ID,
-          UnnestParameters.Type.LONG,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.TIME,
-          UnnestParameters.Type.INT,
-          UnnestParameters.Type.TEXT,
-          UnnestParameters.Type.BOOL,
-          UnnestParameters.Type.BOOL);
+          TEXT, TEXT, LONG, ID, LONG, TEXT, TEXT, TEXT, TEXT, TIME, INT, TEXT, BOOL, BOOL);
 
   VersionReplayer add(Change change, ReplayedVersion version) {
     var at = ChangeReplayer.timeOf(change);

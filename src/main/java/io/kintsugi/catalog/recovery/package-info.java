@@ -1,4 +1,4 @@
-/// Rebuilds the catalog by replaying the journal and importing unjournaled versions.
+/// Takes snapshots, and rebuilds the catalog from them, the journal and unjournaled versions.
 @NullMarked
 package io.kintsugi.catalog.recovery;
 

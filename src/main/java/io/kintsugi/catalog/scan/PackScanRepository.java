@@ -1,7 +1,9 @@
 package io.kintsugi.catalog.scan;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.heal.DamageReportRepository;
 import io.kintsugi.contract.catalog.CatalogPackContract.BucketScope;
 import io.kintsugi.contract.catalog.CatalogPackContract.ListPacks;
@@ -70,9 +72,11 @@ public final class PackScanRepository {
           + """
            GROUP BY l.container
           ), pending AS MATERIALIZED (
-            SELECT p.part_id FROM part p JOIN upload u USING (upload_id) WHERE u.state <> 'completed'
+            SELECT p.part_id FROM part p JOIN upload u USING (upload_id)
+              WHERE u.state <> 'completed'
           ), first AS MATERIALIZED (
-            SELECT l.container, count(*) FILTER (WHERE s.ordinal = 0 AND p.part_id IS NULL) AS objects,
+            SELECT l.container, count(*) FILTER (WHERE s.ordinal = 0
+              AND p.part_id IS NULL) AS objects,
                    sum(s.size_bytes)::bigint AS bytes
               FROM location l JOIN segment s USING (write_id)
               LEFT JOIN pending p ON p.part_id = s.owner_id
@@ -132,7 +136,7 @@ public final class PackScanRepository {
   }
 
   public Future<PackPage> list(ListPacks request) {
-    requireMax(request.max());
+    CatalogErrors.requirePageSize(request.max(), 1, MAX_PAGE_SIZE);
     var after = request.after();
     return db.inTransaction(tx ->
             Database.run(
@@ -155,9 +159,7 @@ public final class PackScanRepository {
   }
 
   public Future<PackSummaries> summarize(SummarizePacks request) {
-    if (request.packs().size() > MAX_SUMMARIES) {
-      throw SqlIds.invalid("at most " + MAX_SUMMARIES + " packs at once");
-    }
+    CatalogErrors.requireAtMost(MAX_SUMMARIES, request.packs(), "packs");
     var packs = request.packs().toArray(String[]::new);
     return coversAllData(request.scope())
         .compose(allInScope -> {
@@ -165,8 +167,7 @@ public final class PackScanRepository {
                   allInScope ? SUMMARIES : SUMMARIES_IN_SCOPE,
                   withScopeParameters(allInScope, request.scope(), request.originId(), packs))
               .map(rows -> {
-                var summaries = new ArrayList<PackSummary>();
-                rows.forEach(row -> summaries.add(summarize(row)));
+                var summaries = SqlRows.map(rows, row -> summarize(row));
                 return new PackSummaries(summaries, allInScope);
               });
         });
@@ -184,7 +185,7 @@ public final class PackScanRepository {
   }
 
   public Future<RecordRows> listRecords(ListRecords request) {
-    requireMax(request.max());
+    CatalogErrors.requirePageSize(request.max(), 1, MAX_PAGE_SIZE);
     return coversAllData(request.scope())
         .compose(allInScope -> {
           var sql =
@@ -258,9 +259,7 @@ public final class PackScanRepository {
 
   public Future<EmptyResponse> recordVerified(RecordPacksVerified request) {
     PartitionScanRepository.requireDepth(request.depth());
-    if (request.packs().size() > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("at most " + MAX_PAGE_SIZE + " packs at once");
-    }
+    CatalogErrors.requireAtMost(MAX_PAGE_SIZE, request.packs(), "packs");
     List<String> packs = request.packs().stream().distinct().sorted().toList();
     return db.query(
             "INSERT INTO pack_coverage (origin_id, pack, depth, at)"
@@ -272,11 +271,5 @@ public final class PackScanRepository {
             request.depth(),
             request.at().atOffset(ZoneOffset.UTC))
         .map(_ -> new EmptyResponse());
-  }
-
-  private static void requireMax(int max) {
-    if (max < 1 || max > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
-    }
   }
 }

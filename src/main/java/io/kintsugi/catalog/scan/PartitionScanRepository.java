@@ -2,16 +2,18 @@ package io.kintsugi.catalog.scan;
 
 import static java.util.Objects.requireNonNull;
 
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.heal.DamageReportRepository;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.contract.catalog.CatalogPackContract.FindShards;
-import io.kintsugi.contract.catalog.CatalogScanContract;
 import io.kintsugi.contract.catalog.CatalogScanContract.GetHorizon;
 import io.kintsugi.contract.catalog.CatalogScanContract.Horizon;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListPartitions;
 import io.kintsugi.contract.catalog.CatalogScanContract.ListShards;
+import io.kintsugi.contract.catalog.CatalogScanContract.PartitionList;
 import io.kintsugi.contract.catalog.CatalogScanContract.RecordVerified;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
@@ -40,7 +42,8 @@ public final class PartitionScanRepository {
         (SELECT partition_id FROM segment WHERE live AND NOT packed ORDER BY partition_id LIMIT 1)
         UNION ALL
         SELECT (SELECT s.partition_id FROM segment s
-                 WHERE s.live AND NOT s.packed AND s.partition_id > walk.partition_id ORDER BY s.partition_id LIMIT 1)
+                 WHERE s.live AND NOT s.packed AND s.partition_id > walk.partition_id
+                   ORDER BY s.partition_id LIMIT 1)
           FROM walk WHERE walk.partition_id IS NOT NULL
       )
       SELECT partition_id FROM walk WHERE partition_id IS NOT NULL ORDER BY partition_id
@@ -98,16 +101,16 @@ public final class PartitionScanRepository {
     this.db = db;
   }
 
-  public Future<CatalogScanContract.PartitionList> list(ListPartitions request) {
+  public Future<PartitionList> list(ListPartitions request) {
     var partitions = db.query(LIST_PARTITIONS);
     var totals = db.query(TOTALS, MAX_EXACT_COUNT);
     return Future.all(partitions, totals)
         .map(_ -> {
-          var names = new ArrayList<String>();
-          partitions.result().forEach(row -> names.add(StoragePaths.partition(row.getInteger(0))));
+          var names =
+              SqlRows.map(partitions.result(), row -> StoragePaths.partition(row.getInteger(0)));
           var row = totals.result().iterator().next();
           long segments = Math.max(1, row.getLong(4));
-          return new CatalogScanContract.PartitionList(
+          return new PartitionList(
               names,
               countOrEstimate(row, 0) + countOrEstimate(row, 2),
               Math.round((double) row.getLong(6) * countOrEstimate(row, 4) / segments));
@@ -125,9 +128,7 @@ public final class PartitionScanRepository {
   }
 
   public Future<ShardRows> listShards(ListShards request) {
-    if (request.max() < 1 || request.max() > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
-    }
+    CatalogErrors.requirePageSize(request.max(), 1, MAX_PAGE_SIZE);
     var after = request.afterWriteId() == null ? MIN_UUID : SqlIds.uuid(request.afterWriteId());
     int partition = parsePartition(request.partition());
     return db.inTransaction(tx -> Database.run(tx, SHARDS, partition, after, request.max() + 1L))
@@ -135,9 +136,7 @@ public final class PartitionScanRepository {
   }
 
   public Future<ShardRows> findShards(FindShards request) {
-    if (request.writeIds().size() > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("at most " + MAX_PAGE_SIZE + " segments at once");
-    }
+    CatalogErrors.requireAtMost(MAX_PAGE_SIZE, request.writeIds(), "segments");
     var ids = request.writeIds().stream().map(SqlIds::uuid).toArray(UUID[]::new);
     return db.inTransaction(tx -> Database.run(tx, SHARDS_BY_ID, (Object) ids))
         .map(rows -> toPage(rows, MAX_PAGE_SIZE));
@@ -182,13 +181,13 @@ public final class PartitionScanRepository {
 
   static void requireDepth(String depth) {
     if (!DEPTHS.contains(depth)) {
-      throw SqlIds.invalid("The scan depth must be quick, normal or deep");
+      throw CatalogErrors.invalid("The scan depth must be quick, normal or deep");
     }
   }
 
   public static int parsePartition(String name) {
     if (!StoragePaths.isPartition(name)) {
-      throw SqlIds.invalid("Invalid partition '" + name + "': expected three hex digits");
+      throw CatalogErrors.invalid("Invalid partition '" + name + "': expected three hex digits");
     }
     return Integer.parseInt(name, 16);
   }

@@ -1,8 +1,14 @@
 package io.kintsugi.catalog.scan;
 
+import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
+
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.PriorityCodec;
 import io.kintsugi.catalog.db.SqlIds;
+import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.db.UnnestParameters;
 import io.kintsugi.contract.catalog.CatalogScanContract.CreateScan;
 import io.kintsugi.contract.catalog.CatalogScanContract.FindScan;
@@ -104,7 +110,7 @@ public final class ScanRepository {
                   && current.status().equals(request.status())
                   && request.stateJson().equals(current.stateJson());
           if (!isRetry) {
-            throw SqlIds.conflict(
+            throw CatalogErrors.conflict(
                 FailureReason.SCAN,
                 "Cannot save "
                     + request.scanId()
@@ -120,16 +126,7 @@ public final class ScanRepository {
     if (issues.isEmpty()) {
       return Future.succeededFuture();
     }
-    var params =
-        new UnnestParameters(
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.INT,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.TEXT,
-            UnnestParameters.Type.TIME);
+    var params = new UnnestParameters(TEXT, INT, TEXT, TEXT, TEXT, TEXT, TEXT, TIME);
     for (var issue : issues) {
       SqlIds.requireText("description", issue.description());
       params.add(
@@ -152,7 +149,7 @@ public final class ScanRepository {
   }
 
   public Future<ScanRows> list(ListScans request) {
-    requireMax(request.max());
+    CatalogErrors.requirePageSize(request.max(), 0, MAX_PAGE_SIZE);
     var after = request.after() == null ? null : (Long) parseId(request.after());
     var sql =
         request.activeOnly()
@@ -161,8 +158,7 @@ public final class ScanRepository {
     return db.query(
             "SELECT " + COLUMNS + " FROM scan" + sql + " LIMIT $2", after, request.max() + 1L)
         .map(rows -> {
-          var scans = new ArrayList<ScanRow>();
-          rows.forEach(row -> scans.add(toScan(row)));
+          var scans = SqlRows.map(rows, ScanRepository::toScan);
           int size = Math.min(request.max(), scans.size());
           boolean more = scans.size() > size && size > 0;
           return new ScanRows(scans.subList(0, size), more ? scans.get(size - 1).scanId() : null);
@@ -170,7 +166,7 @@ public final class ScanRepository {
   }
 
   public Future<IssuePage> listIssues(ListIssues request) {
-    requireMax(request.max());
+    CatalogErrors.requirePageSize(request.max(), 0, MAX_PAGE_SIZE);
     long id = parseId(request.scanId());
     var scan = db.query("SELECT issues FROM scan WHERE scan_id = $1", id);
     var page =
@@ -238,12 +234,6 @@ public final class ScanRepository {
     return toScan(rows.iterator().next());
   }
 
-  private static void requireMax(int max) {
-    if (max < 0 || max > MAX_PAGE_SIZE) {
-      throw SqlIds.invalid("max must be 0 to " + MAX_PAGE_SIZE);
-    }
-  }
-
   private static long parseId(String scanId) {
     var number = SqlIds.parseNumberedId("scan", scanId);
     if (number == null) {
@@ -253,6 +243,6 @@ public final class ScanRepository {
   }
 
   private static KintsugiException scanNotFound(String scanId) {
-    return SqlIds.notFound(FailureReason.SCAN, "Scan " + scanId + " does not exist");
+    return CatalogErrors.notFound(FailureReason.SCAN, "Scan " + scanId + " does not exist");
   }
 }

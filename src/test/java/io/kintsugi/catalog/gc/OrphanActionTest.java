@@ -3,22 +3,24 @@ package io.kintsugi.catalog.gc;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.gc.OrphanAction.CandidateFacts;
+import io.kintsugi.catalog.gc.OrphanAction.State;
 import org.junit.jupiter.api.Test;
 
 /// Tests the state transitions of orphan candidates (T12).
 class OrphanActionTest {
   @Test
   void marksOnlyUncommittableFilePastGrace() {
-    assertThat(decideUnreferenced("seen", false, true)).isEqualTo(OrphanAction.AWAIT_SESSION);
-    assertThat(decideUnreferenced("seen", true, false)).isEqualTo(OrphanAction.AWAIT_GRACE);
-    assertThat(decideUnreferenced("seen", true, true)).isEqualTo(OrphanAction.MARK);
+    assertThat(decideUnreferenced(State.SEEN, false, true)).isEqualTo(OrphanAction.AWAIT_SESSION);
+    assertThat(decideUnreferenced(State.SEEN, true, false)).isEqualTo(OrphanAction.AWAIT_GRACE);
+    assertThat(decideUnreferenced(State.SEEN, true, true)).isEqualTo(OrphanAction.MARK);
   }
 
   @Test
   void quarantinesOnceMarkIsVisible() {
-    assertThat(decideUnreferenced("condemned", true, true))
+    assertThat(decideUnreferenced(State.MARKED, true, true))
         .isEqualTo(OrphanAction.AWAIT_TRANSACTIONS);
-    assertThat(OrphanAction.decide(new CandidateFacts("condemned", false, true, true, false, true)))
+    assertThat(
+            OrphanAction.decide(new CandidateFacts(State.MARKED, false, true, true, false, true)))
         .isEqualTo(OrphanAction.QUARANTINE);
   }
 
@@ -33,7 +35,7 @@ class OrphanActionTest {
   @Test
   void referencedFileIsRestoredOrDismissed() {
     for (var uncommittable : new boolean[] {false, true}) {
-      for (var state : new String[] {"condemned", "quarantined"}) {
+      for (var state : new State[] {State.MARKED, State.QUARANTINED}) {
         assertThat(
                 OrphanAction.decide(
                     new CandidateFacts(state, true, uncommittable, true, true, true)))
@@ -41,13 +43,13 @@ class OrphanActionTest {
       }
       assertThat(
               OrphanAction.decide(
-                  new CandidateFacts("seen", true, uncommittable, true, true, true)))
+                  new CandidateFacts(State.SEEN, true, uncommittable, true, true, true)))
           .isEqualTo(OrphanAction.DISMISS);
     }
   }
 
   private static OrphanAction decideUnreferenced(
-      String state, boolean uncommittable, boolean graceElapsed) {
+      State state, boolean uncommittable, boolean graceElapsed) {
     return OrphanAction.decide(
         new CandidateFacts(state, false, uncommittable, graceElapsed, false, false));
   }
@@ -56,6 +58,6 @@ class OrphanActionTest {
       boolean uncommittable, boolean quarantineElapsed, boolean markVisible) {
     return OrphanAction.decide(
         new CandidateFacts(
-            "quarantined", false, uncommittable, true, quarantineElapsed, markVisible));
+            State.QUARANTINED, false, uncommittable, true, quarantineElapsed, markVisible));
   }
 }

@@ -1,8 +1,8 @@
-package io.kintsugi.catalog.changelog;
+package io.kintsugi.catalog.recovery;
 
+import io.kintsugi.catalog.changelog.CatalogFence;
+import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
-import io.kintsugi.catalog.db.SqlIds;
-import io.kintsugi.catalog.recovery.CatalogRebuildRepository;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
@@ -116,7 +116,7 @@ public final class SnapshotRepository {
 
   public Future<SnapshotPage> read(ReadSnapshot request) {
     if (request.max() < 1 || request.max() > MAX_PAGE_SIZE || request.maxBytes() < 1) {
-      throw SqlIds.invalid("max must be 1 to " + MAX_PAGE_SIZE);
+      throw CatalogErrors.invalid("max must be 1 to " + MAX_PAGE_SIZE);
     }
     return db.query(
             "SELECT number, table_name, body::text FROM snapshot_row WHERE number > $1"
@@ -160,7 +160,7 @@ public final class SnapshotRepository {
     for (var stored : request.rows()) {
       var row = SnapshotUpgrader.upgrade(stored);
       if (!TABLES.contains(row.table())) {
-        throw SqlIds.invalid("Cannot load snapshot: unknown table " + row.table());
+        throw CatalogErrors.invalid("Cannot load snapshot: unknown table " + row.table());
       }
       byTable.computeIfAbsent(row.table(), _ -> new ArrayList<>()).add(row.rowJson());
     }
@@ -187,7 +187,7 @@ public final class SnapshotRepository {
           var columns = row.getString(0);
           var unknown = row.getString(1);
           if (unknown != null) {
-            throw SqlIds.invalid(
+            throw CatalogErrors.invalid(
                 ("Cannot restore snapshot: unknown columns in table \"%s\": %s."
                         + " Use the Kintsugi version that wrote it, or a newer one.")
                     .formatted(table, unknown));

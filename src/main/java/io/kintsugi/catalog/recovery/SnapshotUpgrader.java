@@ -1,4 +1,4 @@
-package io.kintsugi.catalog.changelog;
+package io.kintsugi.catalog.recovery;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
 import io.vertx.core.json.JsonObject;

@@ -1,4 +1,4 @@
-package io.kintsugi.catalog.changelog;
+package io.kintsugi.catalog.recovery;
 
 import static io.kintsugi.contract.catalog.CatalogJournalContract.CREATE_SNAPSHOT;
 import static io.kintsugi.contract.catalog.CatalogJournalContract.TRUNCATE_CHANGES;

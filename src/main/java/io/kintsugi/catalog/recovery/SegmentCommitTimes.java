@@ -1,4 +1,7 @@
-package io.kintsugi.catalog.object;
+package io.kintsugi.catalog.recovery;
+
+import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
+import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 
 import io.kintsugi.catalog.db.Database;
 import io.kintsugi.catalog.db.SqlIds;
@@ -10,15 +13,14 @@ import java.time.OffsetDateTime;
 import java.util.List;
 
 /// Restores the original commit times of segments that are inserted during journal replay.
-public final class SegmentCommitTimes {
-  private final UnnestParameters params =
-      new UnnestParameters(UnnestParameters.Type.ID, UnnestParameters.Type.TIME);
+final class SegmentCommitTimes {
+  private final UnnestParameters params = new UnnestParameters(ID, TIME);
 
-  public void add(List<Segment> segments, OffsetDateTime at) {
+  void add(List<Segment> segments, OffsetDateTime at) {
     segments.forEach(segment -> params.add(SqlIds.uuid(segment.writeId()), at));
   }
 
-  public Future<?> apply(SqlConnection tx) {
+  Future<?> apply(SqlConnection tx) {
     return Database.run(
         tx,
         "UPDATE segment s SET created = u.at FROM unnest($1::uuid[], $2::timestamptz[])"
