@@ -23,11 +23,12 @@
     <errorprone.version>2.50.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
     <jmh.version>1.37</jmh.version>
-    <!-- One list for every JVM the build starts: the codec is vectorised, the embedded PostgreSQL is not in this process. -->
     <test.forks>2</test.forks>
     <it.excluded>long</it.excluded>
     <it.forks>2</it.forks>
     <jvm.flags>@bin/compiler.options --add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</jvm.flags>
+    <!-- Less CPU time for garbage collection and JIT compilation; see the directives file. -->
+    <test.jvm.flags>-Xms512m -Xmx1g -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput -XX:CompilerDirectivesFile=src/test/resources/jit-directives.json</test.jvm.flags>
   </properties>
 
   <dependencyManagement>
@@ -110,7 +111,7 @@
         <groupId>org.apache.maven.plugins</groupId><artifactId>maven-surefire-plugin</artifactId><version>3.6.1</version>
         <configuration>
           <forkCount>${test.forks}</forkCount>
-          <argLine>${jvm.flags} -Xmx1g -Dkintsugi.bus.json=true</argLine>
+          <argLine>${jvm.flags} ${test.jvm.flags} -Dkintsugi.bus.json=true</argLine>
           <includes><include>**/*Test.java</include><include>**/*Properties.java</include><include>**/*Simulation.java</include></includes>
         </configuration>
       </plugin>
@@ -120,7 +121,7 @@
           <!-- Integration tests spend much of their time waiting for leases, timeouts and fsync. -->
           <forkCount>${it.forks}</forkCount>
           <excludedGroups>${it.excluded}</excludedGroups>
-          <argLine>${jvm.flags} -Xmx1g -Dkintsugi.bus.json=true -Dkintsugi.packed=true</argLine>
+          <argLine>${jvm.flags} ${test.jvm.flags} -Dkintsugi.bus.json=true -Dkintsugi.packed=true</argLine>
           <classesDirectory>${project.build.outputDirectory}</classesDirectory>
         </configuration>
         <executions><execution><goals><goal>integration-test</goal><goal>verify</goal></goals></execution></executions>
