@@ -1,6 +1,6 @@
-# Sourced by the other scripts: finds JDK 25 and puts it into JAVA_HOME, whatever `java` is on the PATH.
+# Sourced by the other scripts. find_jdk25 sets JAVA_HOME, regardless of the `java` on the PATH.
 
-# The JDK writes names of files as the locale says; without one it has no word for most of them.
+# The JDK encodes file names according to the locale; non-ASCII names require UTF-8.
 if [ "$(locale charmap 2>/dev/null || true)" != UTF-8 ]; then
   export LC_ALL=C.UTF-8
 fi
