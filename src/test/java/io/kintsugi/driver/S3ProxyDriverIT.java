@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -68,6 +69,7 @@ class S3ProxyDriverIT extends DriverConformance {
 
   /// Objects above 512 MiB are copied in parts.
   @Test
+  @Tag("long")
   void movesLargeObjectWithMultipartCopy() throws Exception {
     driver.createRoot();
     long size = Boolean.getBoolean("kintsugi.long") ? 5L << 30 : 700L << 20;

@@ -15,6 +15,7 @@ import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -158,6 +159,7 @@ class AbortedUploadIT {
 
   @Test
   @DisplayName("F2: hundreds of disconnecting clients leak no rows, memory or files")
+  @Tag("long")
   void disconnectedClientsLeakNothing() throws Exception {
     try (var store = new NodeS3Client(node.s3Url())) {
       store.put(BUCKET, "there", NodeS3Client.randomBytes(1, 1_000_000));

@@ -41,6 +41,7 @@ class CatalogRecoveryIT {
 
   @Test
   @DisplayName("G1: all rows are restored after losing the database and two origins under load")
+  @Tag("long")
   void rebuildsLostDatabaseFromRemainingOrigins() throws Exception {
     try (var node = RunningNode.start(data)) {
       var expected = populate(node);

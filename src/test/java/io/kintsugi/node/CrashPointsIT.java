@@ -35,7 +35,7 @@ class CrashPointsIT {
   private static final String POINTS = System.getProperty("kintsugi.points", "some");
   private static final boolean ALL = !POINTS.equals("some");
   private static final long SEED = Long.getLong("kintsugi.seed", 258_373);
-  private static final int SAMPLE_SIZE = 5;
+  private static final int SAMPLE_SIZE = Boolean.getBoolean("kintsugi.long") ? 5 : 2;
   private static final int MAX_STARTUP_HITS = 8;
   private static final int SIGKILL_EXIT_CODE = 128 + 9;
   private static final Duration TIMEOUT = Duration.ofSeconds(90);

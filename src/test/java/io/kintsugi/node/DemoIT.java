@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -50,6 +51,7 @@ class DemoIT {
   }
 
   @Test
+  @Tag("long")
   void losesOnlyObjectsDamagedBeyondParity() throws Exception {
     var result = demo(createSourceTree().toString(), "--beyond", "--seed", "8");
     assertThat(result.exitCode()).as(result.output()).isEqualTo(3);

@@ -25,6 +25,7 @@ import java.util.Objects;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -412,6 +413,7 @@ class FederatedWriteIT {
 
   @Test
   @DisplayName("T5: a crash during PUT or DELETE leaves either the old or the new file")
+  @Tag("long")
   void crashLeavesOldOrNewFile() throws Exception {
     var data = temp.resolve("data");
     var first = NodeS3Client.randomBytes(1, 400_000);

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -17,6 +18,7 @@ import software.amazon.awssdk.core.exception.SdkException;
 /// Toggles an origin offline and online under client load (B4, B5, B6): three times at 3 s
 /// intervals, or every 5 s for 5 minutes with `-Dkintsugi.long=true`.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class FlappingOriginIT {
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
   private static final Duration FLAP_INTERVAL = Duration.ofSeconds(LONG ? 5 : 3);

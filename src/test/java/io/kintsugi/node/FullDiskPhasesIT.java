@@ -16,6 +16,7 @@ import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +28,7 @@ import software.amazon.awssdk.services.s3.model.S3Exception;
 /// Fills disks during multipart uploads, heals, journal writes and pack writes (T8). Each operation
 /// must fail or wait without losing acknowledged data, and resume once space is freed.
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class FullDiskPhasesIT {
   /// More changes than fit in the journal's preallocated space.
   private static final int MAX_CHANGES = 4000;

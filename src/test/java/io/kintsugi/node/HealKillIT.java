@@ -39,6 +39,7 @@ class HealKillIT {
   @TempDir private Path data;
 
   @Test
+  @Tag("long")
   void interruptedHealsResumeImmediately() throws Exception {
     try (var node = RunningNode.start(data)) {
       putObjects(node);

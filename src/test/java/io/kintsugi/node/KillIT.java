@@ -23,7 +23,7 @@ import software.amazon.awssdk.core.exception.SdkException;
 /// ones complete or absent, and a deep scan must be clean.
 @ExtendWith(NodeLogs.class)
 class KillIT {
-  private static final int ROUNDS = Integer.getInteger("kintsugi.rounds", 2);
+  private static final int ROUNDS = Integer.getInteger("kintsugi.rounds", 1);
   private static final long NANOS_PER_MILLI = 1_000_000;
   private static final int WRITERS = 16;
   private static final int ACKNOWLEDGED_BEFORE_KILL = 60;

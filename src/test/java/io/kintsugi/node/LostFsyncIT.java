@@ -12,6 +12,7 @@ import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -19,6 +20,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Simulates disks that acknowledge fsync but lose the writes on power failure. Acknowledged
 /// objects must stay readable and be healed (T17).
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class LostFsyncIT {
   private static final String BUCKET = "trusted";
   private static final int FILE_BYTES = 1_700_000;

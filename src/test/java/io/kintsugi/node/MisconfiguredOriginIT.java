@@ -13,6 +13,7 @@ import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
@@ -20,6 +21,7 @@ import org.junit.jupiter.api.io.TempDir;
 /// Changes an origin's identity under client load: its SSH host key, its disk and, with
 /// `-Dkintsugi.long=true`, its S3 secret (B9).
 @ExtendWith(NodeLogs.class)
+@Tag("long")
 class MisconfiguredOriginIT {
   private static final boolean LONG = Boolean.getBoolean("kintsugi.long");
   private static final Duration TIMEOUT = Duration.ofMinutes(2);

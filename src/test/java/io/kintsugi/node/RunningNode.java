@@ -32,7 +32,8 @@ public final class RunningNode implements AutoCloseable {
   private static final Pattern READY = Pattern.compile("ready http=(\\S+) s3=(\\S+)");
   private static final long START_SECONDS = 180;
   private static final int LOG_LINES = 200;
-  private static final List<String> FAST_START_OPTIONS = List.of("-XX:TieredStopAtLevel=1");
+  private static final List<String> FAST_START_OPTIONS =
+      List.of("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xms256m");
   private static final List<String> PRODUCTION_OPTIONS =
       List.of(
           "--add-modules=jdk.incubator.vector",
@@ -335,11 +336,12 @@ public final class RunningNode implements AutoCloseable {
   long heapBytes() throws Exception {
     jcmd("GC.run");
     var output = jcmd("GC.heap_info");
-    var used = Pattern.compile("used ([0-9]+)K").matcher(output);
+    var used = Pattern.compile("total.* used ([0-9]+)K").matcher(output);
     if (!used.find()) {
       throw new AssertionError("Cannot parse heap usage from: " + output);
     }
-    return Long.parseLong(used.group(1)) * 1024;
+    // The serial collector reports each generation separately.
+    return used.reset().results().mapToLong(match -> Long.parseLong(match.group(1))).sum() * 1024;
   }
 
   boolean isAlive() {
