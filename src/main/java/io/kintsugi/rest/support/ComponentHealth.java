@@ -81,6 +81,8 @@ public record ComponentHealth(
         : this;
   }
 
+  /// Describes a component whose status request failed.
+  ///
   /// @param critical whether reads and writes depend on the component
   public static ComponentHealth unresponsive(
       String name, KintsugiException failure, boolean critical, Instant now) {
