@@ -64,9 +64,6 @@ public final class TreeContract {
 
   /// The definition of a federated bucket.
   ///
-  /// source), `newest`, or `keep_both` (the preferred source, plus the others as `<key> (from
-  /// <origin>)`)
-  ///
   /// @param version incremented on every change of the definition
   /// @param writes whether clients may write and delete files
   /// @param replicationFactor replicas that must be durable before a write is acknowledged
@@ -184,9 +181,6 @@ public final class TreeContract {
   }
 
   /// One replica of a key.
-  ///
-  /// (equal hashes), `unverified` (equal sizes, but a hash is missing), `differs`, or [#CORRUPT]
-  /// (the content changed while size and modification time did not; never served)
   ///
   /// @param sha256 hexadecimal, or null if unknown
   /// @param verified when the content was last hashed

@@ -39,8 +39,6 @@ public final class TreeMaintenanceContract {
 
   /// The background maintenance settings of a tree.
   ///
-  /// `equal` (also synchronize missing and differing replicas with the primary)
-  ///
   /// @param verifyEveryMillis time from the end of one verification to the next, or [#NEVER]
   /// @param bytesPerSecond per-origin rate limit for reading and copying; 0 means unlimited
   public record MaintenancePolicy(MirrorMode mirror, long verifyEveryMillis, long bytesPerSecond) {
@@ -68,8 +66,6 @@ public final class TreeMaintenanceContract {
       String originId, String path, String sha256, String corruptSha256, Instant foundAt) {}
 
   /// Event: a replica was written from another replica.
-  ///
-  /// differed)
   ///
   /// @param sentBytes bytes written to the target origin
   /// @param movedBytes all bytes transferred to and from both origins
@@ -162,8 +158,7 @@ public final class TreeMaintenanceContract {
 
   /// A corrupt replica and the state of its repair.
   ///
-  /// @param sha256 the expected hash, in hexadecimal [#UNRECOVERABLE] (no intact replica exists) or
-  ///   [#FAILED]
+  /// @param sha256 the expected hash, in hexadecimal
   /// @param reason a human-readable explanation of the state, or null
   public record CorruptReplica(
       String originId,

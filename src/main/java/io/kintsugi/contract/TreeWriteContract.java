@@ -38,8 +38,6 @@ public final class TreeWriteContract {
           "federation.call.list-pending.v1", ListWriteIntents.class, WriteIntentList.class);
 
   /// Event: a key changed.
-  ///
-  /// origin
   public record EntryChanged(String bucket, String key, EntryChange change) {}
 
   /// Request to write a file.
