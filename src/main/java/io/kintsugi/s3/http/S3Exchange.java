@@ -67,7 +67,13 @@ public final class S3Exchange {
     request.exceptionHandler(_ -> handleDisconnect());
     request.response().exceptionHandler(_ -> handleDisconnect());
     request.response().closeHandler(_ -> handleDisconnect());
-    request.response().endHandler(_ -> recordMetrics());
+    request
+        .response()
+        .endHandler(_ -> {
+          if (!disconnected) {
+            recordMetrics();
+          }
+        });
   }
 
   public HttpServerRequest request() {
@@ -126,6 +132,8 @@ public final class S3Exchange {
   private void handleDisconnect() {
     if (!disconnected && !response().ended()) {
       disconnected = true;
+      // Vert.x does not call the end handler of a response whose connection has closed.
+      recordMetrics();
       disconnectHandler.run();
     }
   }

@@ -24,7 +24,7 @@ class CrashPointTest {
       var usages =
           files
               .filter(file -> file.toString().endsWith(".java"))
-              .filter(file -> text(file).contains("CrashPoint." + point + ".pass()"))
+              .filter(file -> text(file).contains("CrashPoint." + point + ".hit()"))
               .collect(Collectors.toSet());
       assertThat(usages).isNotEmpty();
     }
