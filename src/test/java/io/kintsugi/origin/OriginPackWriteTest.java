@@ -125,7 +125,7 @@ class OriginPackWriteTest {
     assertThat(written.subList(0, 7))
         .extracting(RecordWritten::failureCode)
         .containsOnly("INVALID_REQUEST");
-    assertThat(written.get(1).failureMessage()).contains("of another index, 0");
+    assertThat(written.get(1).failureMessage()).contains("has another index, 0");
     assertThat(written.get(7).packLocation())
         .isEqualTo(new PackLocation("packs/abcdef0000000000-1", 0, good.packed(0).length));
     assertThat(fixture.listPacks("disk-1").getFirst().sizeBytes())

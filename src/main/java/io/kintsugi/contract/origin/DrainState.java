@@ -3,7 +3,6 @@ package io.kintsugi.contract.origin;
 import io.kintsugi.contract.model.LabeledEnum;
 
 /// The state of a drain or rebalance.
-
 public enum DrainState implements LabeledEnum {
   /// There is no drain or rebalance. Never stored.
   NONE,

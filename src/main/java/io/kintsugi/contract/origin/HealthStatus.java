@@ -4,7 +4,6 @@ import com.fasterxml.jackson.annotation.JsonCreator;
 import io.kintsugi.contract.model.LabeledEnum;
 
 /// The health of an origin, from best to worst.
-
 public enum HealthStatus implements LabeledEnum {
   HEALTHY,
   /// Responding, but slow, full, read-only, in safe mode or recently failing.

@@ -4,7 +4,6 @@ import com.fasterxml.jackson.annotation.JsonCreator;
 import io.kintsugi.contract.model.LabeledEnum;
 
 /// The result of an origin's ownership check. Only an origin in state [#OURS] may be used.
-
 public enum MarkerState implements LabeledEnum {
   OURS,
   /// Initialization is in progress.

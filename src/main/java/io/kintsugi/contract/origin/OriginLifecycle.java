@@ -3,7 +3,6 @@ package io.kintsugi.contract.origin;
 import io.kintsugi.contract.model.LabeledEnum;
 
 /// The state of a shard origin's catalog row.
-
 public enum OriginLifecycle implements LabeledEnum {
   /// The marker may not be durable yet.
   NEW,

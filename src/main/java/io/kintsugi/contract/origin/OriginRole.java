@@ -3,7 +3,6 @@ package io.kintsugi.contract.origin;
 import io.kintsugi.contract.model.LabeledEnum;
 
 /// Whether an origin stores shards or exposes existing user files.
-
 public enum OriginRole implements LabeledEnum {
   SHARDS,
   FILES;

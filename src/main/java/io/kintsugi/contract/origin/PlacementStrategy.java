@@ -3,7 +3,6 @@ package io.kintsugi.contract.origin;
 import io.kintsugi.contract.model.LabeledEnum;
 
 /// Determines the order in which eligible origins receive shards.
-
 public enum PlacementStrategy implements LabeledEnum {
   ROUND_ROBIN("RoundRobin"),
   /// Prefers the highest size threshold that the shard reaches, then the nearest tier.

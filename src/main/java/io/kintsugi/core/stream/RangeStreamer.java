@@ -1,12 +1,12 @@
 package io.kintsugi.core.stream;
 
 import io.kintsugi.core.KintsugiException;
-/// Streams a byte range of an open file to a sink with backpressure. At most one read is in
-/// flight, and none while the receiver's queue is full. Confined to the sink's context.
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.List;
 
+/// Streams a byte range of an open file to a sink with backpressure. At most one read is in flight,
+/// and none while the receiver's queue is full. Confined to the sink's context.
 public abstract class RangeStreamer {
   private final ByteStreamSink sink;
   private long offset;

@@ -5,9 +5,6 @@ import io.kintsugi.contract.origin.OriginHealthContract.OriginHealth;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-/// A running origin: its driver, I/O threads and health. All I/O goes through this class, so that
-/// it is checked against the expected root and counts towards health. Subclasses define how the
-/// root is recognized. Created on, and confined to, the context of the origin's host.
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.driver.StorageDriver;
@@ -24,6 +21,9 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
+/// A running origin: its driver, I/O threads and health. All I/O goes through this class, so that
+/// it is checked against the expected root and counts towards health. Subclasses define how the
+/// root is recognized. Created on, and confined to, the context of the origin's host.
 public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
   final RuntimeEnvironment env;
   final OriginConfig.LiveConfig liveConfig;

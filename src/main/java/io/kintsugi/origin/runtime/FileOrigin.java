@@ -10,6 +10,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginKind;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
@@ -23,9 +24,7 @@ import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.time.Duration;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -46,7 +45,7 @@ public final class FileOrigin extends AbstractOrigin {
   private FileOriginProbeResult lastProbe = new FileOriginProbeResult.Failed(NOT_PROBED);
   private boolean written;
   private final SyncedDirectoryCache directories;
-  private final Map<String, Future<Void>> pathQueues = new HashMap<>();
+  private final KeyedSerialExecutor pathQueues = new KeyedSerialExecutor();
   private MarkerState rootState = MarkerState.UNREADABLE;
 
   /// The path of the last I/O error, or null if an operation has succeeded since.
@@ -247,12 +246,7 @@ public final class FileOrigin extends AbstractOrigin {
 
   /// Serializes modifications of one path.
   public <T> Future<T> withPathLock(String path, Supplier<Future<T>> task) {
-    var previous = pathQueues.getOrDefault(path, Future.succeededFuture());
-    var result = previous.compose(_ -> task.get());
-    Future<Void> tail = result.<Void>mapEmpty().otherwiseEmpty();
-    pathQueues.put(path, tail);
-    tail.onComplete(_ -> pathQueues.remove(path, tail));
-    return result;
+    return pathQueues.submit(path, task);
   }
 
   public <T> Future<T> confirmFailure(IoOperationType operation, Throwable cause) {

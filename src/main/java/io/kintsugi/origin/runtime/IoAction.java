@@ -3,7 +3,6 @@ package io.kintsugi.origin.runtime;
 import io.kintsugi.driver.DriverException;
 
 /// A blocking driver call without a result.
-
 public interface IoAction {
   void call() throws DriverException;
 }

@@ -1,9 +1,9 @@
 package io.kintsugi.origin.runtime;
 
 import io.kintsugi.driver.DriverError;
-/// A blocking driver call with a result.
 import io.kintsugi.driver.DriverException;
 
+/// A blocking driver call with a result.
 public interface IoTask<T> {
   T call() throws DriverException;
 

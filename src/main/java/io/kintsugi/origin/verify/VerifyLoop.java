@@ -5,7 +5,6 @@ import io.vertx.core.Promise;
 import java.util.function.IntFunction;
 
 /// Runs asynchronous verification steps in order, stopping at the first failure.
-
 final class VerifyLoop {
   private VerifyLoop() {}
 
