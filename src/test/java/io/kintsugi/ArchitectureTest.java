@@ -236,7 +236,7 @@ class ArchitectureTest {
   @Test
   void everyCallIsHandledByExactlyOneFeature() throws IOException {
     var registration =
-        Pattern.compile("\\b(?:answer|handle)\\w*\\(\\s*(?:env,\\s*)?(\\w+Contract\\.[A-Z_]+)");
+        Pattern.compile("\\bhandle\\(\\s*(?:env,\\s*)?((?:\\w+Contract\\.)?[A-Z_]+)[,.]");
     var handlers = new HashMap<String, Set<String>>();
     for (var feature : FEATURES) {
       for (var text : sources(Path.of("src/main/java/io/kintsugi", feature))) {
@@ -244,7 +244,9 @@ class ArchitectureTest {
             .matcher(text)
             .results()
             .forEach(match ->
-                handlers.computeIfAbsent(match.group(1), _ -> new HashSet<>()).add(feature));
+                handlers
+                    .computeIfAbsent(qualify(match.group(1), text), _ -> new HashSet<>())
+                    .add(feature));
       }
     }
     var methods =
@@ -256,6 +258,12 @@ class ArchitectureTest {
             .toList();
     assertThat(handlers).isNotEmpty().containsOnlyKeys(methods);
     handlers.forEach((method, features) -> assertThat(features).as(method).hasSize(1));
+  }
+
+  /// Returns `Contract.CONSTANT`, resolving a static import if `source` has one for `name`.
+  private static String qualify(String name, String source) {
+    var staticImport = Pattern.compile("import static .*\\.(\\w+\\." + name + ");").matcher(source);
+    return staticImport.find() ? staticImport.group(1) : name;
   }
 
   private static List<String> sources(Path directory) throws IOException {

@@ -12,6 +12,8 @@ public final class MountTable {
   private static final int ROOT_FIELD = 3;
   private static final int MOUNT_POINT_FIELD = 4;
 
+  /// A mounted file system.
+  ///
   /// @param source for example `nas:/export`
   /// @param root the directory within the source that is mounted
   /// @param options the comma-separated options of the file system

@@ -27,6 +27,8 @@ public final class SigV4 {
 
   private SigV4() {}
 
+  /// Builds the canonical request that a signature covers.
+  ///
   /// @param path already encoded
   /// @param query the result of [#canonicalQuery]
   /// @param headers returns the value for a lower-case name, or null if the header is absent

@@ -29,6 +29,8 @@ public final class JournalBodyCodec {
     return text.toString();
   }
 
+  /// Returns the cluster id from the header line.
+  ///
   /// @throws IllegalArgumentException if the header line is missing or malformed
   public static String decodeClusterId(String body) {
     int end = body.indexOf('\n');
@@ -38,6 +40,8 @@ public final class JournalBodyCodec {
     return JsonCodec.decode(body.substring(0, end), BodyHeader.class).cluster();
   }
 
+  /// Decodes the entries that follow the header line.
+  ///
   /// @throws IllegalArgumentException if an entry is malformed
   public static <T extends Record> List<T> decodeEntries(String body, Class<T> type) {
     var entries = new ArrayList<T>();

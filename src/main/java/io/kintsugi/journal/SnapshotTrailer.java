@@ -11,6 +11,8 @@ import java.util.List;
 public final class SnapshotTrailer {
   private SnapshotTrailer() {}
 
+  /// Creates the record that ends a snapshot.
+  ///
   /// @param recordCount the number of preceding records
   public static JournalRecord of(String clusterId, long instanceId, long seq, long recordCount) {
     return new JournalRecord(

@@ -26,6 +26,8 @@ public final class SambaServer implements AutoCloseable {
     return start(directory, "server min protocol = SMB3");
   }
 
+  /// Starts a server.
+  ///
   /// @param protocols smb.conf lines that select the protocol versions
   public static SambaServer start(Path directory, String protocols) throws Exception {
     for (var name : new String[] {"data", "private", "lock", "state", "cache", "ncalrpc", "pid"}) {

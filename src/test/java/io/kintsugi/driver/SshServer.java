@@ -62,6 +62,8 @@ public final class SshServer implements AutoCloseable {
     return "[127.0.0.1]:%d %s %s%n".formatted(port, fields[0], fields[1]);
   }
 
+  /// Restarts the server with the given host key.
+  ///
   /// @param key `host` or `other`
   public void restartWithHostKey(String key) throws Exception {
     var file = directory.resolve("sshd_config");

@@ -112,6 +112,8 @@ public final class RawS3Client implements AutoCloseable {
     return receive(false);
   }
 
+  /// Reads the next response.
+  ///
   /// @param headOnly true if the response has no body regardless of its headers
   public Response receive(boolean headOnly) throws IOException {
     var status = Integer.parseInt(readLine().split(" ", 3)[1]);

@@ -18,6 +18,8 @@ public final class HealResultMerger {
 
   private HealResultMerger() {}
 
+  /// Combines per-segment results into one.
+  ///
   /// @param totalShards the shard count of all segments, including undamaged ones
   public static HealResult merge(List<HealResult> results, int totalShards) {
     return new HealResult(

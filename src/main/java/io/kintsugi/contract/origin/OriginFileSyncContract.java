@@ -45,6 +45,8 @@ public final class OriginFileSyncContract {
   /// @param sourceFingerprint the required source version, or null for the current one
   /// @param expectedTarget the precondition on the target, or null to replace any version
   /// @param bytesPerSecond the rate limit, applied to each read and write separately; 0 for none
+  ///   Requests that a file be made identical to its replica on another origin.
+  ///
   /// @param modified the modification time to set if the backend supports it; null for the time of
   ///   writing
   public record SyncFile(

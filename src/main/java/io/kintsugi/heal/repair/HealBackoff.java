@@ -18,6 +18,8 @@ public final class HealBackoff {
 
   private HealBackoff() {}
 
+  /// Returns the delay before the next attempt.
+  ///
   /// @param failures failed attempts so far, from 1; attempts ended by a process exit do not count
   public static Duration delayAfter(int failures) {
     if (failures <= 1) {

@@ -16,6 +16,8 @@ public final class HealResultFactory {
 
   public record Timings(long totalNanos, long rebuildNanos, long readBackNanos) {}
 
+  /// Builds the result of a completed segment repair.
+  ///
   /// @param repaired the repaired shards as observed before the repair
   public static HealResult create(
       ErasureLayout layout,

@@ -20,6 +20,8 @@ public final class WriteJobFactory {
     this.env = env;
   }
 
+  /// Creates the job for a single-part object.
+  ///
   /// @param info supplies the content type, headers and user metadata
   public Future<WriteJob> forObject(String bucket, String key, long sizeBytes, ObjectInfo info) {
     return create(bucket, key, sizeBytes, info, null);

@@ -36,9 +36,13 @@ import org.jspecify.annotations.Nullable;
 public final class CidBlockStore {
   private static final String BUCKET = ".blocks";
 
+  /// The result of storing a block.
+  ///
   /// @param created false if an intact block already existed
   public record PutResult(Cid cid, long sizeBytes, boolean created, List<String> backends) {}
 
+  /// The metadata of a stored block.
+  ///
   /// @param backends the sorted ids of the origins that store its shards
   public record BlockInfo(Cid cid, long sizeBytes, List<String> backends) {
     public BlockInfo {
@@ -46,10 +50,14 @@ public final class CidBlockStore {
     }
   }
 
+  /// A block with its content.
+  ///
   /// @param cachedAt when the block was cached if it was served from the offline cache, otherwise
   ///   null
   public record Block(BlockInfo info, Buffer bytes, @Nullable Instant cachedAt) {}
 
+  /// One page of a block listing.
+  ///
   /// @param nextAfter the start of the next page, or null on the last page
   public record Page(List<BlockInfo> blocks, @Nullable String nextAfter) {
     public Page {

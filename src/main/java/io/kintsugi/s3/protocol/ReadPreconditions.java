@@ -24,6 +24,8 @@ public record ReadPreconditions(
     FAILED
   }
 
+  /// Parses the conditional headers of a request.
+  ///
   /// @param prefix the header name prefix: empty, or `x-amz-copy-source-`
   public static ReadPreconditions parse(S3RequestHead head, String prefix) {
     return new ReadPreconditions(

@@ -56,6 +56,8 @@ public final class S3OperationParser {
 
   private S3OperationParser() {}
 
+  /// Determines the S3 operation of a request.
+  ///
   /// @param hostBucket the bucket of a virtual-hosted-style request, or null for path style
   public static S3Operation parse(S3RequestHead head, @Nullable String hostBucket) {
     for (var param : head.params()) {

@@ -17,6 +17,8 @@ public final class ScanEstimator {
 
   private ScanEstimator() {}
 
+  /// Computes rates and remaining time.
+  ///
   /// @param fraction progress from 0 to 1
   public static Progress progress(
       ScanCounters counters,
@@ -45,6 +47,8 @@ public final class ScanEstimator {
         counters.unreachable());
   }
 
+  /// Estimates the duration of a scan.
+  ///
   /// @param limitBytesPerSecond the bandwidth limit, or 0 for none
   public static long durationMillis(
       VerifyDepth depth, long objects, long bytes, long limitBytesPerSecond) {

@@ -117,6 +117,8 @@ public final class S3HttpClient {
     return send(request, MAX_RESPONSE_BYTES, settings.timeout());
   }
 
+  /// Sends a request and buffers the response.
+  ///
   /// @param maxBytes a longer response body fails the request
   public Future<S3ClientResponse> send(S3ClientRequest request, int maxBytes, Duration timeout) {
     return sendWithRetry(
