@@ -25,6 +25,8 @@ sealed interface GcEligibility {
   long MAX_ORPHANS = 1000;
   int ORPHAN_RATIO_DIVISOR = 5;
 
+  /// Checks the marker, safe mode, health and orphan limit of an origin.
+  ///
   /// @param origin null if the origin is not configured
   static GcEligibility evaluate(
       @Nullable OriginState origin, OriginGarbageStats stats, boolean orphansConfirmed) {

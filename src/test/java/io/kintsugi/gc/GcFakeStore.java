@@ -143,7 +143,9 @@ final class GcFakeStore {
     handle(
         CatalogGcContract.CONFIRM_DELETED,
         request -> {
-          garbage.getOrDefault(request.originId(), List.of()).removeAll(request.shards());
+          garbage
+              .getOrDefault(request.originId(), List.of())
+              .removeAll(Set.copyOf(request.shards()));
           log.add(
               "%s confirmed %d, %d bytes"
                   .formatted(request.originId(), request.shards().size(), request.freedBytes()));

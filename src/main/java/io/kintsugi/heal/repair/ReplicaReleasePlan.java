@@ -27,6 +27,8 @@ sealed interface ReplicaReleasePlan {
 
   record Deferred(String reason) implements ReplicaReleasePlan {}
 
+  /// Decides whether the departing replicas can be dropped.
+  ///
   /// @param minCopies the number of replicas that must remain, or null if unknown
   static ReplicaReleasePlan decide(
       Collection<ShardObservation> departing,
