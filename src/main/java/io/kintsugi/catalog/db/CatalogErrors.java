@@ -3,10 +3,10 @@ package io.kintsugi.catalog.db;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
-/// Creates the failures that catalog requests end with, and checks common request limits.
 import io.kintsugi.core.Pure;
 import java.util.Collection;
 
+/// Creates the failures that catalog requests end with, and checks common request limits.
 @Pure
 public final class CatalogErrors {
   private CatalogErrors() {}

@@ -5,9 +5,9 @@ import io.vertx.sqlclient.RowSet;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
-/// Converts query results to lists.
 import java.util.function.Function;
 
+/// Converts query results to lists.
 public final class SqlRows {
   private SqlRows() {}
 

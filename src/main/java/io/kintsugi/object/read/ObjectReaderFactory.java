@@ -5,11 +5,11 @@ import io.kintsugi.contract.catalog.CatalogContract.FindObject;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.RuntimeEnvironment;
-/// Looks up objects and opens readers that share one view of origin health and latency.
 import io.kintsugi.object.support.OriginStateCache;
 import io.vertx.core.Future;
 import org.jspecify.annotations.Nullable;
 
+/// Looks up objects and opens readers that share one view of origin health and latency.
 public record ObjectReaderFactory(
     RuntimeEnvironment env, OriginStateCache origins, HedgedReadController hedging) {
   /// Looks up a version. Segments outside a non-null `range` may be omitted.

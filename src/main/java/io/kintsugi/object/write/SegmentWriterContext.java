@@ -1,10 +1,10 @@
 package io.kintsugi.object.write;
 
 import io.kintsugi.core.RuntimeEnvironment;
-/// The settings and pack batching state shared by the segment writers of one verticle instance.
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.object.support.DataPathConfig;
 
+/// The settings and pack batching state shared by the segment writers of one verticle instance.
 public record SegmentWriterContext(
     RuntimeEnvironment env,
     DataPathConfig config,
