@@ -1,7 +1,7 @@
 package io.kintsugi.gc;
 
-import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.Session;
+import static io.kintsugi.testing.InMemoryCatalog.handle;
+
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.MoveRecords;
 import io.kintsugi.contract.catalog.CatalogGcContract.RecordsMoved;
@@ -24,20 +24,18 @@ import io.kintsugi.contract.origin.OriginGcContract.RecordsCopied;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
-import io.kintsugi.core.bus.RpcMethod;
-import io.vertx.core.Future;
+import io.kintsugi.testing.InMemoryCatalog;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Function;
 
 /// Fakes the catalog and origin calls for compacting sparse packs on origin `a`.
 final class GcFakePacks {
-  static final String SESSION = "00000000000000cc";
-  static final String NEW_PACK = "packs/00000000000000cc-9";
+  static final String SESSION = InMemoryCatalog.sessionId(1);
+  static final String NEW_PACK = "packs/" + SESSION + "-9";
 
   /// Records by pack name; moved records are removed.
   final Map<String, List<RecordRow>> liveRecords = new ConcurrentHashMap<>();
@@ -56,16 +54,14 @@ final class GcFakePacks {
   /// The number of moves to apply without delivering a response.
   final AtomicInteger lostResponses = new AtomicInteger();
 
-  private final MessageBus bus;
   private final List<String> log;
 
   GcFakePacks(MessageBus bus, List<String> log) {
-    this.bus = bus;
+
     this.log = log;
-    handle(CatalogContract.OPEN_SESSION, _ -> new Session(SESSION, 60_000));
-    handle(CatalogContract.RENEW_SESSION, _ -> new Session(SESSION, 60_000));
-    handle(CatalogContract.CLOSE_SESSION, _ -> new EmptyResponse());
+
     handle(
+        bus,
         CatalogGcContract.FIND_SPARSE_PACKS,
         request -> {
           log.add(request.originId() + " sparse? " + request.livePercent());
@@ -79,6 +75,7 @@ final class GcFakePacks {
                   : List.of());
         });
     handle(
+        bus,
         CatalogPackContract.LIST_RECORDS,
         request -> {
           var rows =
@@ -89,32 +86,21 @@ final class GcFakePacks {
           var next = rows.size() == request.max() ? rows.getLast().offset() : null;
           return new RecordRows(rows, next, true);
         });
-    handle(CatalogGcContract.MOVE_RECORDS, this::move);
-    handle(OriginGcContract.COPY_RECORDS.at("a"), this::copy);
+    handle(bus, CatalogGcContract.MOVE_RECORDS, this::move);
+    handle(bus, OriginGcContract.COPY_RECORDS.at("a"), this::copy);
     handle(
+        bus,
         CatalogGcContract.RECORD_VERIFY_STATS,
         request -> {
           verifyStats.addAll(request.samples());
           return new EmptyResponse();
         });
     handle(
+        bus,
         CatalogHealContract.REPORT_DAMAGE,
         request -> {
           damages.addAll(request.damages());
           return new DamageReported(request.damages().size());
-        });
-  }
-
-  private <Q extends Record, A extends Record> void handle(
-      RpcMethod<Q, A> call, Function<Q, A> handler) {
-    bus.handle(
-        call,
-        request -> {
-          try {
-            return Future.succeededFuture(handler.apply(request));
-          } catch (KintsugiException failure) {
-            return Future.failedFuture(failure);
-          }
         });
   }
 

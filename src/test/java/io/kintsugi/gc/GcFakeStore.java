@@ -1,16 +1,7 @@
 package io.kintsugi.gc;
 
-import io.kintsugi.contract.catalog.CatalogGcContract;
-import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
-import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShardPage;
-import io.kintsugi.contract.catalog.CatalogGcContract.GarbageStats;
-import io.kintsugi.contract.catalog.CatalogGcContract.GcLeaseStatus;
-import io.kintsugi.contract.catalog.CatalogGcContract.OriginGarbageStats;
-import io.kintsugi.contract.catalog.CatalogGcContract.OrphanClassification;
-import io.kintsugi.contract.catalog.CatalogGcContract.SegmentsRetired;
-import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
-import io.kintsugi.contract.catalog.CatalogGcContract.VerifyStats;
-import io.kintsugi.contract.model.EmptyResponse;
+import static io.kintsugi.testing.InMemoryCatalog.handle;
+
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
@@ -28,39 +19,29 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.core.bus.RpcMethod;
-import io.vertx.core.Future;
+import io.kintsugi.testing.FakeCatalogGc;
+import io.kintsugi.testing.InMemoryCatalog;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentSkipListMap;
-import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Fakes the GC calls of the catalog and of two origins, `a` and `b`.
+/// Fakes the GC calls of two origins, `a` and `b`, next to an [InMemoryCatalog].
 final class GcFakeStore {
   static final long SIZE_BYTES = 100;
-  static final long EPOCH = 17;
-  static final long FILE_COUNT = 500;
 
-  final Map<String, List<GarbageShard>> garbage = new ConcurrentHashMap<>();
-  final Map<String, OrphanClassification> orphanDecisions = new ConcurrentHashMap<>();
-  final Map<String, List<VerifySample>> verifyStats = new ConcurrentHashMap<>();
-  final Map<String, String> storedSafeModes = new ConcurrentHashMap<>();
+  private final InMemoryCatalog fake = new InMemoryCatalog();
+  final FakeCatalogGc catalog = fake.gc;
   final Map<String, String> originSafeModes = new ConcurrentSkipListMap<>();
-  final Map<String, Long> orphans = new ConcurrentHashMap<>();
   final Set<String> down = ConcurrentHashMap.newKeySet();
   final Set<String> undeletable = ConcurrentHashMap.newKeySet();
   final Set<String> unhealthy = ConcurrentHashMap.newKeySet();
 
   /// The received operations, such as `a remove <name>`.
-  final List<String> log = new CopyOnWriteArrayList<>();
-
-  volatile @Nullable String otherLeaseHolder;
-
-  volatile int samplesInSafeMode;
+  final List<String> log = catalog.log;
 
   final GcFakePacks packs;
   private final MessageBus bus;
@@ -68,24 +49,13 @@ final class GcFakeStore {
   GcFakeStore(MessageBus bus) {
     this.bus = bus;
     packs = new GcFakePacks(bus, log);
-    registerCatalog();
-    handle(OriginContract.LIST_ORIGINS, _ -> new Origins(List.of(state("a"), state("b"))));
-    handle(OriginContract.CHECK_ORIGIN, request -> state(request.originId()));
+    fake.sessionLeaseMillis = 60_000;
+    fake.registerSessions(bus);
+    catalog.register(bus);
+    handle(bus, OriginContract.LIST_ORIGINS, _ -> new Origins(List.of(state("a"), state("b"))));
+    handle(bus, OriginContract.CHECK_ORIGIN, request -> state(request.originId()));
     registerOrigin("a");
     registerOrigin("b");
-  }
-
-  private <Q extends Record, A extends Record> void handle(
-      RpcMethod<Q, A> call, Function<Q, A> handler) {
-    bus.handle(
-        call,
-        request -> {
-          try {
-            return Future.succeededFuture(handler.apply(request));
-          } catch (KintsugiException failure) {
-            return Future.failedFuture(failure);
-          }
-        });
   }
 
   private OriginState state(String id) {
@@ -111,103 +81,6 @@ final class GcFakeStore {
         List.of());
   }
 
-  private void registerCatalog() {
-    handle(
-        CatalogGcContract.ACQUIRE_GC_LEASE,
-        request -> {
-          var other = otherLeaseHolder;
-          if (request.release() || other != null) {
-            return new GcLeaseStatus(false, 0, 60_000, other);
-          }
-          return new GcLeaseStatus(true, EPOCH, 60_000, request.holder());
-        });
-    handle(
-        CatalogGcContract.RETIRE_SEGMENTS,
-        _ -> {
-          log.add("retire");
-          return new SegmentsRetired(0, false);
-        });
-    handle(
-        CatalogGcContract.GET_GARBAGE_STATS,
-        _ -> new GarbageStats(List.of(garbageStats("a"), garbageStats("b")), 0, 1000));
-    handle(
-        CatalogGcContract.LIST_GARBAGE_SHARDS,
-        request -> {
-          requireEpoch(request.epoch());
-          return new GarbageShardPage(
-              garbage.getOrDefault(request.originId(), List.of()).stream()
-                  .skip(request.skip())
-                  .limit(request.max())
-                  .toList());
-        });
-    handle(
-        CatalogGcContract.CONFIRM_DELETED,
-        request -> {
-          garbage
-              .getOrDefault(request.originId(), List.of())
-              .removeAll(Set.copyOf(request.shards()));
-          log.add(
-              "%s confirmed %d, %d bytes"
-                  .formatted(request.originId(), request.shards().size(), request.freedBytes()));
-          return new EmptyResponse();
-        });
-    handle(
-        CatalogGcContract.RECORD_PACKS,
-        request -> {
-          request.packs().forEach(pack -> log.add(request.originId() + " seen " + pack.name()));
-          return new EmptyResponse();
-        });
-    handle(
-        CatalogGcContract.RECORD_QUARANTINE,
-        request -> {
-          request.names().forEach(name -> log.add(request.originId() + " held " + name));
-          return new EmptyResponse();
-        });
-    handle(
-        CatalogGcContract.CLASSIFY_ORPHANS,
-        request -> {
-          var response = orphanDecisions.remove(request.originId());
-          return response == null
-              ? new OrphanClassification(List.of(), List.of(), List.of(), null)
-              : response;
-        });
-    handle(
-        CatalogGcContract.RECORD_ORPHAN_RESULTS,
-        request -> {
-          log.add(
-              "%s recorded quarantined=%s resolved=%s freed=%d"
-                  .formatted(
-                      request.originId(),
-                      request.quarantined().stream().map(moved -> moved.name()).toList(),
-                      request.resolved(),
-                      request.freedBytes()));
-          return new EmptyResponse();
-        });
-    handle(
-        CatalogGcContract.GET_VERIFY_STATS,
-        request ->
-            new VerifyStats(
-                verifyStats.getOrDefault(request.originId(), List.of()),
-                storedSafeModes.get(request.originId()),
-                samplesInSafeMode,
-                FILE_COUNT));
-    handle(
-        CatalogGcContract.SET_SAFE_MODE,
-        request -> {
-          put(storedSafeModes, request.originId(), request.reason());
-          if (request.reason() == null) {
-            verifyStats.remove(request.originId());
-          }
-          return new EmptyResponse();
-        });
-  }
-
-  private static void requireEpoch(long epoch) {
-    if (epoch != EPOCH) {
-      throw KintsugiException.of(FailureCode.CONFLICT, "held by another");
-    }
-  }
-
   private static void put(Map<String, String> map, String key, @Nullable String value) {
     if (value == null) {
       map.remove(key);
@@ -216,14 +89,9 @@ final class GcFakeStore {
     }
   }
 
-  private OriginGarbageStats garbageStats(String id) {
-    long count = orphans.getOrDefault(id, 0L);
-    return new OriginGarbageStats(
-        id, 0, 0, count, count, 0, 0, 0, 0, count, storedSafeModes.get(id));
-  }
-
   private void registerOrigin(String id) {
     handle(
+        bus,
         OriginGcContract.SET_SAFE_MODE.at(id),
         request -> {
           requireUp(id);
@@ -231,6 +99,7 @@ final class GcFakeStore {
           return state(id);
         });
     handle(
+        bus,
         OriginContract.LIST_PACKS.at(id),
         _ ->
             new Packs(
@@ -238,6 +107,7 @@ final class GcFakeStore {
                     new Pack("packs/0000000000000001-1", 9, false),
                     new Pack("packs/0000000000000001-2", 9, true))));
     handle(
+        bus,
         OriginGcContract.LIST_QUARANTINE.at(id),
         _ -> new QuarantinePage(List.of("packs/0000000000000001-0"), null));
     registerFileOperation(OriginGcContract.REMOVE_PATHS, id, "remove");
@@ -254,6 +124,7 @@ final class GcFakeStore {
   private void registerFileOperation(
       RpcMethod<PathBatch, PathResults> call, String id, String verb) {
     handle(
+        bus,
         call.at(id),
         request -> {
           requireUp(id);

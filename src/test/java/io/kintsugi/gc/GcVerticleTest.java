@@ -111,7 +111,7 @@ class GcVerticleTest {
   }
 
   private void addGarbage(String origin, int count) {
-    store.garbage.put(
+    store.catalog.garbage.put(
         origin,
         new CopyOnWriteArrayList<>(
             IntStream.range(0, count).mapToObj(i -> garbageShard(i, false)).toList()));
@@ -133,13 +133,13 @@ class GcVerticleTest {
             "a confirmed 64, 6400 bytes",
             "a confirmed 64, 6400 bytes",
             "a confirmed 22, 2200 bytes");
-    assertThat(store.garbage.get("a")).isEmpty();
+    assertThat(store.catalog.garbage.get("a")).isEmpty();
     assertThat(state(report, 0)).isEqualTo("done");
   }
 
   @Test
   void confirmsPackedGarbageWithoutOriginIo() {
-    store.garbage.put("a", new CopyOnWriteArrayList<>(List.of(garbageShard(1, true))));
+    store.catalog.garbage.put("a", new CopyOnWriteArrayList<>(List.of(garbageShard(1, true))));
     deploy();
     run();
     assertThat(store.log).contains("a confirmed 1, 0 bytes").noneMatch(l -> l.contains("remove"));
@@ -148,13 +148,13 @@ class GcVerticleTest {
   @Test
   @DisplayName("packed garbage is released without throttling")
   void doesNotThrottlePackedGarbage() {
-    store.garbage.put(
+    store.catalog.garbage.put(
         "a",
         new CopyOnWriteArrayList<>(
             IntStream.range(0, 6_400).mapToObj(i -> garbageShard(i, true)).toList()));
     deploy(10);
     run();
-    assertThat(store.garbage.get("a")).isEmpty();
+    assertThat(store.catalog.garbage.get("a")).isEmpty();
   }
 
   @Test
@@ -164,13 +164,13 @@ class GcVerticleTest {
     store.down.add("a");
     deploy();
     var report = run();
-    assertThat(store.garbage.get("a")).hasSize(3);
-    assertThat(store.garbage.get("b")).isEmpty();
+    assertThat(store.catalog.garbage.get("a")).hasSize(3);
+    assertThat(store.catalog.garbage.get("b")).isEmpty();
     assertThat(state(report, 0)).startsWith("failed: ");
     assertThat(state(report, 1)).isEqualTo("done");
     store.down.clear();
     run();
-    assertThat(store.garbage.get("a")).isEmpty();
+    assertThat(store.catalog.garbage.get("a")).isEmpty();
   }
 
   @Test
@@ -196,13 +196,13 @@ class GcVerticleTest {
     store.undeletable.add(name(70));
     deploy();
     run();
-    assertThat(store.garbage.get("a"))
+    assertThat(store.catalog.garbage.get("a"))
         .containsExactly(garbageShard(0, false), garbageShard(70, false));
   }
 
   @Test
   void appliesAndRecordsOrphanDecisions() {
-    store.orphanDecisions.put(
+    store.catalog.orphanDecisions.put(
         "a", new OrphanClassification(List.of(name(1)), List.of(name(2)), List.of(name(3)), null));
     deploy();
     run();
@@ -229,34 +229,34 @@ class GcVerticleTest {
     deploy();
     addGarbage("a", 3);
     addGarbage("b", 3);
-    store.verifyStats.put("a", List.of(new VerifySample("a", 1000, 101)));
+    store.catalog.verifyStats.put("a", List.of(new VerifySample("a", 1000, 101)));
     bus.publish(HealContract.DAMAGE_REPORTED, new DamageReported(HealCause.SCAN, 101));
     awaitCondition(() -> !safeModeEvents.isEmpty());
     var reason = "101 of the last 1000 verified shards were corrupt or stale";
     assertThat(safeModeEvents).containsExactly(new SafeModeState("a", reason));
     awaitCondition(() -> store.originSafeModes.containsKey("a"));
-    assertThat(store.storedSafeModes).containsEntry("a", reason);
+    assertThat(store.catalog.storedSafeModes).containsEntry("a", reason);
     assertThat(status().errorMessage()).isEqualTo("a is in safe mode: " + reason);
     run();
-    assertThat(store.garbage.get("a")).hasSize(3);
-    assertThat(store.garbage.get("b")).isEmpty();
+    assertThat(store.catalog.garbage.get("a")).hasSize(3);
+    assertThat(store.catalog.garbage.get("b")).isEmpty();
 
     assertThat(leaveSafeMode(false).reason())
         .startsWith(reason + "; cannot leave safe mode: a scan must verify 500 shards");
-    store.verifyStats.put(
+    store.catalog.verifyStats.put(
         "a", List.of(new VerifySample("a", 500, 0), new VerifySample("a", 1000, 101)));
-    store.samplesInSafeMode = 1;
+    store.catalog.samplesInSafeMode = 1;
     store.unhealthy.add("a");
     assertThat(leaveSafeMode(false).reason())
         .isEqualTo(reason + "; cannot leave safe mode: origin is unhealthy");
-    assertThat(store.storedSafeModes).containsKey("a");
+    assertThat(store.catalog.storedSafeModes).containsKey("a");
     store.unhealthy.clear();
     assertThat(leaveSafeMode(false)).isEqualTo(new SafeModeState("a", null));
     assertThat(store.originSafeModes).isEmpty();
-    assertThat(store.storedSafeModes).isEmpty();
+    assertThat(store.catalog.storedSafeModes).isEmpty();
     assertThat(status().errorMessage()).isNull();
     run();
-    assertThat(store.garbage.get("a")).isEmpty();
+    assertThat(store.catalog.garbage.get("a")).isEmpty();
   }
 
   private SafeModeState leaveSafeMode(boolean force) {
@@ -265,16 +265,16 @@ class GcVerticleTest {
 
   @Test
   void forceLeavesSafeMode() {
-    store.storedSafeModes.put("a", "corruption");
+    store.catalog.storedSafeModes.put("a", "corruption");
     store.unhealthy.add("a");
     deploy();
     assertThat(leaveSafeMode(true)).isEqualTo(new SafeModeState("a", null));
-    assertThat(store.storedSafeModes).isEmpty();
+    assertThat(store.catalog.storedSafeModes).isEmpty();
   }
 
   @Test
   void restoresSafeModeAtStartup() {
-    store.storedSafeModes.put("a", "corruption");
+    store.catalog.storedSafeModes.put("a", "corruption");
     deploy();
     assertThat(store.originSafeModes).containsEntry("a", "corruption");
     assertThat(store.log).isEmpty();
@@ -282,14 +282,14 @@ class GcVerticleTest {
 
   @Test
   void downOriginInSafeModeDoesNotAffectOthers() {
-    store.storedSafeModes.put("a", "corruption");
+    store.catalog.storedSafeModes.put("a", "corruption");
     store.down.add("a");
-    store.verifyStats.put("b", List.of(new VerifySample("b", 1000, 10)));
+    store.catalog.verifyStats.put("b", List.of(new VerifySample("b", 1000, 10)));
     addGarbage("b", 3);
     deploy();
     assertThat(state(run(), 1)).isEqualTo("done");
-    assertThat(store.garbage.get("b")).isEmpty();
-    store.verifyStats.put("b", List.of(new VerifySample("b", 1000, 500)));
+    assertThat(store.catalog.garbage.get("b")).isEmpty();
+    store.catalog.verifyStats.put("b", List.of(new VerifySample("b", 1000, 500)));
     run();
     assertThat(store.originSafeModes).containsKey("b");
     store.down.clear();
@@ -299,7 +299,7 @@ class GcVerticleTest {
 
   @Test
   void skipsOriginOverOrphanLimitUntilConfirmed() {
-    store.orphans.put("a", 5000L);
+    store.catalog.orphans.put("a", 5000L);
     addGarbage("a", 1);
     deploy();
     assertThat(state(run(), 0)).startsWith("skipped: 5000 of 10000 files");
@@ -309,7 +309,7 @@ class GcVerticleTest {
     assertThat(orphanLimitEvents).containsExactly(new OrphanLimitExceeded("a", 5000, 5000));
     assertThat(status().errorMessage()).startsWith("a is skipped: ");
     assertThat(state(run(new RunGc("a")), 0)).isEqualTo("done");
-    assertThat(store.garbage.get("a")).isEmpty();
+    assertThat(store.catalog.garbage.get("a")).isEmpty();
     assertThat(status().errorMessage()).isNull();
   }
 
@@ -326,13 +326,13 @@ class GcVerticleTest {
   @Test
   void skipsPassWhileAnotherNodeHoldsLease() {
     addGarbage("a", 3);
-    store.otherLeaseHolder = "node-2/gc/1";
+    store.catalog.otherLeaseHolder = "node-2/gc/1";
     deploy();
     run();
     assertThat(store.log).isEmpty();
-    store.otherLeaseHolder = null;
+    store.catalog.otherLeaseHolder = null;
     run();
-    assertThat(store.garbage.get("a")).isEmpty();
+    assertThat(store.catalog.garbage.get("a")).isEmpty();
   }
 
   private static final String OLD_PACK = "packs/0000000000000001-1";
@@ -387,7 +387,7 @@ class GcVerticleTest {
     addGarbage("a", 3);
     deploy();
     assertThat(state(run(), 0)).isEqualTo("done");
-    assertThat(store.garbage.get("a")).isEmpty();
+    assertThat(store.catalog.garbage.get("a")).isEmpty();
     assertThat(store.packs.liveRecords.get(OLD_PACK)).hasSize(150);
     assertThat(store.log).containsOnlyOnce("a copies 64");
   }

@@ -17,6 +17,8 @@ import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.journal.write.ConcurrentWriterDetector;
+import io.kintsugi.testing.FakeCatalogChangeLog;
+import io.kintsugi.testing.InMemoryCatalog;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
@@ -51,7 +53,7 @@ class JournalVerticleTest {
   @TempDir private Path directory;
   private final Vertx vertx = Vertx.vertx();
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
-  private final JournalFakeCatalog catalog = new JournalFakeCatalog(bus, CLUSTER);
+  private final FakeCatalogChangeLog catalog = startCatalog(bus);
   private final JournalFakeOrigins disks = new JournalFakeOrigins(bus, CLUSTER, DISKS);
   private String deployment = "";
   private long snapshotBytes = Long.MAX_VALUE;
@@ -804,5 +806,12 @@ class JournalVerticleTest {
     start();
     assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
     assertThat(catalog.seqs()).isEqualTo(upTo(last));
+  }
+
+  private static FakeCatalogChangeLog startCatalog(MessageBus bus) {
+    var fake = new InMemoryCatalog();
+    fake.changeLog.reset(CLUSTER);
+    fake.register(bus);
+    return fake.changeLog;
   }
 }

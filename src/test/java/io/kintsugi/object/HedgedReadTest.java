@@ -88,7 +88,7 @@ class HedgedReadTest extends ObjectTestBase {
     originOf(0).fault = Fault.UNREACHABLE;
     originOf(2).fault = Fault.UNREACHABLE;
     read(2);
-    assertThat(fixture.catalog.damages).isEmpty();
+    assertThat(fixture.catalog.damages()).isEmpty();
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.kintsugi.object;
 
+import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.CopyObject;
 import io.kintsugi.contract.ObjectContract.CopyPart;
@@ -9,7 +10,9 @@ import io.kintsugi.contract.ObjectContract.ObjectStored;
 import io.kintsugi.contract.ObjectContract.PartStored;
 import io.kintsugi.contract.ObjectContract.PutObject;
 import io.kintsugi.contract.ObjectContract.PutPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
@@ -32,6 +35,7 @@ import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
+import io.kintsugi.testing.InMemoryCatalog;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -39,6 +43,7 @@ import io.vertx.core.VerticleBase;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -58,7 +63,11 @@ public final class ObjectFixture extends VerticleBase {
   static final ClusterKey KEY = ClusterKey.parse("5a".repeat(32));
   private static final long TIMEOUT_SECONDS = 60;
 
-  final ObjectFakeCatalog catalog = new ObjectFakeCatalog();
+  static final String BUCKET = "photos";
+  static final String UPLOAD = "0123456789abcdef0123456789abcdef";
+
+  final InMemoryCatalog catalog = newCatalog();
+  final List<HealContract.DamageReported> healEvents = new CopyOnWriteArrayList<>();
   final List<ObjectFakeOrigin> origins = new ArrayList<>();
 
   final List<PlacementRequest> placementRequests = new CopyOnWriteArrayList<>();
@@ -90,6 +99,7 @@ public final class ObjectFixture extends VerticleBase {
     env = environment;
     clientContext = context;
     catalog.register(environment.bus());
+    environment.bus().subscribe(HealContract.DAMAGE_REPORTED, healEvents::add);
     for (int number = 0; number < originCount; number++) {
       var origin = new ObjectFakeOrigin(environment, number);
       origin.register();
@@ -166,7 +176,7 @@ public final class ObjectFixture extends VerticleBase {
         ObjectContract.PUT_OBJECT,
         (offer, _) ->
             new PutObject(
-                ObjectFakeCatalog.BUCKET,
+                BUCKET,
                 key,
                 sizeBytes,
                 "text/plain",
@@ -192,14 +202,7 @@ public final class ObjectFixture extends VerticleBase {
         ObjectContract.PUT_OBJECT,
         (offer, _) ->
             new PutObject(
-                ObjectFakeCatalog.BUCKET,
-                key,
-                sizeBytes,
-                null,
-                Map.of(),
-                Map.of(),
-                WritePrecondition.NONE,
-                offer),
+                BUCKET, key, sizeBytes, null, Map.of(), Map.of(), WritePrecondition.NONE, offer),
         body,
         ending);
   }
@@ -207,7 +210,7 @@ public final class ObjectFixture extends VerticleBase {
   Future<PartStored> putPartAsync(String key, String uploadId, int number, Buffer body) {
     return sendRequest(
         ObjectContract.PUT_PART,
-        (offer, size) -> new PutPart(ObjectFakeCatalog.BUCKET, key, uploadId, number, size, offer),
+        (offer, size) -> new PutPart(BUCKET, key, uploadId, number, size, offer),
         body,
         BodyEnd.END);
   }
@@ -217,7 +220,7 @@ public final class ObjectFixture extends VerticleBase {
     var sink = env().streams().offer();
     var request =
         new PutObject(
-            ObjectFakeCatalog.BUCKET,
+            BUCKET,
             key,
             body.length(),
             null,
@@ -285,12 +288,7 @@ public final class ObjectFixture extends VerticleBase {
     source.endHandler(_ -> ended.tryComplete(true));
     source.exceptionHandler(ended::tryFail);
     var request =
-        new GetObject(
-            ObjectFakeCatalog.BUCKET,
-            key,
-            null,
-            new ByteRange(first, last, suffixBytes),
-            source.ticket());
+        new GetObject(BUCKET, key, null, new ByteRange(first, last, suffixBytes), source.ticket());
     return env()
         .bus()
         .request(ObjectContract.GET_OBJECT, request)
@@ -307,30 +305,21 @@ public final class ObjectFixture extends VerticleBase {
   Future<ObjectStored> copyAsync(
       String from, String to, @Nullable WritePrecondition source, @Nullable ObjectInfo info) {
     var request =
-        new CopyObject(
-            ObjectFakeCatalog.BUCKET,
-            from,
-            null,
-            source,
-            ObjectFakeCatalog.BUCKET,
-            to,
-            info,
-            WritePrecondition.NONE,
-            to);
+        new CopyObject(BUCKET, from, null, source, BUCKET, to, info, WritePrecondition.NONE, to);
     return env().bus().request(ObjectContract.COPY_OBJECT, request);
   }
 
   Future<PartStored> copyPartAsync(String from, long first, long last) {
     var request =
         new CopyPart(
-            ObjectFakeCatalog.BUCKET,
+            BUCKET,
             from,
             null,
             null,
             new ByteRange(first, last, null),
-            ObjectFakeCatalog.BUCKET,
+            BUCKET,
             "whole",
-            ObjectFakeCatalog.UPLOAD,
+            UPLOAD,
             1,
             "whole");
     return env().bus().request(ObjectContract.COPY_PART, request);
@@ -363,8 +352,7 @@ public final class ObjectFixture extends VerticleBase {
         then.accept(source);
       }
     });
-    var request =
-        new GetObject(ObjectFakeCatalog.BUCKET, key, null, ByteRange.ALL, source.ticket());
+    var request = new GetObject(BUCKET, key, null, ByteRange.ALL, source.ticket());
     return env().bus().request(ObjectContract.GET_OBJECT, request).compose(_ -> received.future());
   }
 
@@ -408,12 +396,22 @@ public final class ObjectFixture extends VerticleBase {
   }
 
   Segment segment(String key, int ordinal) {
-    return Objects.requireNonNull(catalog.entry(key)).segments().get(ordinal);
+    return Objects.requireNonNull(catalog.objects.entry(BUCKET, key)).segments().get(ordinal);
   }
 
   public static Buffer randomBytes(long seed, int sizeBytes) {
     var bytes = new byte[sizeBytes];
     new Random(seed).nextBytes(bytes);
     return Buffer.buffer(bytes);
+  }
+
+  private static InMemoryCatalog newCatalog() {
+    var catalog = new InMemoryCatalog();
+    catalog.sessionLeaseMillis = 60_000;
+    catalog.objects.layout = new ErasureLayout(3, 2);
+    catalog.objects.ensureBucket(BUCKET);
+    var info = new ObjectInfo(0, "", "text/plain", Map.of(), Map.of("a", "b"), Instant.EPOCH);
+    catalog.uploads.add(new Upload(UPLOAD, BUCKET, "k", info, Instant.EPOCH));
+    return catalog;
   }
 }

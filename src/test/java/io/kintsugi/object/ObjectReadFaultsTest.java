@@ -38,7 +38,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
       damaged += injectFault(segment, location, random.nextInt(7)) ? 1 : 0;
     }
     assertContent("k", body);
-    assertThat(fixture.catalog.damages).hasSizeLessThanOrEqualTo(damaged);
+    assertThat(fixture.catalog.damages()).hasSizeLessThanOrEqualTo(damaged);
     assertContent("k", body);
   }
 
@@ -74,7 +74,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
   /// reader, so several blocks of one replica are pending at once.
   @Test
   void switchingReplicasLosesNoData() {
-    fixture.catalog.layout = new ErasureLayout(1, 1);
+    fixture.catalog.objects.layout = new ErasureLayout(1, 1);
     var body = ObjectFixture.randomBytes(7, 200 * 262_080);
     fixture.put("k", body);
     fixture.origins.forEach(origin -> origin.chunkDelayMillis = 1);
@@ -94,15 +94,14 @@ class ObjectReadFaultsTest extends ObjectTestBase {
     fixture.origin(missing.originId()).files.clear();
     assertContent("k", body);
     // A long read reports damage before it ends.
-    fixture.awaitUntil(
-        () -> fixture.catalog.damages.size() > 1 && !fixture.catalog.healEvents.isEmpty());
-    assertThat(fixture.catalog.damages)
+    fixture.awaitUntil(() -> fixture.catalog.damages().size() > 1 && !fixture.healEvents.isEmpty());
+    assertThat(fixture.catalog.damages())
         .extracting(Damage::shardIndex, Damage::evidence, Damage::attemptId)
         .containsExactlyInAnyOrder(
             tuple(0, ShardStatus.CORRUPT, segment.locations().get(0).attemptId()),
             tuple(2, ShardStatus.MISSING, missing.attemptId()));
     assertThat(fixture.catalog.reports).allMatch(report -> report.cause() == HealCause.READ);
-    assertThat(fixture.catalog.healEvents.getFirst().cause()).isEqualTo(HealCause.READ);
+    assertThat(fixture.healEvents.getFirst().cause()).isEqualTo(HealCause.READ);
   }
 
   /// Each stripe tolerates two corrupt blocks in any shards.
@@ -135,7 +134,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
               fixture.shardFile(other, other.locations().get(index)));
     }
     assertContent("k", body);
-    fixture.awaitUntil(() -> fixture.catalog.damages.size() == 2);
+    fixture.awaitUntil(() -> fixture.catalog.damages().size() == 2);
   }
 
   @Test
@@ -147,7 +146,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
     }
     var failure = fixture.expectFailure(() -> fixture.getAsync("k", null, null, null));
     assertThat(failure.code()).isEqualTo(FailureCode.CORRUPT);
-    fixture.awaitUntil(() -> fixture.catalog.damages.size() == 3);
+    fixture.awaitUntil(() -> fixture.catalog.damages().size() == 3);
   }
 
   @Test
@@ -181,9 +180,10 @@ class ObjectReadFaultsTest extends ObjectTestBase {
   void followsConcurrentlyMovedShards() {
     var body = ObjectFixture.randomBytes(4, 1000);
     fixture.put("k", body);
-    fixture.catalog.resetFindCount();
-    var entry = Objects.requireNonNull(fixture.catalog.entry("k"));
-    fixture.catalog.beforeSecondFind = () -> ShardLocationEdits.moveAll(fixture, "k", entry);
+    fixture.catalog.objects.resetFindCount();
+    var entry = Objects.requireNonNull(fixture.catalog.objects.entry(ObjectFixture.BUCKET, "k"));
+    fixture.catalog.objects.beforeSecondFind =
+        () -> ShardLocationEdits.moveAll(fixture, "k", entry);
     for (var location : entry.segments().getFirst().locations()) {
       fixture.origin(location.originId()).fault = Fault.GONE;
     }
@@ -195,7 +195,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
   void skipsNonDurableShardsAndReplacedOrigins() {
     var body = ObjectFixture.randomBytes(4, 1000);
     fixture.put("k", body);
-    var entry = Objects.requireNonNull(fixture.catalog.entry("k"));
+    var entry = Objects.requireNonNull(fixture.catalog.objects.entry(ObjectFixture.BUCKET, "k"));
     var segment = entry.segments().getFirst();
     var locations = new ArrayList<>(segment.locations());
     var first = locations.get(0);
@@ -204,7 +204,7 @@ class ObjectReadFaultsTest extends ObjectTestBase {
     var second = locations.get(1);
     locations.set(
         1, new ShardLocation(1, second.attemptId(), second.originId(), "00000000000000ff", true));
-    fixture.catalog.replace("k", ShardLocationEdits.withLocations(entry, locations));
+    fixture.catalog.objects.replace("k", ShardLocationEdits.withLocations(entry, locations));
     int before = reads(first) + reads(second);
     assertContent("k", body);
     assertThat(reads(first) + reads(second)).isEqualTo(before);

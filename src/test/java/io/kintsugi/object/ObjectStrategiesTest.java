@@ -35,7 +35,7 @@ class ObjectStrategiesTest extends ObjectTestBase {
   @ValueSource(ints = {0, SMALL, LARGE})
   @DisplayName("C1: Replicated stores a replica on every origin regardless of the layout")
   void replicatesToEveryOrigin(int size) {
-    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
+    fixture.catalog.objects.strategy = PlacementStrategy.REPLICATED;
     var locations = put("k", size);
     assertThat(locations).hasSize(7).allMatch(ShardLocation::durable);
     assertThat(fixture.segment("k", 0).layout()).isEqualTo(new ErasureLayout(1, 6));
@@ -48,13 +48,13 @@ class ObjectStrategiesTest extends ObjectTestBase {
   @ValueSource(ints = {SMALL, LARGE})
   @DisplayName("C3: a write is acknowledged at replication_factor replicas")
   void acknowledgesAtReplicationFactor(int size) {
-    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
+    fixture.catalog.objects.strategy = PlacementStrategy.REPLICATED;
     fixture.requiredAcks = 3;
     fail(ObjectFakeOrigin.Fault.WRITE_REFUSED, 3);
     var locations = put("k", size);
     assertThat(locations).hasSize(7);
     assertThat(locations.stream().filter(ShardLocation::durable)).hasSize(3);
-    assertThat(fixture.catalog.commits.getLast().segments().getFirst().locations())
+    assertThat(fixture.catalog.objects.commits.getLast().segments().getFirst().locations())
         .as("the commit includes the replicas that need healing")
         .hasSize(7);
   }
@@ -63,7 +63,7 @@ class ObjectStrategiesTest extends ObjectTestBase {
   @ValueSource(ints = {SMALL, LARGE})
   @DisplayName("C3: a write below the quorum is not acknowledged")
   void failsBelowQuorum(int size) {
-    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
+    fixture.catalog.objects.strategy = PlacementStrategy.REPLICATED;
     fixture.requiredAcks = 4;
     fail(ObjectFakeOrigin.Fault.WRITE_REFUSED, 3);
     var failure =
@@ -71,14 +71,14 @@ class ObjectStrategiesTest extends ObjectTestBase {
             fixture.putAsync(
                 "k", ObjectFixture.randomBytes(1, size), size, WritePrecondition.NONE));
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(fixture.catalog.entry("k")).isNull();
+    assertThat(fixture.catalog.objects.entry(ObjectFixture.BUCKET, "k")).isNull();
   }
 
   @ParameterizedTest
   @ValueSource(ints = {SMALL, LARGE})
   @DisplayName("C3: nothing is written if too few origins are writable")
   void rejectsWriteWithTooFewOrigins(int size) {
-    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
+    fixture.catalog.objects.strategy = PlacementStrategy.REPLICATED;
     fixture.requiredAcks = 4;
     fixture.origins.subList(3, 7).forEach(origin -> origin.selectable = false);
     var failure =
@@ -94,7 +94,7 @@ class ObjectStrategiesTest extends ObjectTestBase {
   @Test
   @DisplayName("C1: ConsistentHash places by the key, not by the write")
   void consistentHashPlacesByKey() {
-    fixture.catalog.strategy = PlacementStrategy.CONSISTENT_HASH;
+    fixture.catalog.objects.strategy = PlacementStrategy.CONSISTENT_HASH;
     for (int size : new int[] {SMALL, LARGE}) {
       fixture.placementRequests.clear();
       put("a", size);

@@ -1,5 +1,6 @@
 package io.kintsugi.object;
 
+import io.kintsugi.testing.InMemoryCatalog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
@@ -75,7 +76,9 @@ class ObjectVerticleTest extends ObjectTestBase {
     redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
     var body = ObjectFixture.randomBytes(5, 3_000_000);
     var stored = fixture.put("long", body);
-    var segments = Objects.requireNonNull(fixture.catalog.entry("long")).segments();
+    var segments =
+        Objects.requireNonNull(fixture.catalog.objects.entry(ObjectFixture.BUCKET, "long"))
+            .segments();
     assertThat(segments).extracting(Segment::offset).containsExactly(0L, 1_000_000L, 2_000_000L);
     assertThat(segments).extracting(Segment::ordinal).containsExactly(0, 1, 2);
     assertThat(stored.info().etag()).isEqualTo(md5(body));
@@ -136,26 +139,28 @@ class ObjectVerticleTest extends ObjectTestBase {
   @Test
   void instancesUseSeparateSessions() throws Exception {
     await(vertx.undeploy(deploymentId));
-    fixture.catalog.sessions.set(0);
+    long opened = fixture.catalog.sessionCount.get();
     deploy(CONFIG, 64_000_000, 2);
-    fixture.awaitUntil(() -> fixture.catalog.sessions.get() == 2);
+    fixture.awaitUntil(() -> fixture.catalog.sessionCount.get() == opened + 2);
     for (int i = 0; i < 6; i++) {
       var body = ObjectFixture.randomBytes(i, 1000);
       fixture.put("k" + i, body);
       assertContent("k" + i, body);
     }
-    assertThat(fixture.catalog.commits)
+    assertThat(fixture.catalog.objects.commits)
         .extracting(CommitObject::sessionId)
-        .contains("0000123456789abd", "0000123456789abe");
-    assertThat(fixture.catalog.commits).extracting(CommitObject::versionId).doesNotHaveDuplicates();
+        .contains(InMemoryCatalog.sessionId(opened + 1), InMemoryCatalog.sessionId(opened + 2));
+    assertThat(fixture.catalog.objects.commits)
+        .extracting(CommitObject::versionId)
+        .doesNotHaveDuplicates();
   }
 
   @Test
   void storesPartUnderItsUpload() throws Exception {
     var body = ObjectFixture.randomBytes(1, STRIPE + 5);
-    var part = fixture.call(() -> fixture.putPartAsync("k", ObjectFakeCatalog.UPLOAD, 7, body));
+    var part = fixture.call(() -> fixture.putPartAsync("k", ObjectFixture.UPLOAD, 7, body));
     assertThat(part.etag()).isEqualTo(md5(body));
-    var commit = fixture.catalog.parts.getFirst();
+    var commit = fixture.catalog.uploads.committedParts.getFirst();
     assertThat(commit.number()).isEqualTo(7);
     assertThat(commit.segments()).hasSize(1);
     var manifest = manifest(commit.segments().getFirst());
@@ -176,7 +181,7 @@ class ObjectVerticleTest extends ObjectTestBase {
     assertContent("copy", body);
     assertThat(fixture.segment("copy", 0).writeId())
         .isNotEqualTo(fixture.segment("k", 0).writeId());
-    fixture.awaitUntil(() -> fixture.catalog.damages.size() == 1);
+    fixture.awaitUntil(() -> fixture.catalog.damages().size() == 1);
   }
 
   @Test
@@ -197,7 +202,7 @@ class ObjectVerticleTest extends ObjectTestBase {
     var other = new WritePrecondition("0".repeat(32), null);
     assertThat(fixture.expectFailure(() -> fixture.copyAsync("k", "copy", other, null)).code())
         .isEqualTo(FailureCode.PRECONDITION_FAILED);
-    assertThat(fixture.catalog.entry("copy")).isNull();
+    assertThat(fixture.catalog.objects.entry(ObjectFixture.BUCKET, "copy")).isNull();
   }
 
   @Test

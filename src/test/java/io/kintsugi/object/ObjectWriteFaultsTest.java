@@ -11,6 +11,7 @@ import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.object.ObjectFakeOrigin.Fault;
 import io.kintsugi.object.support.DataPathConfig;
+import io.kintsugi.testing.FakeCatalogObjects;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.List;
@@ -32,7 +33,7 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
               () -> fixture.putAsync("k", body, declaredSize, WritePrecondition.NONE));
       assertThat(failure.code()).isEqualTo(FailureCode.INVALID_REQUEST);
     }
-    assertThat(fixture.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.objects.commits).isEmpty();
   }
 
   @Test
@@ -41,7 +42,7 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
     var failure = fixture.expectFailure(() -> fixture.putAndAbort("k", body, 300_000));
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
     fixture.call(() -> fixture.delay(200));
-    assertThat(fixture.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.objects.commits).isEmpty();
     assertThat(fixture.origins).allMatch(origin -> origin.files.isEmpty());
   }
 
@@ -51,7 +52,7 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
     assertThat(failingPut(200_000).code()).isEqualTo(FailureCode.UNAVAILABLE);
     fixture.origins.forEach(origin -> origin.fault = Fault.FULL);
     assertThat(failingPut(2 * STRIPE).code()).isEqualTo(FailureCode.STORAGE_ERROR);
-    assertThat(fixture.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.objects.commits).isEmpty();
   }
 
   @Test
@@ -61,10 +62,10 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
     fixture.put("k", body);
     assertThat(fixture.segment("k", 0).layout()).isEqualTo(new ErasureLayout(2, 2));
     assertContent("k", body);
-    fixture.catalog.onShortage = "refuse";
+    fixture.catalog.objects.onShortage = "refuse";
     fixture.call(() -> fixture.delay(1_100));
     assertThat(failingPut(2 * STRIPE).code()).isEqualTo(FailureCode.UNAVAILABLE);
-    fixture.catalog.onShortage = "degrade";
+    fixture.catalog.objects.onShortage = "degrade";
     fixture.call(() -> fixture.delay(1_100));
     fixture.origins.subList(2, 7).forEach(origin -> origin.selectable = false);
     assertThat(failingPut(2 * STRIPE).code()).isEqualTo(FailureCode.UNAVAILABLE);
@@ -72,35 +73,36 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
 
   @Test
   void retriesCommitAfterLostResponse() {
-    fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.RESPONSE_LOST);
+    fixture.catalog.objects.commitFaults.add(FakeCatalogObjects.CommitFault.RESPONSE_LOST);
     var body = ObjectFixture.randomBytes(1, 1000);
     fixture.put("k", body);
-    assertThat(fixture.catalog.commits).hasSize(2);
-    assertThat(fixture.catalog.commits.get(0)).isEqualTo(fixture.catalog.commits.get(1));
+    assertThat(fixture.catalog.objects.commits).hasSize(2);
+    assertThat(fixture.catalog.objects.commits.get(0))
+        .isEqualTo(fixture.catalog.objects.commits.get(1));
     assertContent("k", body);
   }
 
   @Test
   void doesNotRetryRejectedCommit() {
-    fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.REFUSED);
+    fixture.catalog.objects.commitFaults.add(FakeCatalogObjects.CommitFault.REFUSED);
     assertThat(failingPut(10).code()).isEqualTo(FailureCode.PRECONDITION_FAILED);
-    assertThat(fixture.catalog.commits).hasSize(1);
+    assertThat(fixture.catalog.objects.commits).hasSize(1);
   }
 
   @Test
   void unknownCommitOutcomeBlocksLowWaterMark() throws Exception {
-    fixture.catalog.leaseMillis = 3_000;
+    fixture.catalog.sessionLeaseMillis = 3_000;
     redeploy(CONFIG);
     for (int attempt = 0; attempt < 3; attempt++) {
-      fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.HANGS);
+      fixture.catalog.objects.commitFaults.add(FakeCatalogObjects.CommitFault.HANGS);
     }
     assertThat(failingPut(10).code()).isEqualTo(FailureCode.TIMEOUT);
-    assertThat(fixture.catalog.commits).hasSizeGreaterThan(1);
-    var unknown = fixture.catalog.commits.getFirst().sessionId();
-    fixture.catalog.commitFaults.clear();
+    assertThat(fixture.catalog.objects.commits).hasSizeGreaterThan(1);
+    var unknown = fixture.catalog.objects.commits.getFirst().sessionId();
+    fixture.catalog.objects.commitFaults.clear();
     fixture.put("k", ObjectFixture.randomBytes(1, 10));
-    assertThat(fixture.catalog.commits.getLast().sessionId()).isNotEqualTo(unknown);
-    assertThat(fixture.catalog.renewals)
+    assertThat(fixture.catalog.objects.commits.getLast().sessionId()).isNotEqualTo(unknown);
+    assertThat(fixture.catalog.sessionRenewals)
         .filteredOn(renewal -> renewal.sessionId().equals(unknown))
         .isNotEmpty()
         .allMatch(renewal -> renewal.lowWatermark() == 1);
@@ -117,19 +119,19 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
                 ObjectFixture.randomBytes(1, 1000),
                 () -> fixture.origins.stream().anyMatch(origin -> !origin.batchSizes.isEmpty())));
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
-    assertThat(fixture.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.objects.commits).isEmpty();
   }
 
   @Test
   @DisplayName("F6: a PUT abandoned during a catalog outage is not retried")
   void doesNotRetryAbandonedCommit() {
-    fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.HANGS);
+    fixture.catalog.objects.commitFaults.add(FakeCatalogObjects.CommitFault.HANGS);
     var old = ObjectFixture.randomBytes(1, 1000);
     var failure =
-        fixture.expectFailure(
-            () -> fixture.putAndAbandon("k", old, () -> !fixture.catalog.commits.isEmpty()));
+        fixture.expectFailure(() ->
+            fixture.putAndAbandon("k", old, () -> !fixture.catalog.objects.commits.isEmpty()));
     assertThat(failure.code()).as("the commit outcome is unknown").isEqualTo(FailureCode.TIMEOUT);
-    assertThat(fixture.catalog.commits).hasSize(1);
+    assertThat(fixture.catalog.objects.commits).hasSize(1);
   }
 
   @Test
@@ -150,7 +152,9 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
               .pollUntil(
                   () -> fixture.origins.stream().anyMatch(o -> !o.batchSizes.isEmpty()), 1500)
               .compose(_ -> {
-                fixture.catalog.replace("k", requireNonNull(fixture.catalog.entry("fresh")));
+                fixture.catalog.objects.replace(
+                    "k",
+                    requireNonNull(fixture.catalog.objects.entry(ObjectFixture.BUCKET, "fresh")));
                 return copying;
               });
         });
@@ -177,7 +181,7 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
           return copy;
         });
     assertThat(failure.code()).isEqualTo(FailureCode.CANCELLED);
-    assertThat(fixture.catalog.commits).hasSize(1);
+    assertThat(fixture.catalog.objects.commits).hasSize(1);
   }
 
   @Test
@@ -205,27 +209,27 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
 
   @Test
   void replacesLostSession() {
-    fixture.catalog.commitFaults.add(ObjectFakeCatalog.CommitFault.SESSION_CLOSED);
+    fixture.catalog.objects.commitFaults.add(FakeCatalogObjects.CommitFault.SESSION_CLOSED);
     assertThat(failingPut(10).code()).isEqualTo(FailureCode.UNAVAILABLE);
-    var first = fixture.catalog.commits.getFirst().sessionId();
+    var first = fixture.catalog.objects.commits.getFirst().sessionId();
     fixture.put("k", ObjectFixture.randomBytes(1, 10));
-    assertThat(fixture.catalog.commits.getLast().sessionId()).isNotEqualTo(first);
+    assertThat(fixture.catalog.objects.commits.getLast().sessionId()).isNotEqualTo(first);
   }
 
   @Test
   void renewalKeepsLowWaterMarkAtPendingWrite() throws Exception {
-    fixture.catalog.leaseMillis = 2_000;
+    fixture.catalog.sessionLeaseMillis = 2_000;
     redeploy(CONFIG);
     fixture.put("k", ObjectFixture.randomBytes(1, 10));
     fixture.origins.forEach(origin -> origin.fault = Fault.FLUSH_HANGS);
-    int before = fixture.catalog.renewals.size();
+    int before = fixture.catalog.sessionRenewals.size();
     fixture.call(() -> {
       fixture.putAsync("slow", ObjectFixture.randomBytes(1, 10), 10, WritePrecondition.NONE);
       return Future.succeededFuture();
     });
-    fixture.awaitUntil(() -> fixture.catalog.renewals.size() > before + 2);
+    fixture.awaitUntil(() -> fixture.catalog.sessionRenewals.size() > before + 2);
     // The first PUT used ids 1 to 4, and the pending one has reserved id 5.
-    assertThat(fixture.catalog.renewals.getLast().lowWatermark()).isEqualTo(5);
+    assertThat(fixture.catalog.sessionRenewals.getLast().lowWatermark()).isEqualTo(5);
   }
 
   @ParameterizedTest
@@ -243,7 +247,7 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
     fixture.origins.get(2).fault = fault;
     for (int size : new int[] {5, 6 * STRIPE}) {
       var body = ObjectFixture.randomBytes(size, size);
-      fixture.catalog.healEvents.clear();
+      fixture.healEvents.clear();
       fixture.put("k", body);
       var notDurable =
           fixture.segment("k", 0).locations().stream()
@@ -257,7 +261,7 @@ class ObjectWriteFaultsTest extends ObjectTestBase {
         assertThat(notDurable)
             .extracting(ShardLocation::originId)
             .isEqualTo(used ? List.of("disk-2") : List.of());
-        assertThat(fixture.catalog.healEvents).hasSize(used ? 1 : 0);
+        assertThat(fixture.healEvents).hasSize(used ? 1 : 0);
       }
     }
   }

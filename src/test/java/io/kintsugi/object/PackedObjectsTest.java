@@ -146,7 +146,7 @@ class PackedObjectsTest extends ObjectTestBase {
               .flatMap(segment -> segment.locations().stream())
               .filter(location -> !location.durable())
               .count();
-      assertThat(fixture.catalog.commits).hasSize(20 * (round + 1));
+      assertThat(fixture.catalog.objects.commits).hasSize(20 * (round + 1));
       for (int i = 0; i < 20; i++) {
         assertContent("k" + i, ObjectFixture.randomBytes(i, 100));
       }
@@ -184,7 +184,7 @@ class PackedObjectsTest extends ObjectTestBase {
                 .code())
         .isEqualTo(FailureCode.INVALID_REQUEST);
     fixture.call(() -> fixture.delay(100));
-    assertThat(fixture.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.objects.commits).isEmpty();
     assertThat(batchCount()).isZero();
   }
 
@@ -195,7 +195,7 @@ class PackedObjectsTest extends ObjectTestBase {
       fixture.putAsync("k", ObjectFixture.randomBytes(1, 10), 10, WritePrecondition.NONE);
       return fixture.delay(700);
     });
-    assertThat(fixture.catalog.commits).isEmpty();
+    assertThat(fixture.catalog.objects.commits).isEmpty();
   }
 
   @Test
@@ -222,7 +222,7 @@ class PackedObjectsTest extends ObjectTestBase {
       fixture.flipBit(segment, 2, offset);
       assertThat(fixture.expectFailure(() -> fixture.getAsync("k", null, null, null)).code())
           .isEqualTo(FailureCode.CORRUPT);
-      fixture.awaitUntil(() -> fixture.catalog.damages.size() >= 3);
+      fixture.awaitUntil(() -> fixture.catalog.damages().size() >= 3);
     }
   }
 
@@ -239,6 +239,6 @@ class PackedObjectsTest extends ObjectTestBase {
     fixture.origin(last.originId()).records.clear();
     assertThat(fixture.expectFailure(() -> fixture.getAsync("k", null, null, null)).code())
         .isEqualTo(FailureCode.CORRUPT);
-    fixture.awaitUntil(() -> fixture.catalog.damages.size() >= 3);
+    fixture.awaitUntil(() -> fixture.catalog.damages().size() >= 3);
   }
 }

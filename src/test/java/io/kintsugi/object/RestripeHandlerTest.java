@@ -32,7 +32,7 @@ class RestripeHandlerTest extends ObjectTestBase {
   }
 
   private RestripeSegment restripeRequest(Segment segment) {
-    return new RestripeSegment(ObjectFakeCatalog.BUCKET, "k", segment.writeId(), segment, 7, 1);
+    return new RestripeSegment(ObjectFixture.BUCKET, "k", segment.writeId(), segment, 7, 1);
   }
 
   @Test
@@ -46,7 +46,7 @@ class RestripeHandlerTest extends ObjectTestBase {
         fixture.call(() ->
             fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old)));
     assertThat(response.outcome()).isEqualTo(RestripeResult.Outcome.RESTRIPED);
-    var swap = fixture.catalog.swaps.getFirst();
+    var swap = fixture.catalog.objects.swaps.getFirst();
     assertThat(swap.oldWriteId()).isEqualTo(old.writeId());
     assertThat(swap.taskId()).isEqualTo(7);
     assertThat(swap.segment().layout()).isEqualTo(new ErasureLayout(3, 2));
@@ -64,7 +64,7 @@ class RestripeHandlerTest extends ObjectTestBase {
   @DisplayName("T9: every segment of a large object is restriped from its own range")
   void restripesLaterSegments(int tailBytes) throws Exception {
     redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
-    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
+    fixture.catalog.objects.strategy = PlacementStrategy.REPLICATED;
     fixture.origins.subList(3, 7).forEach(origin -> origin.selectable = false);
     var body = ObjectFixture.randomBytes(1, 2_000_000 + tailBytes);
     fixture.put("k", body);
@@ -83,7 +83,7 @@ class RestripeHandlerTest extends ObjectTestBase {
   @ValueSource(ints = {0, 5_000, 900_000})
   @DisplayName("C1: replicated segments extend to new origins, and small ones stay packed")
   void extendsReplicasToNewOrigins(int size) {
-    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
+    fixture.catalog.objects.strategy = PlacementStrategy.REPLICATED;
     fixture.requiredAcks = 2;
     fixture.origins.subList(3, 7).forEach(origin -> origin.selectable = false);
     var body = ObjectFixture.randomBytes(1, size);
@@ -111,7 +111,7 @@ class RestripeHandlerTest extends ObjectTestBase {
   @Test
   @DisplayName("C1: restriping never reduces the number of durable replicas")
   void preservesDurableReplicaCount() {
-    fixture.catalog.strategy = PlacementStrategy.REPLICATED;
+    fixture.catalog.objects.strategy = PlacementStrategy.REPLICATED;
     fixture.origins.subList(3, 7).forEach(origin -> origin.selectable = false);
     fixture.put("k", ObjectFixture.randomBytes(1, 5_000));
     var old = fixture.segment("k", 0);
@@ -140,7 +140,7 @@ class RestripeHandlerTest extends ObjectTestBase {
                 .request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old))
                 .mapEmpty());
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(fixture.catalog.swaps).isEmpty();
+    assertThat(fixture.catalog.objects.swaps).isEmpty();
   }
 
   @Test
@@ -154,7 +154,7 @@ class RestripeHandlerTest extends ObjectTestBase {
                 .bus()
                 .request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(fullWidth)));
     assertThat(response.outcome()).isEqualTo(RestripeResult.Outcome.UNNEEDED);
-    assertThat(fixture.catalog.swaps).isEmpty();
+    assertThat(fixture.catalog.objects.swaps).isEmpty();
   }
 
   @Test
@@ -173,7 +173,7 @@ class RestripeHandlerTest extends ObjectTestBase {
                 .request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old))
                 .mapEmpty());
     assertThat(failure.code()).isEqualTo(FailureCode.UNAVAILABLE);
-    assertThat(fixture.catalog.swaps).isEmpty();
+    assertThat(fixture.catalog.objects.swaps).isEmpty();
   }
 
   /// Corrupts a byte and recomputes the block checksum, so that the block still verifies.
@@ -214,6 +214,6 @@ class RestripeHandlerTest extends ObjectTestBase {
                 .request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old))
                 .mapEmpty());
     assertThat(failure.code()).isEqualTo(FailureCode.CORRUPT);
-    assertThat(fixture.catalog.swaps).isEmpty();
+    assertThat(fixture.catalog.objects.swaps).isEmpty();
   }
 }

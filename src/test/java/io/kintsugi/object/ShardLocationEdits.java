@@ -38,7 +38,7 @@ final class ShardLocationEdits {
       }
       locations.add(moved);
     }
-    fixture.catalog.replace(key, withLocations(entry, locations));
+    fixture.catalog.objects.replace(key, withLocations(entry, locations));
   }
 
   static ObjectEntry withLocations(ObjectEntry entry, List<ShardLocation> locations) {

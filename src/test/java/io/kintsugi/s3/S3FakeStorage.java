@@ -5,10 +5,7 @@ import static java.util.concurrent.TimeUnit.SECONDS;
 
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.ObjectContract;
-import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogMultipartContract;
 import io.kintsugi.contract.model.ByteRange;
-import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.ObjectInfo;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.core.FailureCode;
@@ -19,6 +16,9 @@ import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.StreamTransport;
+import io.kintsugi.testing.FakeCatalogObjects;
+import io.kintsugi.testing.FakeCatalogUploads;
+import io.kintsugi.testing.InMemoryCatalog;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.VerticleBase;
@@ -49,8 +49,9 @@ public final class S3FakeStorage extends VerticleBase {
 
   final AtomicLong sentBytes = new AtomicLong();
 
-  private final S3FakeCatalog catalog = new S3FakeCatalog();
-  private final S3FakeUploads uploads = new S3FakeUploads(catalog);
+  private final InMemoryCatalog fake = new InMemoryCatalog();
+  private final FakeCatalogObjects catalog = fake.objects;
+  private final FakeCatalogUploads uploads = fake.uploads;
   private @Nullable RuntimeEnvironment startedEnv;
 
   public static String md5(byte[] bytes) {
@@ -74,30 +75,7 @@ public final class S3FakeStorage extends VerticleBase {
   @Override
   public Future<?> start() {
     startedEnv = VertxEnvironment.of(vertx, config());
-    handle(CatalogContract.CREATE_BUCKET, catalog::create);
-    handle(CatalogContract.GET_BUCKET, request -> catalog.bucket(request.name()));
-    handle(CatalogContract.LIST_BUCKETS, _ -> catalog.buckets());
-    handle(
-        CatalogContract.DELETE_BUCKET,
-        request -> {
-          catalog.deleteBucket(request.name());
-          return new EmptyResponse();
-        });
-    handle(CatalogContract.DELETE_OBJECTS, catalog::delete);
-    handle(CatalogContract.HEAD_OBJECT, catalog::head);
-    handle(CatalogContract.LIST_OBJECTS, catalog::list);
-    handle(CatalogContract.LIST_VERSIONS, catalog::listVersions);
-    handle(CatalogContract.UPDATE_BUCKET, catalog::change);
-    handle(CatalogMultipartContract.CREATE_UPLOAD, uploads::create);
-    handle(CatalogMultipartContract.LIST_PARTS, uploads::parts);
-    handle(CatalogMultipartContract.LIST_UPLOADS, uploads::list);
-    handle(CatalogMultipartContract.COMPLETE_UPLOAD, uploads::complete);
-    handle(
-        CatalogMultipartContract.ABORT_UPLOAD,
-        request -> {
-          uploads.abort(request);
-          return new EmptyResponse();
-        });
+    fake.register(env().bus());
     env().bus().handle(ObjectContract.COPY_OBJECT, this::copySlowly);
     handle(ObjectContract.COPY_PART, this::copyPart);
     env().bus().handle(ObjectContract.PUT_OBJECT, this::put);
@@ -249,7 +227,7 @@ public final class S3FakeStorage extends VerticleBase {
   }
 
   private static void require(
-      S3FakeCatalog.StoredVersion from, @Nullable WritePrecondition condition) {
+      FakeCatalogObjects.StoredVersion from, @Nullable WritePrecondition condition) {
     var match = condition == null ? null : condition.ifMatch();
     if (match != null && !match.equals(from.info().etag())) {
       throw KintsugiException.of(FailureCode.PRECONDITION_FAILED, "source ETag mismatch");

@@ -33,7 +33,7 @@ public final class FakeServicesVerticle extends VerticleBase {
   public Future<?> start() {
     var environment = VertxEnvironment.of(vertx, config());
     env = environment;
-    catalog.register(environment);
+    catalog.register(environment.bus());
     origins.register(environment);
     policy.register(environment);
     return environment.bus().registered();

@@ -1,9 +1,9 @@
 package io.kintsugi.testing;
 
 import io.kintsugi.contract.catalog.CatalogContract;
-import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
 import io.kintsugi.contract.catalog.CatalogContract.OpenSession;
+import io.kintsugi.contract.catalog.CatalogContract.RenewSession;
 import io.kintsugi.contract.catalog.CatalogContract.Session;
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.VerifySample;
@@ -42,7 +42,6 @@ import io.kintsugi.contract.catalog.CatalogScanContract.ScanRows;
 import io.kintsugi.contract.catalog.CatalogScanContract.SegmentRow;
 import io.kintsugi.contract.catalog.CatalogScanContract.ShardRows;
 import io.kintsugi.contract.model.EmptyResponse;
-import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealStatus;
@@ -50,11 +49,10 @@ import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
-import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
-import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.MessageBus;
+import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
@@ -76,7 +74,11 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// An in-memory fake of the catalog calls used by scans and heals.
+/// The fake catalog for unit tests. This class handles sessions, scans and heals; the other
+/// contracts are in the parts it exposes.
+///
+/// `CatalogConformance` checks it against PostgreSQL. The parts share only sessions and buckets:
+/// tests supply the segments to scan, the heal tasks, the garbage and the change log themselves.
 public final class InMemoryCatalog {
   private static final int PAGE_ROWS = 3;
 
@@ -87,7 +89,7 @@ public final class InMemoryCatalog {
   public final List<Issue> issues = new CopyOnWriteArrayList<>();
   public final List<ReportDamage> reports = new CopyOnWriteArrayList<>();
   public final List<RecordVerified> coverage = new CopyOnWriteArrayList<>();
-  public final List<VerifySample> verifyStats = new java.util.concurrent.CopyOnWriteArrayList<>();
+  public final List<VerifySample> verifyStats = new CopyOnWriteArrayList<>();
   public final List<String> unreferenced = new CopyOnWriteArrayList<>();
   public final Set<String> orphans = ConcurrentHashMap.newKeySet();
   public final ConcurrentLinkedQueue<HealTask> dueTasks = new ConcurrentLinkedQueue<>();
@@ -108,6 +110,14 @@ public final class InMemoryCatalog {
   public final Map<String, OpenSession> sessions = new ConcurrentHashMap<>();
 
   public final Set<String> closedSessions = ConcurrentHashMap.newKeySet();
+
+  public final List<RenewSession> sessionRenewals = new CopyOnWriteArrayList<>();
+  public final AtomicLong sessionCount = new AtomicLong();
+
+  public final FakeCatalogObjects objects = new FakeCatalogObjects(closedSessions);
+  public final FakeCatalogUploads uploads = new FakeCatalogUploads(objects);
+  public final FakeCatalogGc gc = new FakeCatalogGc();
+  public final FakeCatalogChangeLog changeLog = new FakeCatalogChangeLog();
 
   public volatile boolean diskFull;
 
@@ -136,6 +146,7 @@ public final class InMemoryCatalog {
   public volatile Function<SaveScan, Future<Void>> beforeScanSave = _ -> Future.succeededFuture();
 
   public void store(StoredSegment stored) {
+    objects.ensureBucket(stored.row().bucket());
     rows.put(stored.writeId(), stored.row());
   }
 
@@ -170,42 +181,41 @@ public final class InMemoryCatalog {
             null));
   }
 
-  public void register(RuntimeEnvironment env) {
-    var bus = env.bus();
+  /// Returns the damage from all reports.
+  public List<Damage> damages() {
+    return reports.stream().flatMap(report -> report.damages().stream()).toList();
+  }
+
+  /// Returns the id of the n-th session, counting from 1.
+  public static String sessionId(long number) {
+    return "%016x".formatted(0x1234_5678_9abcL + number);
+  }
+
+  /// Registers a handler that responds synchronously.
+  public static <Q extends Record, A extends Record> void handle(
+      MessageBus bus, RpcMethod<Q, A> method, Function<Q, A> handler) {
+    bus.handle(method, request -> Future.succeededFuture(handler.apply(request)));
+  }
+
+  public void register(MessageBus bus) {
     bus.handle(
         CatalogOriginContract.GET_CLUSTER,
         _ -> Future.succeededFuture(new Cluster("c".repeat(32), created, false)));
     bus.handle(
         CatalogContract.GET_DURABILITY,
         _ -> Future.succeededFuture(new DurabilityReport(List.of(), 0, 0, Instant.EPOCH)));
-    bus.handle(
-        CatalogContract.GET_BUCKET,
-        request ->
-            rows.values().stream().anyMatch(row -> row.bucket().equals(request.name()))
-                ? Future.succeededFuture(bucket(request.name()))
-                : Future.failedFuture(
-                    KintsugiException.of(
-                        FailureCode.NOT_FOUND, "no bucket " + request.name(), "what", "bucket")));
-    registerSessions(env, bus);
+    registerSessions(bus);
+    objects.register(bus);
+    uploads.register(bus);
+    gc.register(bus);
+    changeLog.register(bus);
     registerScans(bus);
     packs.register(bus);
     outages.register(bus);
     registerHeals(bus);
   }
 
-  private static Bucket bucket(String name) {
-    return new Bucket(
-        name,
-        new ErasureLayout(4, 2),
-        "standard",
-        PlacementStrategy.ROUND_ROBIN,
-        "degrade",
-        null,
-        Instant.EPOCH,
-        1);
-  }
-
-  private void registerSessions(RuntimeEnvironment env, MessageBus bus) {
+  public void registerSessions(MessageBus bus) {
     bus.handle(
         CatalogContract.OPEN_SESSION,
         request -> {
@@ -221,16 +231,18 @@ public final class InMemoryCatalog {
               closeSession(id);
             }
           });
-          var id = "%016x".formatted(env.random().nextLong() >>> 1);
+          var id = sessionId(sessionCount.incrementAndGet());
           sessions.put(id, request);
           return Future.succeededFuture(new Session(id, sessionLeaseMillis));
         });
     bus.handle(
         CatalogContract.RENEW_SESSION,
-        request ->
-            closedSessions.contains(request.sessionId())
-                ? Future.failedFuture(sessionClosed())
-                : Future.succeededFuture(new Session(request.sessionId(), sessionLeaseMillis)));
+        request -> {
+          sessionRenewals.add(request);
+          return closedSessions.contains(request.sessionId())
+              ? Future.failedFuture(sessionClosed())
+              : Future.succeededFuture(new Session(request.sessionId(), sessionLeaseMillis));
+        });
     bus.handle(
         CatalogContract.CLOSE_SESSION,
         request -> {
@@ -255,7 +267,7 @@ public final class InMemoryCatalog {
         FailureCode.CONFLICT, "the claim is held by another session", "what", "claim");
   }
 
-  private static KintsugiException sessionClosed() {
+  static KintsugiException sessionClosed() {
     return KintsugiException.of(FailureCode.CONFLICT, "the session is closed", "what", "session");
   }
 

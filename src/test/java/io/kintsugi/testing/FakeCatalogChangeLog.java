@@ -1,4 +1,4 @@
-package io.kintsugi.journal;
+package io.kintsugi.testing;
 
 import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CatalogContents;
@@ -27,22 +27,24 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
-/// A fake catalog that consists only of its change log. Its snapshot has one row per change.
-final class JournalFakeCatalog {
-  final List<FenceCode> fenceStates = new CopyOnWriteArrayList<>();
+/// The change log and fence of [InMemoryCatalog]. Tests add the changes explicitly, and a snapshot
+/// has one row per change.
+public final class FakeCatalogChangeLog {
+  public final List<FenceCode> fenceStates = new CopyOnWriteArrayList<>();
 
   /// The `afterSeq` of every read.
-  final List<Long> readPositions = new CopyOnWriteArrayList<>();
+  public final List<Long> readPositions = new CopyOnWriteArrayList<>();
 
   private final Map<Long, Change> changes = new ConcurrentSkipListMap<>();
   private final List<SnapshotRow> snapshot = new CopyOnWriteArrayList<>();
-  private volatile String clusterId;
+  private volatile String clusterId = "c".repeat(32);
   private volatile long seq;
   private volatile long prunedSeq;
   private volatile boolean rebuilding;
 
-  JournalFakeCatalog(MessageBus bus, String clusterId) {
-    this.clusterId = clusterId;
+  FakeCatalogChangeLog() {}
+
+  void register(MessageBus bus) {
     bus.handle(CatalogJournalContract.GET_JOURNAL_STATE, _ -> succeeded(state()));
     bus.handle(CatalogJournalContract.READ_CHANGES, request -> succeeded(read(request)));
     bus.handle(CatalogJournalContract.SET_FENCE, request -> succeeded(setFence(request)));
@@ -71,7 +73,7 @@ final class JournalFakeCatalog {
     return Future.succeededFuture(response);
   }
 
-  void commitChanges(int count) {
+  public void commitChanges(int count) {
     for (int i = 0; i < count; i++) {
       long next = seq + 1;
       changes.putIfAbsent(next, change(next, "{\"uploadId\":\"" + next + "\"}"));
@@ -83,36 +85,36 @@ final class JournalFakeCatalog {
     return new Change(seq, "upload-created", Instant.ofEpochSecond(seq), body);
   }
 
-  void rollBackTo(long toSeq) {
+  public void rollBackTo(long toSeq) {
     changes.keySet().removeIf(changeSeq -> changeSeq > toSeq);
     seq = toSeq;
   }
 
   /// Replaces the latest change with a different one.
-  void fork() {
+  public void fork() {
     fork(seq);
   }
 
   /// Replaces a past or future change with a different one.
-  void fork(long changeSeq) {
+  public void fork(long changeSeq) {
     changes.put(changeSeq, change(changeSeq, "{\"uploadId\":\"another\"}"));
   }
 
-  void reset(String newCluster) {
+  public void reset(String newCluster) {
     rollBackTo(0);
     prunedSeq = 0;
     clusterId = newCluster;
   }
 
-  List<Long> seqs() {
+  public List<Long> seqs() {
     return List.copyOf(changes.keySet());
   }
 
-  String cluster() {
+  public String cluster() {
     return clusterId;
   }
 
-  long firstKept() {
+  public long firstKept() {
     return prunedSeq + 1;
   }
 

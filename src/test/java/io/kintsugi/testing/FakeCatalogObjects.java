@@ -1,0 +1,516 @@
+package io.kintsugi.testing;
+
+import io.kintsugi.core.FailureReason;
+import static io.kintsugi.testing.InMemoryCatalog.handle;
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.contract.catalog.CatalogContract;
+import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.BucketList;
+import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
+import io.kintsugi.contract.catalog.CatalogContract.CreateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteKey;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteObjects;
+import io.kintsugi.contract.catalog.CatalogContract.DeleteResult;
+import io.kintsugi.contract.catalog.CatalogContract.DeletedKey;
+import io.kintsugi.contract.catalog.CatalogContract.FindObject;
+import io.kintsugi.contract.catalog.CatalogContract.HeadObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListObjects;
+import io.kintsugi.contract.catalog.CatalogContract.ListVersions;
+import io.kintsugi.contract.catalog.CatalogContract.ListedObject;
+import io.kintsugi.contract.catalog.CatalogContract.ListedVersion;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectHead;
+import io.kintsugi.contract.catalog.CatalogContract.ObjectPage;
+import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
+import io.kintsugi.contract.catalog.CatalogContract.VersionPage;
+import io.kintsugi.contract.catalog.CatalogRestripeContract;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
+import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
+import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.contract.model.Segment;
+import io.kintsugi.contract.model.WritePrecondition;
+import io.kintsugi.contract.origin.PlacementStrategy;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import io.vertx.core.buffer.Buffer;
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.jspecify.annotations.Nullable;
+
+/// The buckets and object versions of [InMemoryCatalog], with fault injection for commits.
+public final class FakeCatalogObjects {
+  private static final Comparator<String> BY_BYTES =
+      (a, b) ->
+          Arrays.compareUnsigned(
+              a.getBytes(StandardCharsets.UTF_8), b.getBytes(StandardCharsets.UTF_8));
+
+  /// A version with its segments or, if a fake object layer stored it, with its body.
+  public record StoredVersion(
+      String versionId,
+      ObjectInfo info,
+      Buffer body,
+      List<Segment> segments,
+      List<Long> partSizes,
+      boolean marker,
+      boolean nullVersion) {
+    String publicId() {
+      return nullVersion ? "null" : versionId;
+    }
+
+    boolean hasId(String id) {
+      return id.equals(versionId) || id.equals(publicId());
+    }
+
+    StoredVersion withSegments(List<Segment> replacement) {
+      return new StoredVersion(versionId, info, body, replacement, partSizes, marker, nullVersion);
+    }
+
+    public byte[] bytes() {
+      return body.getBytes();
+    }
+  }
+
+  private record BucketState(Instant created, long version, @Nullable String versioning) {}
+
+  private final Map<String, BucketState> buckets = new TreeMap<>();
+
+  /// Versions by bucket and key, newest first. Keys without versions are removed.
+  private final Map<String, Map<String, List<StoredVersion>>> objects = new TreeMap<>();
+
+  private long versions;
+  private long finds;
+
+  /// Each queued fault applies to one commit.
+  public enum CommitFault {
+    /// The commit succeeds, but its response is lost.
+    RESPONSE_LOST,
+    REFUSED,
+    SESSION_CLOSED,
+    /// The commit is not applied and never responds.
+    HANGS
+  }
+
+  public final ConcurrentLinkedQueue<CommitFault> commitFaults = new ConcurrentLinkedQueue<>();
+  public final List<CommitObject> commits = new CopyOnWriteArrayList<>();
+  public final List<SwapSegment> swaps = new CopyOnWriteArrayList<>();
+
+  // The storage settings of all buckets.
+  public volatile ErasureLayout layout = new ErasureLayout(4, 2);
+  public volatile PlacementStrategy strategy = PlacementStrategy.ROUND_ROBIN;
+  public volatile String onShortage = "degrade";
+
+  /// Runs before repeated lookups, to simulate a heal that moves shards during a read.
+  public volatile @Nullable Runnable beforeSecondFind;
+
+  private final Set<String> closedSessions;
+  private final Map<String, CommitResult> committed = new HashMap<>();
+
+  FakeCatalogObjects(Set<String> closedSessions) {
+    this.closedSessions = closedSessions;
+  }
+
+  void register(MessageBus bus) {
+    handle(bus, CatalogContract.CREATE_BUCKET, this::create);
+    handle(bus, CatalogContract.GET_BUCKET, request -> bucket(request.name()));
+    handle(bus, CatalogContract.LIST_BUCKETS, _ -> buckets());
+    handle(bus, CatalogContract.UPDATE_BUCKET, this::update);
+    handle(bus, CatalogContract.DELETE_BUCKET, request -> deleteBucket(request.name()));
+    handle(bus, CatalogContract.DELETE_OBJECTS, this::delete);
+    handle(bus, CatalogContract.HEAD_OBJECT, this::head);
+    handle(bus, CatalogContract.FIND_OBJECT, this::findEntry);
+    handle(bus, CatalogContract.LIST_OBJECTS, this::list);
+    handle(bus, CatalogContract.LIST_VERSIONS, this::listVersions);
+    handle(bus, CatalogRestripeContract.SWAP_SEGMENT, this::swap);
+    bus.handle(CatalogContract.COMMIT_OBJECT, this::commit);
+  }
+
+  public static KintsugiException notFound(String what) {
+    return KintsugiException.of(FailureCode.NOT_FOUND, "there is no such " + what, "what", what);
+  }
+
+  private synchronized Bucket create(CreateBucket create) {
+    if (buckets.containsKey(create.name())) {
+      throw KintsugiException.of(FailureCode.CONFLICT, "it exists", "what", "bucket");
+    }
+    ensureBucket(create.name());
+    return bucket(create.name());
+  }
+
+  public synchronized void ensureBucket(String name) {
+    buckets.putIfAbsent(name, new BucketState(Instant.now(), 1, null));
+    objects.putIfAbsent(name, new TreeMap<>(BY_BYTES));
+  }
+
+  private synchronized Bucket update(UpdateBucket request) {
+    var old = bucket(request.name());
+    var versioning = request.versioning() == null ? old.versioning() : request.versioning();
+    buckets.put(old.name(), new BucketState(old.created(), old.version() + 1, versioning));
+    return bucket(old.name());
+  }
+
+  public synchronized Bucket bucket(String name) {
+    var bucket = buckets.get(name);
+    if (bucket == null) { throw KintsugiException.of(FailureCode.NOT_FOUND, "Bucket " + name + " does not exist", FailureReason.BUCKET);
+    }
+    return new Bucket(
+        name,
+        layout,
+        "standard",
+        strategy,
+        onShortage,
+        null,
+        bucket.created(),
+        bucket.version(),
+        bucket.versioning());
+  }
+
+  private synchronized BucketList buckets() {
+    return new BucketList(buckets.keySet().stream().map(this::bucket).toList());
+  }
+
+  private synchronized EmptyResponse deleteBucket(String name) {
+    if (!objectsIn(name).isEmpty()) {
+      throw KintsugiException.of(FailureCode.CONFLICT, "not empty", "what", "bucket-not-empty");
+    }
+    buckets.remove(name);
+    objects.remove(name);
+    return new EmptyResponse();
+  }
+
+  private Map<String, List<StoredVersion>> objectsIn(String bucket) {
+    var keys = objects.get(bucket);
+    if (keys == null) {
+      throw notFound("bucket");
+    }
+    return keys;
+  }
+
+  public synchronized StoredVersion find(String bucket, String key, @Nullable String versionId) {
+    var stored =
+        objectsIn(bucket).getOrDefault(key, List.of()).stream()
+            .filter(version -> versionId == null || version.hasId(versionId))
+            .findFirst()
+            .orElseThrow(() -> notFound(versionId == null ? "key" : "version"));
+    if (stored.marker()) {
+      throw new KintsugiException(
+          FailureCode.NOT_FOUND,
+          "it is deleted",
+          Map.of("what", versionId == null ? "key" : "delete-marker", "marker", stored.publicId()));
+    }
+    return stored;
+  }
+
+  public synchronized @Nullable String publicId(String bucket, StoredVersion stored) {
+    return bucket(bucket).versioning() == null ? null : stored.publicId();
+  }
+
+  private @Nullable StoredVersion current(String bucket, String key) {
+    var versions = objectsIn(bucket).getOrDefault(key, List.of());
+    return versions.isEmpty() || versions.getFirst().marker() ? null : versions.getFirst();
+  }
+
+  private void add(String bucket, String key, StoredVersion stored) {
+    var versions = objectsIn(bucket).computeIfAbsent(key, _ -> new ArrayList<>());
+    if (stored.nullVersion()) {
+      versions.removeIf(StoredVersion::nullVersion);
+    }
+    versions.addFirst(stored);
+  }
+
+  public synchronized StoredVersion put(
+      String bucket,
+      String key,
+      byte[] bytes,
+      ObjectInfo info,
+      List<Long> partSizes,
+      WritePrecondition condition) {
+    check(bucket, key, condition);
+    boolean nullVersion = !"Enabled".equals(bucket(bucket).versioning());
+    var stored =
+        new StoredVersion(
+            nextVersionId(), info, Buffer.buffer(bytes), List.of(), partSizes, false, nullVersion);
+    add(bucket, key, stored);
+    return stored;
+  }
+
+  private String nextVersionId() {
+    return "%032x".formatted(++versions);
+  }
+
+  private void check(String bucket, String key, WritePrecondition condition) {
+    var current = current(bucket, key);
+    var match = condition.ifMatch();
+    var none = condition.ifNoneMatch();
+    if ((match != null && !matches(match, current)) || (none != null && matches(none, current))) {
+      throw KintsugiException.of(FailureCode.PRECONDITION_FAILED, "the condition does not hold");
+    }
+  }
+
+  private static boolean matches(String etag, @Nullable StoredVersion stored) {
+    return stored != null && (etag.equals("*") || etag.equals(stored.info().etag()));
+  }
+
+  private synchronized ObjectHead head(HeadObject request) {
+    var stored = find(request.bucket(), request.key(), request.versionId());
+    return new ObjectHead(
+        request.bucket(),
+        request.key(),
+        stored.versionId(),
+        stored.info(),
+        stored.partSizes(),
+        publicId(request.bucket(), stored));
+  }
+
+  private synchronized DeleteResult delete(DeleteObjects request) {
+    var outcomes = new ArrayList<DeletedKey>();
+    for (var delete : request.keys()) {
+      try {
+        check(request.bucket(), delete.key(), delete.condition());
+        outcomes.add(delete(request.bucket(), delete));
+      } catch (KintsugiException failure) {
+        if (failure.is(FailureCode.NOT_FOUND)) {
+          throw failure;
+        }
+        outcomes.add(new DeletedKey(delete.key(), true, failure.code().name()));
+      }
+    }
+    return new DeleteResult(outcomes);
+  }
+
+  private DeletedKey delete(String bucket, DeleteKey request) {
+    var versionId = request.versionId();
+    var versioning = bucket(bucket).versioning();
+    if (versionId == null && versioning != null) {
+      var info = new ObjectInfo(0, "", null, Map.of(), Map.of(), Instant.now());
+      boolean nullVersion = versioning.equals("Suspended");
+      var marker =
+          new StoredVersion(
+              nextVersionId(), info, Buffer.buffer(), List.of(), List.of(), true, nullVersion);
+      add(bucket, request.key(), marker);
+      return new DeletedKey(request.key(), true, null, null, marker.publicId());
+    }
+    var versions = objectsIn(bucket).getOrDefault(request.key(), new ArrayList<>());
+    var removed =
+        versions.stream()
+            .filter(version -> versionId == null || version.hasId(versionId))
+            .findFirst();
+    removed.ifPresent(versions::remove);
+    if (versions.isEmpty()) {
+      objectsIn(bucket).remove(request.key());
+    }
+    return new DeletedKey(
+        request.key(),
+        removed.isPresent(),
+        null,
+        versionId,
+        removed.filter(StoredVersion::marker).map(StoredVersion::publicId).orElse(null));
+  }
+
+  /// Never splits the versions of a key across pages. The catalog tests cover exact paging.
+  private synchronized VersionPage listVersions(ListVersions request) {
+    var found = new ArrayList<ListedVersion>();
+    var prefixes = new TreeSet<String>(BY_BYTES);
+    for (var entry : objectsIn(request.bucket()).entrySet()) {
+      var key = entry.getKey();
+      var commonPrefix = commonPrefix(key, request.prefix(), request.delimiter());
+      var after = request.afterKey();
+      var name = commonPrefix == null ? key : commonPrefix;
+      if (!key.startsWith(request.prefix())
+          || (after != null && BY_BYTES.compare(name, after) <= 0)) {
+        continue;
+      }
+      if (commonPrefix != null) {
+        prefixes.add(commonPrefix);
+        continue;
+      }
+      if (!found.isEmpty() && found.size() >= request.max()) {
+        var last = found.getLast();
+        return new VersionPage(found, List.copyOf(prefixes), last.key(), last.publicId());
+      }
+      for (var stored : entry.getValue()) {
+        found.add(
+            new ListedVersion(
+                key,
+                stored.publicId(),
+                stored.versionId().equals(entry.getValue().getFirst().versionId()),
+                stored.marker(),
+                stored.info().sizeBytes(),
+                stored.info().etag(),
+                stored.info().created()));
+      }
+    }
+    return new VersionPage(found, List.copyOf(prefixes), null, null);
+  }
+
+  private synchronized ObjectPage list(ListObjects request) {
+    var found = new ArrayList<ListedObject>();
+    var prefixes = new TreeSet<String>(BY_BYTES);
+    String last = null;
+    for (var entry : objectsIn(request.bucket()).entrySet()) {
+      var key = entry.getKey();
+      var commonPrefix = commonPrefix(key, request.prefix(), request.delimiter());
+      var name = commonPrefix == null ? key : commonPrefix;
+      var after = request.after();
+      var stored = current(request.bucket(), key);
+      boolean included =
+          stored != null
+              && key.startsWith(request.prefix())
+              && (after == null || BY_BYTES.compare(name, after) > 0)
+              && !prefixes.contains(name);
+      if (included) {
+        if (found.size() + prefixes.size() == request.max()) {
+          return new ObjectPage(found, List.copyOf(prefixes), last);
+        }
+        last = name;
+        if (commonPrefix == null) {
+          var info = requireNonNull(stored).info();
+          found.add(
+              new ListedObject(
+                  key, stored.versionId(), info.sizeBytes(), info.etag(), info.created()));
+        } else {
+          prefixes.add(commonPrefix);
+        }
+      }
+    }
+    return new ObjectPage(found, List.copyOf(prefixes), null);
+  }
+
+  private static @Nullable String commonPrefix(
+      String key, String prefix, @Nullable String delimiter) {
+    if (delimiter == null || !key.startsWith(prefix)) {
+      return null;
+    }
+    int index = key.indexOf(delimiter, prefix.length());
+    return index < 0 ? null : key.substring(0, index + delimiter.length());
+  }
+
+  private synchronized Future<CommitResult> commit(CommitObject request) {
+    commits.add(request);
+    var fault = commitFaults.poll();
+    if (fault == CommitFault.REFUSED) {
+      throw KintsugiException.of(FailureCode.PRECONDITION_FAILED, "injected failure");
+    }
+    if (fault == CommitFault.SESSION_CLOSED) {
+      throw InMemoryCatalog.sessionClosed();
+    }
+    if (fault == CommitFault.HANGS) {
+      return Promise.<CommitResult>promise().future();
+    }
+    var result = committed.computeIfAbsent(request.versionId(), _ -> applyCommit(request));
+    if (fault == CommitFault.RESPONSE_LOST) {
+      throw KintsugiException.of(FailureCode.UNAVAILABLE, "connection lost");
+    }
+    return Future.succeededFuture(result);
+  }
+
+  private CommitResult applyCommit(CommitObject request) {
+    if (closedSessions.contains(request.sessionId())) {
+      throw InMemoryCatalog.sessionClosed();
+    }
+    var bucket = request.bucket();
+    check(bucket, request.key(), request.condition());
+    var stored =
+        replace(
+            request.key(),
+            new ObjectEntry(
+                bucket, request.key(), request.versionId(), request.info(), request.segments()));
+    return new CommitResult(
+        stored.versionId(), ++versions, stored.info(), publicId(bucket, stored));
+  }
+
+  /// Makes the entry the current version of a key, without any checks.
+  public synchronized StoredVersion replace(String key, ObjectEntry entry) {
+    boolean nullVersion = !"Enabled".equals(bucket(entry.bucket()).versioning());
+    var stored =
+        new StoredVersion(
+            entry.versionId(),
+            entry.info(),
+            Buffer.buffer(),
+            entry.segments(),
+            List.of(),
+            false,
+            nullVersion);
+    add(entry.bucket(), key, stored);
+    return stored;
+  }
+
+  public synchronized @Nullable ObjectEntry entry(String bucket, String key) {
+    var stored = current(bucket, key);
+    return stored == null ? null : toEntry(bucket, key, stored);
+  }
+
+  private ObjectEntry toEntry(String bucket, String key, StoredVersion stored) {
+    return new ObjectEntry(
+        bucket,
+        key,
+        stored.versionId(),
+        stored.info(),
+        stored.segments(),
+        publicId(bucket, stored));
+  }
+
+  public synchronized void resetFindCount() {
+    finds = 0;
+  }
+
+  private synchronized ObjectEntry findEntry(FindObject request) {
+    var hook = beforeSecondFind;
+    if (++finds > 1 && hook != null) {
+      hook.run();
+    }
+    var stored = find(request.bucket(), request.key(), request.versionId());
+    return filterSegments(toEntry(request.bucket(), request.key(), stored), request.range());
+  }
+
+  private static ObjectEntry filterSegments(ObjectEntry entry, @Nullable ByteRange range) {
+    if (range == null || range.first() == null) {
+      return entry;
+    }
+    long first = range.first();
+    long last = range.last() == null ? Long.MAX_VALUE : range.last();
+    var segments =
+        entry.segments().stream()
+            .filter(s -> s.offset() + s.sizeBytes() > first && s.offset() <= last)
+            .toList();
+    return new ObjectEntry(
+        entry.bucket(), entry.key(), entry.versionId(), entry.info(), segments, entry.publicId());
+  }
+
+  private synchronized SegmentSwapped swap(SwapSegment request) {
+    swaps.add(request);
+    for (var keys : objects.values()) {
+      for (var history : keys.values()) {
+        for (int i = 0; i < history.size(); i++) {
+          var stored = history.get(i);
+          var segments = new ArrayList<>(stored.segments());
+          segments.replaceAll(
+              old -> old.writeId().equals(request.oldWriteId()) ? request.segment() : old);
+          if (!segments.equals(stored.segments())) {
+            history.set(i, stored.withSegments(segments));
+            return new SegmentSwapped(true);
+          }
+        }
+      }
+    }
+    return new SegmentSwapped(false);
+  }
+}

@@ -1,0 +1,179 @@
+package io.kintsugi.testing;
+
+import static io.kintsugi.testing.InMemoryCatalog.handle;
+
+import io.kintsugi.common.Digests;
+import io.kintsugi.contract.catalog.CatalogContract.CommitResult;
+import io.kintsugi.contract.catalog.CatalogMultipartContract;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.AbortUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CommitPart;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CompleteUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.CreateUpload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListParts;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.ListUploads;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Part;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.PartPage;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.Upload;
+import io.kintsugi.contract.catalog.CatalogMultipartContract.UploadPage;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ObjectInfo;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.bus.MessageBus;
+import io.vertx.core.buffer.Buffer;
+import java.io.ByteArrayOutputStream;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.concurrent.CopyOnWriteArrayList;
+
+/// The multipart uploads of [InMemoryCatalog]. Confined to the event loop that registered it.
+public final class FakeCatalogUploads {
+  private record StoredPart(String etag, long sizeBytes, Buffer body, Instant created) {
+    byte[] bytes() {
+      return body.getBytes();
+    }
+  }
+
+  private record OpenUpload(Upload upload, TreeMap<Integer, StoredPart> parts) {}
+
+  private static final int MIN_PART_BYTES = 5 * 1024 * 1024;
+
+  private final FakeCatalogObjects catalog;
+  private final Map<String, OpenUpload> uploads = new TreeMap<>();
+
+  public final List<CommitPart> committedParts = new CopyOnWriteArrayList<>();
+  private long lastId;
+
+  FakeCatalogUploads(FakeCatalogObjects catalog) {
+    this.catalog = catalog;
+  }
+
+  void register(MessageBus bus) {
+    handle(bus, CatalogMultipartContract.CREATE_UPLOAD, this::create);
+    handle(bus, CatalogMultipartContract.FIND_UPLOAD, request -> find(request.uploadId()).upload());
+    handle(bus, CatalogMultipartContract.COMMIT_PART, this::commitPart);
+    handle(bus, CatalogMultipartContract.LIST_PARTS, this::parts);
+    handle(bus, CatalogMultipartContract.LIST_UPLOADS, this::list);
+    handle(bus, CatalogMultipartContract.COMPLETE_UPLOAD, this::complete);
+    handle(bus, CatalogMultipartContract.ABORT_UPLOAD, this::abort);
+  }
+
+  public void add(Upload upload) {
+    uploads.put(upload.uploadId(), new OpenUpload(upload, new TreeMap<>()));
+  }
+
+  private Part commitPart(CommitPart request) {
+    var part = new StoredPart(request.etag(), request.sizeBytes(), Buffer.buffer(), Instant.now());
+    find(request.uploadId()).parts().put(request.number(), part);
+    committedParts.add(request);
+    return new Part(request.number(), part.sizeBytes(), part.etag(), part.created());
+  }
+
+  private Upload create(CreateUpload request) {
+    catalog.bucket(request.bucket());
+    var id = "%032x".formatted(++lastId);
+    var upload = new Upload(id, request.bucket(), request.key(), request.info(), Instant.now());
+    add(upload);
+    return upload;
+  }
+
+  private OpenUpload find(String id) {
+    var open = uploads.get(id);
+    if (open == null) {
+      throw FakeCatalogObjects.notFound("upload");
+    }
+    return open;
+  }
+
+  public String put(String id, int number, byte[] bytes) {
+    var etag = md5(bytes);
+    find(id)
+        .parts()
+        .put(number, new StoredPart(etag, bytes.length, Buffer.buffer(bytes), Instant.now()));
+    return etag;
+  }
+
+  private PartPage parts(ListParts request) {
+    var open = find(request.uploadId());
+    var parts = new ArrayList<Part>();
+    open.parts()
+        .tailMap(request.afterNumber(), false)
+        .forEach((number, part) ->
+            parts.add(new Part(number, part.sizeBytes(), part.etag(), part.created())));
+    boolean truncated = parts.size() > request.max();
+    return new PartPage(
+        open.upload(), truncated ? parts.subList(0, request.max()) : parts, truncated);
+  }
+
+  private UploadPage list(ListUploads request) {
+    catalog.bucket(request.bucket());
+    var found =
+        uploads.values().stream()
+            .map(OpenUpload::upload)
+            .filter(upload -> upload.bucket().equals(request.bucket()))
+            .filter(upload -> upload.key().startsWith(request.prefix()))
+            .toList();
+    return new UploadPage(found, false);
+  }
+
+  private EmptyResponse abort(AbortUpload request) {
+    find(request.uploadId());
+    uploads.remove(request.uploadId());
+    return new EmptyResponse();
+  }
+
+  private CommitResult complete(CompleteUpload request) {
+    var open = find(request.uploadId());
+    var all = new ByteArrayOutputStream();
+    var digests = new ByteArrayOutputStream();
+    var sizes = new ArrayList<Long>();
+    for (var ref : request.parts()) {
+      var part = open.parts().get(ref.number());
+      if (part == null || !part.etag().equals(ref.etag())) {
+        throw invalid("invalid-part");
+      }
+      if (part.sizeBytes() < MIN_PART_BYTES && sizes.size() < request.parts().size() - 1) {
+        throw invalid("entity-too-small");
+      }
+      all.writeBytes(part.bytes());
+      digests.writeBytes(HexFormat.of().parseHex(part.etag()));
+      sizes.add(part.sizeBytes());
+    }
+    long totalBytes = sizes.stream().mapToLong(Long::longValue).sum();
+    if (request.sizeBytes() != null && request.sizeBytes() != totalBytes) {
+      throw invalid("size");
+    }
+    var uploadInfo = open.upload().info();
+    var info =
+        new ObjectInfo(
+            totalBytes,
+            md5(digests.toByteArray()) + "-" + request.parts().size(),
+            uploadInfo.contentType(),
+            uploadInfo.headers(),
+            uploadInfo.metadata(),
+            Instant.now());
+    var stored =
+        catalog.put(
+            request.bucket(),
+            request.key(),
+            all.toByteArray(),
+            info,
+            List.copyOf(sizes),
+            request.condition());
+    uploads.remove(request.uploadId());
+    return new CommitResult(
+        stored.versionId(), 1, info, catalog.publicId(request.bucket(), stored));
+  }
+
+  private static KintsugiException invalid(String what) {
+    return KintsugiException.of(FailureCode.INVALID_REQUEST, "the parts are wrong", "what", what);
+  }
+
+  private static String md5(byte[] bytes) {
+    return HexFormat.of().formatHex(Digests.newDigest("MD5").digest(bytes));
+  }
+}
