@@ -1,6 +1,5 @@
 package io.kintsugi.object;
 
-import io.kintsugi.testing.InMemoryCatalog;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.catalog.CatalogContract.CommitObject;
@@ -15,6 +14,7 @@ import io.kintsugi.format.ShardChecker;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.object.support.DataPathConfig;
+import io.kintsugi.testing.InMemoryCatalog;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.time.Instant;

@@ -79,7 +79,9 @@ public final class FakeCatalogGc {
         bus,
         CatalogGcContract.CONFIRM_DELETED,
         request -> {
-          garbage.getOrDefault(request.originId(), List.of()).removeAll(Set.copyOf(request.shards()));
+          garbage
+              .getOrDefault(request.originId(), List.of())
+              .removeAll(Set.copyOf(request.shards()));
           log.add(
               "%s confirmed %d, %d bytes"
                   .formatted(request.originId(), request.shards().size(), request.freedBytes()));

@@ -1,6 +1,5 @@
 package io.kintsugi.testing;
 
-import io.kintsugi.core.FailureReason;
 import static io.kintsugi.testing.InMemoryCatalog.handle;
 import static java.util.Objects.requireNonNull;
 
@@ -36,6 +35,7 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.MessageBus;
 import io.vertx.core.Future;
@@ -169,7 +169,9 @@ public final class FakeCatalogObjects {
 
   public synchronized Bucket bucket(String name) {
     var bucket = buckets.get(name);
-    if (bucket == null) { throw KintsugiException.of(FailureCode.NOT_FOUND, "Bucket " + name + " does not exist", FailureReason.BUCKET);
+    if (bucket == null) {
+      throw KintsugiException.of(
+          FailureCode.NOT_FOUND, "Bucket " + name + " does not exist", FailureReason.BUCKET);
     }
     return new Bucket(
         name,
