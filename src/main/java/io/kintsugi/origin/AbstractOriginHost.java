@@ -51,7 +51,6 @@ abstract class AbstractOriginHost<O extends AbstractOrigin> extends VerticleBase
 
   @Override
   public final Future<?> start() {
-
     var origin = createOrigin(originConfig, driver);
     hostedOrigin = origin;
     // Restore the override before the first state is published.

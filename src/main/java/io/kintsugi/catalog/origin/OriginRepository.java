@@ -105,7 +105,6 @@ public final class OriginRepository {
   }
 
   public Future<OriginRow> save(SaveOriginRow request) {
-
     return db.inTransaction(tx ->
         Database.run(
                 tx,

@@ -16,7 +16,6 @@ import org.jspecify.annotations.Nullable;
 /// identity afterwards. Uncertain results are UNAVAILABLE or TIMEOUT. UNAVAILABLE with
 /// `what=unread` concerns only the requested file.
 public final class OriginFileReadContract {
-
   public static final Topic<OriginState> FILE_ORIGIN_CHANGED =
       new Topic<>("origin.event.file-origin-changed.v1", OriginState.class);
 

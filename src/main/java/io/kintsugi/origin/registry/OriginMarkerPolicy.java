@@ -14,7 +14,6 @@ import org.jspecify.annotations.Nullable;
 /// row as `ready`. After a crash between any two, the next process resumes from what it finds.
 @Pure
 public final class OriginMarkerPolicy {
-
   /// The catalog's view of the origin.
   ///
   /// @param row null if the origin is not in the catalog

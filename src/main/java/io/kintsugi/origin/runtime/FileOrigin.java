@@ -164,7 +164,6 @@ public final class FileOrigin extends AbstractOrigin {
 
   @Override
   public OriginState state() {
-
     var extraFlags = liveConfig.writeEnabled() ? List.<String>of() : List.of(OriginState.READ_ONLY);
     return healthTracker.state(rootState, null, false, extraFlags);
   }

@@ -15,7 +15,6 @@ import java.util.List;
 
 /// Reads selected chunks of a newly written file and verifies them against its chunk index.
 final class FileReadBackVerifier {
-
   private static final int RANGES_PER_TASK = 8;
 
   private static final int READ_BYTES = 1 << 20;

@@ -47,7 +47,6 @@ public final class OriginWatcher {
 
   public OriginWatcher(
       Context context, ShardOrigin origin, WatchConfig watchConfig, SelfWriteFilter selfWrites) {
-
     env = origin.env();
     this.context = context;
     this.origin = origin;
@@ -58,7 +57,6 @@ public final class OriginWatcher {
 
   /// Starts or stops the watch according to the origin's state.
   public void onStateChanged(OriginState state) {
-
     shouldWatch = watchConfig.enabled() && !closed && state.online() && state.incarnation() != null;
     if (watch != null && (!shouldWatch || !Objects.equals(incarnation, state.incarnation()))) {
       stopWatch();
