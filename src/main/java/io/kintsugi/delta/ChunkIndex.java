@@ -52,12 +52,6 @@ public final class ChunkIndex {
     return endOffsets[chunk] - lengths[chunk];
   }
 
-  /// Returns the number of the chunk that contains the given file position.
-  public int chunkAt(long position) {
-    int found = Arrays.binarySearch(endOffsets, position + 1);
-    return found >= 0 ? found : -found - 1;
-  }
-
   public boolean hasHash(int chunk, byte[] hash) {
     int pos = chunk * HASH_BYTES;
     return Arrays.equals(hashes, pos, pos + HASH_BYTES, hash, 0, hash.length);

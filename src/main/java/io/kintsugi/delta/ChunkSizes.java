@@ -47,8 +47,4 @@ public record ChunkSizes(int minBytes, int normalBytes, int maxBytes) {
     int best = forFileSize(sizeBytes).normalBytes;
     return normalBytes <= best * (long) TOLERANCE && best <= normalBytes * (long) TOLERANCE;
   }
-
-  long maxChunkCount(long sizeBytes) {
-    return sizeBytes / minBytes + 1;
-  }
 }

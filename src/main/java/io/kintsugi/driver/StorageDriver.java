@@ -3,6 +3,7 @@ package io.kintsugi.driver;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Predicate;
@@ -179,7 +180,9 @@ public interface StorageDriver extends AutoCloseable {
 
   /// Like [#openRead], but bypasses the page cache where possible. Intended for data that is read
   /// only once.
-  ReadHandle openUncached(String name) throws DriverException;
+  default ReadHandle openUncached(String name) throws DriverException {
+    return openRead(name);
+  }
 
   /// Returns a file's size in bytes without opening it.
   long sizeOf(String name) throws DriverException;
@@ -191,7 +194,13 @@ public interface StorageDriver extends AutoCloseable {
   void flushDirectory(String directory) throws DriverException;
 
   /// Reads at most the first `maxBytes` of a file.
-  byte[] readSmall(String name, int maxBytes) throws DriverException;
+  default byte[] readSmall(String name, int maxBytes) throws DriverException {
+    try (var file = openRead(name)) {
+      var content = ByteBuffer.allocate(maxBytes);
+      file.read(content, 0);
+      return Arrays.copyOf(content.array(), content.position());
+    }
+  }
 
   /// Creates a file and makes its content and directory entry durable.
   void createSmall(String name, byte[] content) throws DriverException;

@@ -59,10 +59,6 @@ public record PartialManifest(
       return new Segment(0, 0, sizeBytes, true);
     }
 
-    public static Segment ofPart(long sizeBytes) {
-      return new Segment(0, 0, sizeBytes, false);
-    }
-
     /// Returns the object size if this is the last segment, otherwise null.
     @Nullable Long objectSizeBytes() {
       return last ? (Long) (offset + sizeBytes) : null;

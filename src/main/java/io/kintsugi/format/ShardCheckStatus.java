@@ -45,10 +45,4 @@ public enum ShardCheckStatus {
     }
     return reasons.contains(ShardDefect.Reason.OTHER_INDEX) ? CORRUPT : HEALTHY;
   }
-
-  /// Classifies a file that was not found. Unless the origin's marker was verified afterwards, the
-  /// whole disk may be gone, so the shard is only unreachable.
-  public static ShardCheckStatus classifyNotFound(boolean markerVerifiedAfterwards) {
-    return markerVerifiedAfterwards ? MISSING : UNREACHABLE;
-  }
 }

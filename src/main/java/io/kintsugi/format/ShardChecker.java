@@ -10,8 +10,7 @@ import org.jspecify.annotations.Nullable;
 /// Verifies one shard file incrementally and without doing I/O.
 ///
 /// The caller reads each range returned by [#nextRange], passes the bytes to [#accept] and finally
-/// calls [#result]. Ranges ascend and never exceed [#MAX_READ_BYTES], so one buffer suffices. Use
-/// [StreamingShardChecker] if the bytes arrive as a stream.
+/// calls [#result]. Ranges ascend and never exceed [#MAX_READ_BYTES], so one buffer suffices.
 public final class ShardChecker {
   public static final int MAX_READ_BYTES = StripeLayout.BLOCK_BYTES;
 

@@ -76,15 +76,6 @@ class ChunkIndexRecordTest {
   }
 
   @Test
-  void chunkAtFindsContainingChunk() {
-    var index = record(1, 100_000, null).index();
-    for (int i = 0; i < index.count(); i++) {
-      assertThat(index.chunkAt(index.offset(i))).isEqualTo(i);
-      assertThat(index.chunkAt(index.offset(i) + index.lengthBytes(i) - 1)).isEqualTo(i);
-    }
-  }
-
-  @Test
   void chunkSizeGrowsWithFileSize() {
     assertThat(ChunkSizes.forFileSize(1L << 30).normalBytes()).isEqualTo(64 << 10);
     for (long size = 1; size < 1L << 44; size *= 3) {

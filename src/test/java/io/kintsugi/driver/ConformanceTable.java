@@ -89,7 +89,7 @@ final class ConformanceTable implements TestWatcher, AfterAllCallback {
     var tests = new TreeSet<String>();
     drivers.values().forEach(outcomes -> tests.addAll(outcomes.keySet()));
     var lines = new ArrayList<String>();
-    lines.add(row("promise", drivers.keySet()));
+    lines.add(row("test", drivers.keySet()));
     lines.add("|---".repeat(drivers.size() + 1) + "|");
     for (var test : tests) {
       lines.add(

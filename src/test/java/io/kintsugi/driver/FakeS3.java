@@ -20,8 +20,8 @@ import java.util.function.Predicate;
 
 /// A minimal in-process S3 server for responses that real servers cannot be made to give on demand.
 public final class FakeS3 implements AutoCloseable {
-  public static final String ACCESS_KEY = "AKIDTELLNOBODY";
-  public static final String SECRET_KEY = "ThisIsTheSecretThatNobodyMaySee";
+  public static final String ACCESS_KEY = "AKIDCONFIDENTIAL";
+  public static final String SECRET_KEY = "ThisSecretMustNeverBeLogged";
 
   /// The method and URI of each received request.
   public final List<String> requests = new CopyOnWriteArrayList<>();

@@ -146,6 +146,6 @@ class S3RverDriverIT extends DriverConformance {
       file.write(ByteBuffer.allocate(1));
       file.flush();
     }
-    assertThat(s3.detectedLimitations()).singleElement().asString().contains("twice");
+    assertThat(s3.detectedLimitations()).singleElement().asString().contains("conditional writes");
   }
 }

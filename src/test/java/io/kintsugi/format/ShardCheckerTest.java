@@ -296,12 +296,6 @@ final class ShardCheckerTest {
   }
 
   @Test
-  void notFoundIsMissingOnlyAfterMarkerVerification() {
-    assertThat(ShardCheckStatus.classifyNotFound(true)).isEqualTo(ShardCheckStatus.MISSING);
-    assertThat(ShardCheckStatus.classifyNotFound(false)).isEqualTo(ShardCheckStatus.UNREACHABLE);
-  }
-
-  @Test
   void capsDefectListButCountsAll() {
     var geometry = new ErasureGeometry(1, 0);
     int blocks = 300;
@@ -338,28 +332,6 @@ final class ShardCheckerTest {
                       file)
                   .status())
           .isIn(ShardCheckStatus.CORRUPT, ShardCheckStatus.UNKNOWN);
-    }
-  }
-
-  @ParameterizedTest
-  @ValueSource(longs = {1, 2, 3, 4, 5, 6})
-  void streamingCheckMatchesInMemoryCheck(long seed) {
-    var random = new Random(seed);
-    var file = LARGE.get(random.nextInt(3));
-    for (var depth : Depth.values()) {
-      int length = random.nextBoolean() ? file.length : random.nextInt(file.length);
-      var truncated = Arrays.copyOf(file, length);
-      if (length > 0 && random.nextBoolean()) {
-        truncated[random.nextInt(length)] ^= 1;
-      }
-      var expected = ExpectedShard.of(ShardSamples.draft(WRITE, WIDE, LARGE_BYTES).header(1));
-      var stream = new StreamingShardChecker(new ShardChecker(depth, expected, KEYS, length));
-      for (int pos = 0; pos < length; ) {
-        int piece = Math.min(length - pos, 1 + random.nextInt(300_000));
-        stream.feed(truncated, pos, piece);
-        pos += piece;
-      }
-      assertThat(stream.finish()).isEqualTo(check(depth, expected, truncated));
     }
   }
 }

@@ -150,12 +150,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
-    var target = resolve(name);
-    runIo(name, () -> CaseInsensitiveNames.requireNoConflict(root, name));
-    var tempName = TempFileNames.newSibling(name);
-    var file = createFile(tempName);
-    LocalFilePermissions.copy(target, resolve(tempName));
-    return new LocalFile.AtomicWriter(name, file, files, resolve(tempName), target);
+    return createAssembling(name, null, sizeBytes);
   }
 
   @Override
@@ -166,11 +161,12 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
+    var target = resolve(name);
     runIo(name, () -> CaseInsensitiveNames.requireNoConflict(root, name));
     var baseChannel = base == null ? null : openChannel(base);
     try {
       var tempName = TempFileNames.newSibling(name);
-      var paths = new LocalFileAssembler.StagingPaths(resolve(tempName), resolve(name));
+      var paths = new LocalFileAssembler.StagingPaths(resolve(tempName), target);
       var file = createFile(tempName);
       if (!LocalFilePermissions.copy(paths.target(), paths.tempPath()) && base != null) {
         LocalFilePermissions.copy(resolve(base), paths.tempPath());
@@ -264,23 +260,12 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   }
 
   @Override
-  public byte[] readSmall(String name, int maxBytes) throws DriverException {
-    try (var file = openRead(name)) {
-      var content = ByteBuffer.allocate(maxBytes);
-      file.read(content, 0);
-      var bytes = new byte[content.position()];
-      content.flip().get(bytes);
-      return bytes;
-    }
-  }
-
-  @Override
   public void createSmall(String name, byte[] content) throws DriverException {
     try (var file = createNew(name)) {
       file.write(ByteBuffer.wrap(content));
       file.flush();
     }
-    flushParent(name);
+    flushDirectory(PathValidator.parent(name));
   }
 
   @Override
@@ -296,7 +281,7 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
       file.write(ByteBuffer.wrap(content));
       file.flush();
     }
-    flushParent(name);
+    flushDirectory(PathValidator.parent(name));
   }
 
   @Override
@@ -321,10 +306,6 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
           // ATOMIC_MOVE fails instead of copying if the target is on another file system.
           Files.move(source, target, ATOMIC_MOVE);
         });
-  }
-
-  private void flushParent(String name) throws DriverException {
-    flushDirectory(name.contains("/") ? name.substring(0, name.lastIndexOf('/')) : "");
   }
 
   @Override

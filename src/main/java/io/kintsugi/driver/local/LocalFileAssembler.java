@@ -54,13 +54,7 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
     writtenBytes += bytes.remaining();
-    runIo(
-        name,
-        () -> {
-          while (bytes.hasRemaining()) {
-            file.write(bytes);
-          }
-        });
+    LocalFile.write(name, file, bytes);
   }
 
   @Override

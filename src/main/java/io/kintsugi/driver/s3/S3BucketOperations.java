@@ -223,6 +223,14 @@ final class S3BucketOperations {
     return response;
   }
 
+  /// Sends a DELETE request, for which 404 also counts as success.
+  void delete(String name, S3ClientRequest request) throws DriverException {
+    var response = send(name, request);
+    if (!response.isNotFound()) {
+      requireSuccess(name, response);
+    }
+  }
+
   boolean isFile(String name) throws DriverException {
     var response = head(name);
     if (response.isNotFound()) {
@@ -271,13 +279,8 @@ final class S3BucketOperations {
   /// failures are queued for [#retryPendingAborts].
   void abortUpload(String name, String uploadId) {
     try {
-      var response =
-          send(
-              name,
-              S3ClientRequest.of(HttpMethod.DELETE, key(name)).withQuery("uploadId", uploadId));
-      if (!response.isNotFound()) {
-        requireSuccess(name, response);
-      }
+      delete(
+          name, S3ClientRequest.of(HttpMethod.DELETE, key(name)).withQuery("uploadId", uploadId));
       pendingAborts.remove(uploadId);
     } catch (DriverException e) {
       LOG.debug("Failed to abort multipart upload error={}", e.error().describe());

@@ -211,12 +211,6 @@ public final class S3Driver implements StorageDriver {
     return new S3ObjectReader(bucket, name, bucket.key(name), size, response.etag());
   }
 
-  /// S3 reads never use the local page cache.
-  @Override
-  public ReadHandle openUncached(String name) throws DriverException {
-    return openRead(name);
-  }
-
   @Override
   public long sizeOf(String name) throws DriverException {
     return stat(name).sizeBytes();
@@ -268,10 +262,7 @@ public final class S3Driver implements StorageDriver {
   public void remove(String name) throws DriverException {
     requireWritable(name);
     var request = S3ClientRequest.of(HttpMethod.DELETE, bucket.key(name));
-    var response = bucket.send(name, request);
-    if (!response.isNotFound()) {
-      bucket.requireSuccess(name, response);
-    }
+    bucket.delete(name, request);
   }
 
   @Override

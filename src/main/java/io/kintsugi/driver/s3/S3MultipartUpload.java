@@ -4,7 +4,6 @@ import io.kintsugi.common.SigV4;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.s3.client.S3ClientRequest;
-import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
 import java.util.List;
@@ -101,11 +100,7 @@ final class S3MultipartUpload {
     if (partEtags.isEmpty()) {
       uploadPart(new byte[0]);
     }
-    var request =
-        S3ClientRequest.of(HttpMethod.POST, key)
-            .withQuery("uploadId", String.valueOf(uploadId))
-            .withHeader("content-type", "application/xml")
-            .withBody(S3ResponseParser.completeUploadXml(partEtags));
+    var request = S3ClientRequest.completeUpload(key, String.valueOf(uploadId), partEtags);
     var etag = bucket.parseCompletedEtag(name, bucket.sendLongRunning(name, request, sizeBytes));
     uploadId = null;
     return etag;

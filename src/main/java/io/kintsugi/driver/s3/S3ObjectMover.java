@@ -5,7 +5,6 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.s3.client.S3ClientRequest;
 import io.kintsugi.driver.s3.client.S3ClientResponse;
-import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
 
@@ -33,10 +32,7 @@ final class S3ObjectMover {
       throw new DriverException(
           new DriverError.Io(to, "the copy's length differs from the source's"));
     }
-    var removed = bucket.send(from, S3ClientRequest.of(HttpMethod.DELETE, bucket.key(from)));
-    if (!removed.isNotFound()) {
-      bucket.requireSuccess(from, removed);
-    }
+    bucket.delete(from, S3ClientRequest.of(HttpMethod.DELETE, bucket.key(from)));
   }
 
   private S3ClientRequest copyRequest(String from, String to, S3ClientResponse source)
@@ -69,11 +65,7 @@ final class S3ObjectMover {
                 bucket.requireSuccess(to, bucket.sendLongRunning(to, part, end - pos)),
                 "ETag"));
       }
-      var completeRequest =
-          S3ClientRequest.of(HttpMethod.POST, bucket.key(to))
-              .withQuery("uploadId", uploadId)
-              .withHeader("content-type", "application/xml")
-              .withBody(S3ResponseParser.completeUploadXml(partEtags));
+      var completeRequest = S3ClientRequest.completeUpload(bucket.key(to), uploadId, partEtags);
       bucket.requireSuccess(to, bucket.sendLongRunning(to, completeRequest, size));
     } catch (DriverException e) {
       bucket.abortUpload(to, uploadId);

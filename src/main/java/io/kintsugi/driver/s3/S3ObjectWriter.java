@@ -8,7 +8,6 @@ import io.kintsugi.driver.s3.client.S3ClientRequest;
 import io.kintsugi.driver.s3.client.S3ClientResponse;
 import io.kintsugi.driver.s3.client.S3DriverSettings;
 import io.kintsugi.driver.s3.client.S3RequestBody;
-import io.kintsugi.driver.s3.client.S3ResponseParser;
 import io.vertx.core.http.HttpMethod;
 import java.io.ByteArrayOutputStream;
 import java.nio.ByteBuffer;
@@ -255,11 +254,7 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   }
 
   private void completeMultipart(String id) throws DriverException {
-    var request =
-        S3ClientRequest.of(HttpMethod.POST, key)
-            .withQuery("uploadId", id)
-            .withHeader("content-type", "application/xml")
-            .withBody(S3ResponseParser.completeUploadXml(partEtags));
+    var request = S3ClientRequest.completeUpload(key, id, partEtags);
     var response = bucket.sendLongRunning(name, withPrecondition(request), writtenBytes);
     if (mode == WriteMode.CREATE_ONLY && response.status() == 501) {
       response = bucket.sendLongRunning(name, request, writtenBytes);

@@ -70,10 +70,7 @@ final class S3StaleUploadCleaner {
       var request =
           S3ClientRequest.of(HttpMethod.DELETE, upload.key())
               .withQuery("uploadId", upload.uploadId());
-      var response = bucket.send(name, request);
-      if (!response.isNotFound()) {
-        bucket.requireSuccess(name, response);
-      }
+      bucket.delete(name, request);
       LOG.debug("Aborted stale multipart upload name={} initiated={}", name, upload.initiated());
     }
     return stale.size();

@@ -4,10 +4,11 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileNames;
-import io.kintsugi.driver.sftp.SftpFile.Writer;
+import io.kintsugi.driver.support.AtomicFileWriter;
 import io.kintsugi.driver.support.ConnectionPool;
 import io.kintsugi.driver.support.PathValidator;
 import io.kintsugi.driver.support.ReadAheadBuffer;
+import io.kintsugi.driver.support.SequentialFileWriter;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -154,13 +155,14 @@ public final class SftpDriver implements StorageDriver {
 
   @Override
   public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
-    return new SftpFile.SequentialWriter(create(name));
+    return new SequentialFileWriter(create(name));
   }
 
   @Override
   public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
     var tempName = TempFileNames.newSibling(name);
-    return new SftpAtomicWriter(this, name, tempName, create(tempName));
+    var file = create(tempName);
+    return new AtomicFileWriter(this, tempName, file, () -> replace(tempName, name));
   }
 
   @Override
@@ -172,10 +174,8 @@ public final class SftpDriver implements StorageDriver {
   public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
     var tempName = TempFileNames.newSibling(name);
-    var file = open(tempName, false, connection -> openNew(connection, tempName));
-    var target = new SftpFileAssembler.Target(this, name, tempName, settings.pool().timeout());
     return SftpFileAssembler.begin(
-        target, file, base == null ? null : path(base), new Writer(file, this::diagnose));
+        this, name, tempName, create(tempName), base == null ? null : path(base));
   }
 
   @Override
@@ -185,11 +185,11 @@ public final class SftpDriver implements StorageDriver {
 
   @Override
   public AppendHandle createAppending(String name) throws DriverException {
-    return new SftpFile.PositionalWriter(create(name));
+    return create(name);
   }
 
-  private Writer create(String name) throws DriverException {
-    return new Writer(open(name, false, connection -> openNew(connection, name)), this::diagnose);
+  private SftpFile create(String name) throws DriverException {
+    return open(name, false, connection -> openNew(connection, name));
   }
 
   private CloseableHandle openNew(SftpConnection connection, String name)
@@ -221,7 +221,8 @@ public final class SftpDriver implements StorageDriver {
                 name,
                 lease,
                 callMapped(name, lease.connection(), operation),
-                settings.pool().timeout()));
+                settings.pool().timeout(),
+                this::diagnose));
   }
 
   private DriverError diagnose(String name, DriverError error) {
@@ -247,17 +248,9 @@ public final class SftpDriver implements StorageDriver {
 
   @Override
   public ReadHandle openRead(String name) throws DriverException {
-    return new SftpFile.Reader(
-        open(
-            name,
-            true,
-            connection -> connection.sftp().open(path(name), EnumSet.of(OpenMode.Read))),
-        readAheadPermits);
-  }
-
-  @Override
-  public ReadHandle openUncached(String name) throws DriverException {
-    return openRead(name);
+    return open(
+            name, true, connection -> connection.sftp().open(path(name), EnumSet.of(OpenMode.Read)))
+        .newReader(readAheadPermits);
   }
 
   @Override
@@ -286,17 +279,6 @@ public final class SftpDriver implements StorageDriver {
   }
 
   @Override
-  public byte[] readSmall(String name, int maxBytes) throws DriverException {
-    try (var file = openRead(name)) {
-      var content = ByteBuffer.allocate(maxBytes);
-      file.read(content, 0);
-      var bytes = new byte[content.position()];
-      content.flip().get(bytes);
-      return bytes;
-    }
-  }
-
-  @Override
   public void createSmall(String name, byte[] content) throws DriverException {
     try (var file = createNew(name, content.length)) {
       file.write(ByteBuffer.wrap(content));
@@ -308,7 +290,7 @@ public final class SftpDriver implements StorageDriver {
   public void rewriteSmall(String name, byte[] content) throws DriverException {
     var truncate = EnumSet.of(OpenMode.Write, OpenMode.Truncate);
     var file = open(name, false, connection -> connection.sftp().open(path(name), truncate));
-    try (var writer = new SftpFile.SequentialWriter(new Writer(file, this::diagnose))) {
+    try (var writer = new SequentialFileWriter(file)) {
       writer.write(ByteBuffer.wrap(content));
       writer.flush();
     }

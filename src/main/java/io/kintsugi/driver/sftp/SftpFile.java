@@ -5,6 +5,7 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.support.ConnectionPool;
 import io.kintsugi.driver.support.ReadAheadBuffer;
+import io.kintsugi.driver.support.RemoteFile;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.file.attribute.FileTime;
@@ -17,23 +18,31 @@ import java.util.concurrent.Semaphore;
 import org.apache.sshd.sftp.client.SftpClient.Attributes;
 import org.apache.sshd.sftp.client.SftpClient.CloseableHandle;
 
-/// An open SFTP file, bound to the connection that opened it. If the connection fails, the caller
-/// must reopen the file.
-final class SftpFile implements StorageDriver.Handle {
+/// An open SFTP file with pipelined reads and writes. Holds a connection lease until closed.
+final class SftpFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Integer> {
   interface IoAction {
     void call() throws IOException;
+  }
+
+  /// Determines the cause of a generic `Failure` status.
+  interface ErrorDiagnoser {
+    DriverError diagnose(String name, DriverError error);
   }
 
   private final String name;
   private final ConnectionPool<SftpConnection>.Lease lease;
   private final CloseableHandle handle;
   private final SftpRequestPipeline pipeline;
+  private final ErrorDiagnoser diagnoser;
+  private final Deque<Integer> pendingWrites = new ArrayDeque<>();
 
   SftpFile(
       String name,
       ConnectionPool<SftpConnection>.Lease lease,
       CloseableHandle handle,
-      Duration timeout) {
+      Duration timeout,
+      ErrorDiagnoser diagnoser) {
+    this.diagnoser = diagnoser;
     this.name = name;
     this.lease = lease;
     this.handle = handle;
@@ -68,18 +77,74 @@ final class SftpFile implements StorageDriver.Handle {
     return exception;
   }
 
+  /// Copies a range server-side from another file that is open on the same connection.
+  void copyFrom(CloseableHandle source, long sourcePosition, long lengthBytes, long position)
+      throws DriverException {
+    var sourceId = source.getIdentifier();
+    perform(() ->
+        pipeline.awaitWrite(pipeline.sendCopy(sourceId, sourcePosition, lengthBytes, position)));
+  }
+
   private int chunkBytes() {
     return lease.connection().chunkBytes();
   }
 
-  private void sync() throws DriverException {
-    var sync = lease.connection().fsync();
-    if (sync != null) {
-      perform(() -> sync.fsync(handle));
+  @Override
+  public void write(ByteBuffer bytes, long position) throws DriverException {
+    int chunk = chunkBytes();
+    try {
+      long pos = position;
+      while (bytes.hasRemaining()) {
+        if (pendingWrites.size() >= SftpRequestPipeline.WINDOW_BYTES / chunk) {
+          pipeline.awaitWrite(pendingWrites.remove());
+        }
+        int length = Math.min(chunk, bytes.remaining());
+        pendingWrites.add(pipeline.sendWrite(pos, bytes, length));
+        pos += length;
+      }
+    } catch (IOException e) {
+      throw writeFailure(e);
     }
   }
 
-  long sizeBytes() throws DriverException {
+  /// Waits for all writes and fsyncs if the server supports it.
+  @Override
+  public void flush() throws DriverException {
+    awaitWrites();
+    var extension = connection().fsync();
+    if (extension != null) {
+      perform(() -> extension.fsync(handle));
+    }
+  }
+
+  /// SFTP version 3 has one-second precision and also requires an access time.
+  @Override
+  public void setModifiedTime(Instant modified) throws DriverException {
+    awaitWrites();
+    var time = FileTime.from(modified.truncatedTo(ChronoUnit.SECONDS));
+    var attributes = new Attributes().accessTime(time).modifyTime(time);
+    perform(() -> connection().sftp().setStat(handle, attributes));
+  }
+
+  void awaitWrites() throws DriverException {
+    try {
+      while (!pendingWrites.isEmpty()) {
+        pipeline.awaitWrite(pendingWrites.remove());
+      }
+    } catch (IOException e) {
+      throw writeFailure(e);
+    }
+  }
+
+  private DriverException writeFailure(IOException cause) {
+    var exception = mapFailure(cause);
+    return exception.error() instanceof DriverError.Io
+        ? new DriverException(diagnoser.diagnose(name, exception.error()), cause)
+        : exception;
+  }
+
+  @Override
+  public long sizeBytes() throws DriverException {
     try {
       return lease.connection().sftp().stat(handle).getSize();
     } catch (IOException e) {
@@ -87,197 +152,60 @@ final class SftpFile implements StorageDriver.Handle {
     }
   }
 
+  StorageDriver.ReadHandle newReader(Semaphore readAheadPermits) {
+    var window =
+        new ReadAheadBuffer.Window(chunkBytes(), SftpRequestPipeline.WINDOW_BYTES / chunkBytes());
+    return new ReadAheadBuffer<>(this, window, readAheadPermits);
+  }
+
+  @Override
+  public Integer sendRead(long position, int lengthBytes) throws DriverException {
+    try {
+      return pipeline.sendRead(position, lengthBytes);
+    } catch (IOException e) {
+      throw mapFailure(e);
+    }
+  }
+
+  @Override
+  public ByteBuffer awaitRead(Integer request) throws DriverException {
+    try {
+      return pipeline.awaitRead(request);
+    } catch (IOException e) {
+      throw mapFailure(e);
+    }
+  }
+
+  /// Apache SSHD retains every response until it is received, so it must be drained.
+  @Override
+  public boolean discard(Integer request) {
+    if (!lease.isValid()) {
+      return false;
+    }
+    try {
+      pipeline.awaitRead(request);
+      return true;
+    } catch (IOException e) {
+      return !ConnectionPool.isConnectionFailure(mapFailure(e).error());
+    }
+  }
+
   @Override
   public void close() throws DriverException {
+    try {
+      if (lease.isValid()) {
+        awaitWrites();
+      }
+    } finally {
+      closeHandle();
+    }
+  }
+
+  private void closeHandle() throws DriverException {
     try (lease) {
       if (lease.isValid()) {
         perform(handle::close);
       }
-    }
-  }
-
-  /// Pipelines positional writes.
-  static final class Writer {
-    private final SftpFile file;
-    private final ErrorDiagnoser diagnoser;
-    private final Deque<Integer> requests = new ArrayDeque<>();
-
-    Writer(SftpFile file, ErrorDiagnoser diagnoser) {
-      this.file = file;
-      this.diagnoser = diagnoser;
-    }
-
-    void write(ByteBuffer bytes, long position) throws DriverException {
-      int chunk = file.chunkBytes();
-      try {
-        long pos = position;
-        while (bytes.hasRemaining()) {
-          if (requests.size() >= SftpRequestPipeline.WINDOW_BYTES / chunk) {
-            file.pipeline.awaitWrite(requests.remove());
-          }
-          int length = Math.min(chunk, bytes.remaining());
-          requests.add(file.pipeline.sendWrite(pos, bytes, length));
-          pos += length;
-        }
-      } catch (IOException e) {
-        throw fail(e);
-      }
-    }
-
-    /// Waits for all writes and fsyncs if the server supports it.
-    void flush() throws DriverException {
-      awaitWrites();
-      file.sync();
-    }
-
-    /// SFTP version 3 has one-second precision and also requires an access time.
-    void setModifiedTime(Instant modified) throws DriverException {
-      awaitWrites();
-      var time = FileTime.from(modified.truncatedTo(ChronoUnit.SECONDS));
-      var attributes = new Attributes().accessTime(time).modifyTime(time);
-      file.perform(() -> file.connection().sftp().setStat(file.handle, attributes));
-    }
-
-    void awaitWrites() throws DriverException {
-      try {
-        while (!requests.isEmpty()) {
-          file.pipeline.awaitWrite(requests.remove());
-        }
-      } catch (IOException e) {
-        throw fail(e);
-      }
-    }
-
-    private DriverException fail(IOException cause) {
-      var exception = file.mapFailure(cause);
-      return exception.error() instanceof DriverError.Io
-          ? new DriverException(diagnoser.diagnose(file.name, exception.error()), cause)
-          : exception;
-    }
-
-    void close() throws DriverException {
-      try {
-        if (file.lease.isValid()) {
-          awaitWrites();
-        }
-      } finally {
-        file.close();
-      }
-    }
-  }
-
-  /// Determines the cause of a generic `Failure` status.
-  interface ErrorDiagnoser {
-    DriverError diagnose(String name, DriverError error);
-  }
-
-  static final class SequentialWriter implements StorageDriver.WriteHandle {
-    private final Writer writer;
-    private long position;
-
-    SequentialWriter(Writer writer) {
-      this.writer = writer;
-    }
-
-    @Override
-    public void write(ByteBuffer bytes) throws DriverException {
-      int length = bytes.remaining();
-      writer.write(bytes, position);
-      position += length;
-    }
-
-    @Override
-    public void flush() throws DriverException {
-      writer.flush();
-    }
-
-    @Override
-    public void close() throws DriverException {
-      writer.close();
-    }
-  }
-
-  record PositionalWriter(Writer writer) implements StorageDriver.AppendHandle {
-    @Override
-    public void write(ByteBuffer bytes, long position) throws DriverException {
-      writer.write(bytes, position);
-    }
-
-    @Override
-    public void flush() throws DriverException {
-      writer.flush();
-    }
-
-    @Override
-    public void close() throws DriverException {
-      writer.close();
-    }
-  }
-
-  static final class Reader
-      implements StorageDriver.ReadHandle, ReadAheadBuffer.AsyncSource<Integer> {
-    private final SftpFile file;
-    private final ReadAheadBuffer<Integer> readAhead;
-
-    Reader(SftpFile file, Semaphore readAheadPermits) {
-      this.file = file;
-      int chunkBytes = file.chunkBytes();
-      var window =
-          new ReadAheadBuffer.Window(chunkBytes, SftpRequestPipeline.WINDOW_BYTES / chunkBytes);
-      readAhead = new ReadAheadBuffer<>(this, window, readAheadPermits);
-    }
-
-    @Override
-    public long sizeBytes() throws DriverException {
-      return file.sizeBytes();
-    }
-
-    @Override
-    public void adviseSequentialRead(long from, long to) {
-      readAhead.adviseSequentialRead(from, to);
-    }
-
-    @Override
-    public int read(ByteBuffer target, long position) throws DriverException {
-      return readAhead.read(target, position);
-    }
-
-    @Override
-    public Integer sendRead(long position, int lengthBytes) throws DriverException {
-      try {
-        return file.pipeline.sendRead(position, lengthBytes);
-      } catch (IOException e) {
-        throw file.mapFailure(e);
-      }
-    }
-
-    @Override
-    public ByteBuffer awaitRead(Integer request) throws DriverException {
-      try {
-        return file.pipeline.awaitRead(request);
-      } catch (IOException e) {
-        throw file.mapFailure(e);
-      }
-    }
-
-    /// Apache SSHD retains every response until it is received, so it must be drained.
-    @Override
-    public boolean discard(Integer request) {
-      if (!file.lease.isValid()) {
-        return false;
-      }
-      try {
-        file.pipeline.awaitRead(request);
-        return true;
-      } catch (IOException e) {
-        return !ConnectionPool.isConnectionFailure(file.mapFailure(e).error());
-      }
-    }
-
-    @Override
-    public void close() throws DriverException {
-      readAhead.close();
-      file.close();
     }
   }
 }

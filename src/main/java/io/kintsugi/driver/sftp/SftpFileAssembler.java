@@ -4,45 +4,40 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import java.io.IOException;
-import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.time.Instant;
 import java.util.EnumSet;
-import org.apache.sshd.common.util.buffer.ByteArrayBuffer;
 import org.apache.sshd.sftp.client.SftpClient.Attributes;
 import org.apache.sshd.sftp.client.SftpClient.CloseableHandle;
 import org.apache.sshd.sftp.client.SftpClient.OpenMode;
-import org.apache.sshd.sftp.common.SftpConstants;
-import org.apache.sshd.sftp.common.SftpException;
 import org.jspecify.annotations.Nullable;
 
 /// Assembles a temporary file on an SSH server and renames it over the target. Ranges are copied
 /// server-side with the `copy-data` extension (OpenSSH 9.0 and later).
 final class SftpFileAssembler implements StorageDriver.AssembleHandle {
-  private static final String EXTENSION = "copy-data";
+  static final String EXTENSION = "copy-data";
 
   /// Longer ranges are split so that each request completes within the timeout.
   private static final long MAX_COPY_BYTES = 32L << 20;
 
-  /// Enough for the packet header, the extension name and two handles.
-  private static final int PACKET_BYTES = 1 << 10;
-
-  /// @param timeout applies to each response
-  record Target(SftpDriver driver, String name, String tempName, Duration timeout) {}
-
-  private final Target target;
+  private final SftpDriver driver;
+  private final String name;
+  private final String tempName;
   private final SftpFile file;
-  private final SftpFile.Writer writer;
   private final @Nullable CloseableHandle base;
   private long writtenBytes;
   private @Nullable Instant modified;
 
   private SftpFileAssembler(
-      Target target, SftpFile file, SftpFile.Writer writer, @Nullable CloseableHandle base) {
-    this.target = target;
+      SftpDriver driver,
+      String name,
+      String tempName,
+      SftpFile file,
+      @Nullable CloseableHandle base) {
+    this.driver = driver;
+    this.name = name;
+    this.tempName = tempName;
     this.file = file;
-    this.writer = writer;
     this.base = base;
   }
 
@@ -55,7 +50,7 @@ final class SftpFileAssembler implements StorageDriver.AssembleHandle {
 
   /// Opens the base on the same connection, because handles are valid only within their session.
   static SftpFileAssembler begin(
-      Target target, SftpFile file, @Nullable String basePath, SftpFile.Writer writer)
+      SftpDriver driver, String name, String tempName, SftpFile file, @Nullable String basePath)
       throws DriverException {
     var opened = new CloseableHandle[1];
     try {
@@ -64,16 +59,16 @@ final class SftpFileAssembler implements StorageDriver.AssembleHandle {
         file.perform(() -> opened[0] = sftp.open(basePath, EnumSet.of(OpenMode.Read)));
       }
     } catch (DriverException e) {
-      new SftpFileAssembler(target, file, writer, null).close();
+      new SftpFileAssembler(driver, name, tempName, file, null).close();
       throw e;
     }
-    return new SftpFileAssembler(target, file, writer, opened[0]);
+    return new SftpFileAssembler(driver, name, tempName, file, opened[0]);
   }
 
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
     int length = bytes.remaining();
-    writer.write(bytes, writtenBytes);
+    file.write(bytes, writtenBytes);
     writtenBytes += length;
   }
 
@@ -81,69 +76,44 @@ final class SftpFileAssembler implements StorageDriver.AssembleHandle {
   public void copy(long position, long lengthBytes) throws DriverException {
     var source = base;
     if (source == null) {
-      throw new DriverException(new DriverError.Io(target.name(), "no base file to copy from"));
+      throw new DriverException(new DriverError.Io(name, "no base file to copy from"));
     }
     for (long copiedBytes = 0; copiedBytes < lengthBytes; ) {
       long pos = position + copiedBytes;
       long length = Math.min(MAX_COPY_BYTES, lengthBytes - copiedBytes);
-      file.perform(() -> copy(source.getIdentifier(), pos, length));
+      file.copyFrom(source, pos, length, writtenBytes);
       copiedBytes += length;
       writtenBytes += length;
     }
   }
 
-  private void copy(byte[] source, long position, long lengthBytes) throws IOException {
-    var request = new ByteArrayBuffer(PACKET_BYTES, false);
-    request.putString(EXTENSION);
-    request.putBytes(source);
-    request.putLong(position);
-    request.putLong(lengthBytes);
-    request.putBytes(file.handle().getIdentifier());
-    request.putLong(writtenBytes);
-    var raw = file.connection().raw();
-    var response = raw.receive(raw.send(SftpConstants.SSH_FXP_EXTENDED, request), target.timeout());
-    if (response == null) {
-      throw new SocketTimeoutException("SFTP request timed out");
-    }
-    response.getInt();
-    int kind = response.getUByte();
-    response.getInt();
-    if (kind != SftpConstants.SSH_FXP_STATUS) {
-      throw new IOException("unexpected SFTP packet type " + kind);
-    }
-    int status = response.getInt();
-    if (status != SftpConstants.SSH_FX_OK) {
-      throw new SftpException(status, response.getString());
-    }
-  }
-
   @Override
   public void flushAhead() throws DriverException {
-    writer.flush();
+    file.flush();
   }
 
   @Override
   public void flush() throws DriverException {
-    writer.flush();
+    file.flush();
   }
 
   @Override
   public StorageDriver.ReadHandle openStaged() throws DriverException {
-    writer.awaitWrites();
-    return target.driver().openRead(target.tempName());
+    file.awaitWrites();
+    return driver.openRead(tempName);
   }
 
   @Override
   public void setModifiedTime(Instant time) throws DriverException {
-    writer.setModifiedTime(time);
+    file.setModifiedTime(time);
   }
 
   @Override
   public void publish() throws DriverException {
-    writer.flush();
+    file.flush();
     var attributes = new Attributes[1];
     file.perform(() -> attributes[0] = file.connection().sftp().stat(file.handle()));
-    target.driver().replace(target.tempName(), target.name());
+    driver.replace(tempName, name);
     var time = attributes[0].getModifyTime();
     modified = time == null ? Instant.EPOCH : time.toInstant();
   }
@@ -151,7 +121,7 @@ final class SftpFileAssembler implements StorageDriver.AssembleHandle {
   /// The rename preserves the modification time, so a different time means a later write.
   @Override
   public StorageDriver.@Nullable Entry publishedEntry() throws DriverException {
-    var entry = modified == null ? null : target.driver().stat(target.name());
+    var entry = modified == null ? null : driver.stat(name);
     return entry != null && entry.sizeBytes() == writtenBytes && entry.modified().equals(modified)
         ? entry
         : null;
@@ -170,10 +140,10 @@ final class SftpFileAssembler implements StorageDriver.AssembleHandle {
 
   private void closeFile() throws DriverException {
     try {
-      writer.close();
+      file.close();
     } finally {
       if (modified == null) {
-        target.driver().remove(target.tempName());
+        driver.remove(tempName);
       }
     }
   }

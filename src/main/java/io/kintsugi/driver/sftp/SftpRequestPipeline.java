@@ -58,6 +58,19 @@ final class SftpRequestPipeline {
     return send(SftpConstants.SSH_FXP_WRITE, request);
   }
 
+  /// Sends a `copy-data` request, which is acknowledged like a write, and returns its id.
+  int sendCopy(byte[] source, long sourcePosition, long lengthBytes, long position)
+      throws IOException {
+    var request = new ByteArrayBuffer();
+    request.putString(SftpFileAssembler.EXTENSION);
+    request.putBytes(source);
+    request.putLong(sourcePosition);
+    request.putLong(lengthBytes);
+    request.putBytes(handle);
+    request.putLong(position);
+    return client.send(SftpConstants.SSH_FXP_EXTENDED, request);
+  }
+
   /// Blocks only until the previous request has been sent.
   private int send(int type, Buffer request) throws IOException {
     return client.write(type, request).getId();

@@ -12,11 +12,13 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileNames;
+import io.kintsugi.driver.support.AtomicFileWriter;
+import io.kintsugi.driver.support.BlockingBackoff;
 import io.kintsugi.driver.support.ConnectionPool;
 import io.kintsugi.driver.support.PathValidator;
 import io.kintsugi.driver.support.ReadAheadBuffer;
+import io.kintsugi.driver.support.SequentialFileWriter;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.List;
@@ -164,14 +166,15 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public WriteHandle createNew(String name, long sizeBytes) throws DriverException {
-    return new SmbFile.SequentialWriter(create(name));
+    return new SequentialFileWriter(create(name));
   }
 
   @Override
   public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
     requireNoConflict(name);
     var tempName = TempFileNames.newSibling(name);
-    return new SmbAtomicWriter(this, name, tempName, create(tempName));
+    var file = create(tempName);
+    return new AtomicFileWriter(this, tempName, file, () -> replace(file, name));
   }
 
   @Override
@@ -197,15 +200,15 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public AppendHandle createAppending(String name) throws DriverException {
-    return new SmbFile.PositionalWriter(create(name));
+    return create(name);
   }
 
-  private SmbFile.Writer create(String name) throws DriverException {
+  private SmbFile create(String name) throws DriverException {
     var access = EnumSet.of(AccessMask.GENERIC_WRITE, AccessMask.DELETE);
-    return new SmbFile.Writer(createFile(name, access));
+    return createFile(name, access);
   }
 
-  private SmbFile createFile(String name, Set<AccessMask> access) throws DriverException {
+  SmbFile createFile(String name, Set<AccessMask> access) throws DriverException {
     return open(
         name,
         false,
@@ -246,17 +249,11 @@ public final class SmbDriver implements StorageDriver {
 
   @Override
   public ReadHandle openRead(String name) throws DriverException {
-    return new SmbFile.Reader(
-        open(
+    return open(
             name,
             true,
-            share -> openFile(share, name, EnumSet.of(AccessMask.GENERIC_READ), FILE_OPEN)),
-        readAheadPermits);
-  }
-
-  @Override
-  public ReadHandle openUncached(String name) throws DriverException {
-    return openRead(name);
+            share -> openFile(share, name, EnumSet.of(AccessMask.GENERIC_READ), FILE_OPEN))
+        .newReader(readAheadPermits);
   }
 
   @Override
@@ -301,17 +298,6 @@ public final class SmbDriver implements StorageDriver {
   }
 
   @Override
-  public byte[] readSmall(String name, int maxBytes) throws DriverException {
-    try (var file = openRead(name)) {
-      var content = ByteBuffer.allocate(maxBytes);
-      file.read(content, 0);
-      var bytes = new byte[content.position()];
-      content.flip().get(bytes);
-      return bytes;
-    }
-  }
-
-  @Override
   public void createSmall(String name, byte[] content) throws DriverException {
     try (var file = createNew(name, content.length)) {
       file.write(ByteBuffer.wrap(content));
@@ -325,10 +311,7 @@ public final class SmbDriver implements StorageDriver {
     // Check first, because opening truncates the file.
     requireNoConflict(name);
     var access = EnumSet.of(AccessMask.GENERIC_WRITE);
-    try (var file =
-        new SmbFile.SequentialWriter(
-            new SmbFile.Writer(
-                open(name, false, share -> openFile(share, name, access, FILE_OVERWRITE))))) {
+    try (var file = new SequentialFileWriter(open(name, access, FILE_OVERWRITE))) {
       file.write(ByteBuffer.wrap(content));
       file.flush();
     }
@@ -368,8 +351,42 @@ public final class SmbDriver implements StorageDriver {
         });
   }
 
-  Duration timeout() {
-    return settings.pool().timeout();
+  /// Atomically renames an open file over `name`, retrying while the target is open elsewhere.
+  void replace(SmbFile file, String name) throws DriverException {
+    var target = path(name);
+    requireNoConflict(name);
+    var backoff = new BlockingBackoff(name, settings.pool().timeout());
+    while (true) {
+      try {
+        file.perform(open -> {
+          open.rename(target, true);
+          return true;
+        });
+        return;
+      } catch (DriverException e) {
+        if (!(e.error() instanceof DriverError.AccessDenied)
+            && !(e.error() instanceof DriverError.AlreadyExists)) {
+          throw e;
+        }
+        if (isDirectory(name)) {
+          throw new DriverException(new DriverError.AlreadyExists(name), e);
+        }
+        if (!backoff.pause()) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private boolean isDirectory(String name) throws DriverException {
+    try {
+      return stat(name).kind() == Kind.DIRECTORY;
+    } catch (DriverException e) {
+      if (e.error() instanceof DriverError.NotFound) {
+        return false;
+      }
+      throw e;
+    }
   }
 
   @Override

@@ -9,6 +9,7 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.support.ConnectionPool;
 import io.kintsugi.driver.support.ReadAheadBuffer;
+import io.kintsugi.driver.support.RemoteFile;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -17,9 +18,8 @@ import java.util.Deque;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 
-/// An open SMB file, bound to the connection that opened it. If the connection fails, the caller
-/// must reopen the file.
-final class SmbFile implements StorageDriver.Handle {
+/// An open SMB file with pipelined reads and writes. Holds a connection lease until closed.
+final class SmbFile implements RemoteFile, ReadAheadBuffer.AsyncSource<Future<SMB2ReadResponse>> {
   interface Operation<T> {
     T call(File file) throws DriverException;
   }
@@ -27,8 +27,8 @@ final class SmbFile implements StorageDriver.Handle {
   private final String name;
   private final ConnectionPool<SmbConnection>.Lease lease;
   private final File file;
-
   private final SmbRequestPipeline pipeline;
+  private final Deque<SmbRequestPipeline.PendingWrite> pending = new ArrayDeque<>();
 
   SmbFile(String name, ConnectionPool<SmbConnection>.Lease lease, File file, Duration timeout) {
     this.name = name;
@@ -53,15 +53,93 @@ final class SmbFile implements StorageDriver.Handle {
     }
   }
 
-  void flush() throws DriverException {
+  @Override
+  public void write(ByteBuffer bytes, long position) throws DriverException {
+    perform(_ -> {
+      long pos = position;
+      while (bytes.hasRemaining()) {
+        if (pending.size() >= SmbRequestPipeline.MAX_IN_FLIGHT) {
+          pipeline.awaitWrite(pending.remove());
+        }
+        var write = pipeline.sendWrite(pos, bytes);
+        pending.add(write);
+        pos += write.lengthBytes();
+      }
+      return true;
+    });
+  }
+
+  @Override
+  public void flush() throws DriverException {
+    awaitWrites();
     perform(handle -> {
       handle.flush();
       return true;
     });
   }
 
+  /// Once the time is set explicitly, the server stops updating it for this handle.
+  @Override
+  public void setModifiedTime(Instant modified) throws DriverException {
+    awaitWrites();
+    var unchanged = FileBasicInformation.DONT_SET;
+    var info =
+        new FileBasicInformation(
+            unchanged, unchanged, FileTime.fromInstant(modified), unchanged, 0);
+    perform(handle -> {
+      handle.setFileInformation(info);
+      return true;
+    });
+  }
+
+  private void awaitWrites() throws DriverException {
+    perform(_ -> {
+      while (!pending.isEmpty()) {
+        pipeline.awaitWrite(pending.remove());
+      }
+      return true;
+    });
+  }
+
+  @Override
+  public long sizeBytes() throws DriverException {
+    return perform(handle -> handle.getFileInformation().getStandardInformation().getEndOfFile());
+  }
+
+  StorageDriver.ReadHandle newReader(Semaphore readAheadPermits) {
+    var window =
+        new ReadAheadBuffer.Window(pipeline.maxReadBytes(), SmbRequestPipeline.MAX_IN_FLIGHT);
+    return new ReadAheadBuffer<>(this, window, readAheadPermits);
+  }
+
+  @Override
+  public Future<SMB2ReadResponse> sendRead(long position, int lengthBytes) throws DriverException {
+    return perform(_ -> pipeline.sendRead(position, lengthBytes));
+  }
+
+  @Override
+  public ByteBuffer awaitRead(Future<SMB2ReadResponse> request) throws DriverException {
+    return perform(_ -> pipeline.awaitRead(request));
+  }
+
+  /// SMBJ discards unclaimed responses, so nothing needs draining.
+  @Override
+  public boolean discard(Future<SMB2ReadResponse> request) {
+    return false;
+  }
+
   @Override
   public void close() throws DriverException {
+    try {
+      if (lease.isValid()) {
+        awaitWrites();
+      }
+    } finally {
+      closeHandle();
+    }
+  }
+
+  private void closeHandle() throws DriverException {
     try (lease) {
       if (lease.isValid()) {
         perform(handle -> {
@@ -69,168 +147,6 @@ final class SmbFile implements StorageDriver.Handle {
           return true;
         });
       }
-    }
-  }
-
-  /// Pipelines positional writes.
-  static final class Writer {
-    private final SmbFile file;
-    private final Deque<SmbRequestPipeline.PendingWrite> pending = new ArrayDeque<>();
-
-    Writer(SmbFile file) {
-      this.file = file;
-    }
-
-    SmbFile file() {
-      return file;
-    }
-
-    void write(ByteBuffer bytes, long position) throws DriverException {
-      file.perform(_ -> {
-        long pos = position;
-        while (bytes.hasRemaining()) {
-          if (pending.size() >= SmbRequestPipeline.MAX_IN_FLIGHT) {
-            file.pipeline.awaitWrite(pending.remove());
-          }
-          var write = file.pipeline.sendWrite(pos, bytes);
-          pending.add(write);
-          pos += write.lengthBytes();
-        }
-        return true;
-      });
-    }
-
-    void flush() throws DriverException {
-      awaitWrites();
-      file.flush();
-    }
-
-    /// Once the time is set explicitly, the server stops updating it for this handle.
-    void setModifiedTime(Instant modified) throws DriverException {
-      awaitWrites();
-      var unchanged = FileBasicInformation.DONT_SET;
-      var info =
-          new FileBasicInformation(
-              unchanged, unchanged, FileTime.fromInstant(modified), unchanged, 0);
-      file.perform(handle -> {
-        handle.setFileInformation(info);
-        return true;
-      });
-    }
-
-    private void awaitWrites() throws DriverException {
-      file.perform(_ -> {
-        while (!pending.isEmpty()) {
-          file.pipeline.awaitWrite(pending.remove());
-        }
-        return true;
-      });
-    }
-
-    void close() throws DriverException {
-      try {
-        if (file.lease.isValid()) {
-          awaitWrites();
-        }
-      } finally {
-        file.close();
-      }
-    }
-  }
-
-  static final class SequentialWriter implements StorageDriver.WriteHandle {
-    private final Writer writer;
-    private long position;
-
-    SequentialWriter(Writer writer) {
-      this.writer = writer;
-    }
-
-    @Override
-    public void write(ByteBuffer bytes) throws DriverException {
-      int length = bytes.remaining();
-      writer.write(bytes, position);
-      position += length;
-    }
-
-    @Override
-    public void flush() throws DriverException {
-      writer.flush();
-    }
-
-    @Override
-    public void close() throws DriverException {
-      writer.close();
-    }
-  }
-
-  record PositionalWriter(Writer writer) implements StorageDriver.AppendHandle {
-    @Override
-    public void write(ByteBuffer bytes, long position) throws DriverException {
-      writer.write(bytes, position);
-    }
-
-    @Override
-    public void flush() throws DriverException {
-      writer.flush();
-    }
-
-    @Override
-    public void close() throws DriverException {
-      writer.close();
-    }
-  }
-
-  static final class Reader
-      implements StorageDriver.ReadHandle, ReadAheadBuffer.AsyncSource<Future<SMB2ReadResponse>> {
-    private final SmbFile file;
-    private final ReadAheadBuffer<Future<SMB2ReadResponse>> readAhead;
-
-    Reader(SmbFile file, Semaphore readAheadPermits) {
-      this.file = file;
-      var window =
-          new ReadAheadBuffer.Window(
-              file.pipeline.maxReadBytes(), SmbRequestPipeline.MAX_IN_FLIGHT);
-      readAhead = new ReadAheadBuffer<>(this, window, readAheadPermits);
-    }
-
-    @Override
-    public long sizeBytes() throws DriverException {
-      return file.perform(
-          handle -> handle.getFileInformation().getStandardInformation().getEndOfFile());
-    }
-
-    @Override
-    public void adviseSequentialRead(long from, long to) {
-      readAhead.adviseSequentialRead(from, to);
-    }
-
-    @Override
-    public int read(ByteBuffer target, long position) throws DriverException {
-      return readAhead.read(target, position);
-    }
-
-    @Override
-    public Future<SMB2ReadResponse> sendRead(long position, int lengthBytes)
-        throws DriverException {
-      return file.perform(_ -> file.pipeline.sendRead(position, lengthBytes));
-    }
-
-    @Override
-    public ByteBuffer awaitRead(Future<SMB2ReadResponse> request) throws DriverException {
-      return file.perform(_ -> file.pipeline.awaitRead(request));
-    }
-
-    /// SMBJ discards unclaimed responses, so nothing needs draining.
-    @Override
-    public boolean discard(Future<SMB2ReadResponse> request) {
-      return false;
-    }
-
-    @Override
-    public void close() throws DriverException {
-      readAhead.close();
-      file.close();
     }
   }
 }

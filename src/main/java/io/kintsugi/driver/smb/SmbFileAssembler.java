@@ -1,6 +1,5 @@
 package io.kintsugi.driver.smb;
 
-import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_CREATE;
 import static com.hierynomus.mssmb2.SMB2CreateDisposition.FILE_OPEN;
 
 import com.hierynomus.msdtyp.AccessMask;
@@ -12,7 +11,6 @@ import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileNames;
-import io.kintsugi.driver.support.PathValidator;
 import java.nio.ByteBuffer;
 import java.time.Instant;
 import java.util.EnumSet;
@@ -36,7 +34,6 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
   private final String name;
   private final String tempName;
   private final SmbFile file;
-  private final SmbFile.Writer writer;
   private final @Nullable File base;
   private long writtenBytes;
   private boolean closed;
@@ -48,7 +45,6 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
     this.name = name;
     this.tempName = tempName;
     this.file = file;
-    writer = new SmbFile.Writer(file);
     this.base = base;
   }
 
@@ -56,26 +52,13 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
       throws DriverException {
     driver.requireNoConflict(name);
     var tempName = TempFileNames.newSibling(name);
-    var file = create(driver, tempName);
+    var file = driver.createFile(tempName, ACCESS);
     try {
       return new SmbFileAssembler(
           driver, name, tempName, file, base == null ? null : openBase(driver, file, base));
     } catch (DriverException e) {
       new SmbFileAssembler(driver, name, tempName, file, null).close();
       throw e;
-    }
-  }
-
-  private static SmbFile create(SmbDriver driver, String tempName) throws DriverException {
-    try {
-      return driver.open(tempName, ACCESS, FILE_CREATE);
-    } catch (DriverException e) {
-      if (!(e.error() instanceof DriverError.NotFound)
-          || PathValidator.parent(tempName).isEmpty()) {
-        throw e;
-      }
-      driver.createDirectory(PathValidator.parent(tempName));
-      return driver.open(tempName, ACCESS, FILE_CREATE);
     }
   }
 
@@ -89,7 +72,7 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
     int length = bytes.remaining();
-    writer.write(bytes, writtenBytes);
+    file.write(bytes, writtenBytes);
     writtenBytes += length;
   }
 
@@ -119,7 +102,7 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
 
   @Override
   public void flush() throws DriverException {
-    writer.flush();
+    file.flush();
   }
 
   @Override
@@ -129,7 +112,7 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
 
   @Override
   public void setModifiedTime(Instant time) throws DriverException {
-    writer.setModifiedTime(time);
+    file.setModifiedTime(time);
   }
 
   /// Closes the file first, because some servers finalize the modification time only on close.
@@ -139,7 +122,7 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
     closeFiles();
     var time = driver.stat(tempName).modified();
     try (var staged = driver.open(tempName, EnumSet.of(AccessMask.DELETE), FILE_OPEN)) {
-      SmbAtomicWriter.replace(driver, staged, name);
+      driver.replace(staged, name);
       modified = time;
     }
   }
@@ -161,7 +144,7 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
           base.closeSilently();
         }
       } finally {
-        writer.close();
+        file.close();
       }
     }
   }

@@ -1,6 +1,7 @@
 package io.kintsugi.driver.support;
 
 import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -12,12 +13,14 @@ import org.jspecify.annotations.Nullable;
 /// keeps prefetching between reads.
 ///
 /// @param <Q> the handle of a pending read request
-public final class ReadAheadBuffer<Q> {
+public final class ReadAheadBuffer<Q> implements StorageDriver.ReadHandle {
   /// The maximum number of prefetching readers per driver. Others request only what they read.
   public static final int MAX_STREAMS = 16;
 
   /// Asynchronous reads of one remote file.
-  public interface AsyncSource<Q> {
+  public interface AsyncSource<Q> extends StorageDriver.Handle {
+    long sizeBytes() throws DriverException;
+
     Q sendRead(long position, int lengthBytes) throws DriverException;
 
     /// Returns the data of a read. Short reads can occur anywhere; empty means end of file.
@@ -52,6 +55,7 @@ public final class ReadAheadBuffer<Q> {
 
   /// Hints that `[from, to)` will be read in order. Does not block; prefetching starts with the
   /// first read.
+  @Override
   public void adviseSequentialRead(long from, long to) {
     if (!lock.tryLock()) {
       return;
@@ -83,6 +87,7 @@ public final class ReadAheadBuffer<Q> {
   }
 
   /// Fills the buffer. A short read means end of file.
+  @Override
   public int read(ByteBuffer target, long position) throws DriverException {
     if (lock.tryLock()) {
       try {
@@ -118,14 +123,21 @@ public final class ReadAheadBuffer<Q> {
     }
   }
 
-  /// Discards prefetched data and releases the permit.
-  public void close() {
+  @Override
+  public long sizeBytes() throws DriverException {
+    return source.sizeBytes();
+  }
+
+  /// Discards prefetched data, releases the permit and closes the file.
+  @Override
+  public void close() throws DriverException {
     lock.lock();
     try {
       cancel();
     } finally {
       lock.unlock();
     }
+    source.close();
   }
 
   private void cancel() {

@@ -4,6 +4,7 @@ import io.kintsugi.common.Digests;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import java.util.HexFormat;
+import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
@@ -28,6 +29,13 @@ public record S3ClientRequest(
   public static S3ClientRequest of(HttpMethod method, String key) {
     return new S3ClientRequest(
         method, key, new TreeMap<>(), new TreeMap<>(), null, Digests.EMPTY_SHA256);
+  }
+
+  public static S3ClientRequest completeUpload(String key, String uploadId, List<String> etags) {
+    return of(HttpMethod.POST, key)
+        .withQuery("uploadId", uploadId)
+        .withHeader("content-type", "application/xml")
+        .withBody(S3ResponseParser.completeUploadXml(etags));
   }
 
   public S3ClientRequest withQuery(String param, String value) {

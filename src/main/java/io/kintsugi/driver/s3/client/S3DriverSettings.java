@@ -198,10 +198,6 @@ public record S3DriverSettings(
     return with(builder -> builder.timeout = value);
   }
 
-  public S3DriverSettings withConnections(int value) {
-    return with(builder -> builder.connections = value);
-  }
-
   public S3DriverSettings withParts(long thresholdBytes, int bytesPerPart) {
     return with(builder -> {
       builder.multipartBytes = thresholdBytes;

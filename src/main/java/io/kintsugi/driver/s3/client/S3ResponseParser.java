@@ -247,7 +247,7 @@ public final class S3ResponseParser {
   /// Builds the body of a CompleteMultipartUpload request.
   ///
   /// @param etags the parts' ETags in order
-  public static byte[] completeUploadXml(List<String> etags) {
+  static byte[] completeUploadXml(List<String> etags) {
     var xml =
         new StringBuilder(
             "<CompleteMultipartUpload xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">");

@@ -105,7 +105,10 @@ class S3HttpClientTest {
           return false;
         };
     write("objects/0a1/x", SMALL);
-    assertThat(driver.detectedLimitations()).singleElement().asString().contains("twice");
+    assertThat(driver.detectedLimitations())
+        .singleElement()
+        .asString()
+        .contains("conditional writes");
     server.requests.clear();
     assertThat(errorOf(() -> driver.createNew("objects/0a1/x", 1)))
         .isEqualTo(new DriverError.AlreadyExists("objects/0a1/x"));
@@ -221,9 +224,9 @@ class S3HttpClientTest {
     "429,'',Throttled",
     "503,ServiceUnavailable,Throttled",
     "502,'',Disconnected",
-    "403,QuotaExceeded,Full",
-    "507,'',Full",
-    "403,AccessDenied,Denied",
+    "403,QuotaExceeded,NoSpace",
+    "507,'',NoSpace",
+    "403,AccessDenied,AccessDenied",
     "403,SignatureDoesNotMatch,Misconfigured",
     "403,InvalidAccessKeyId,Misconfigured",
     "404,NoSuchBucket,Misconfigured",
