@@ -3,7 +3,6 @@ package io.kintsugi.core;
 import org.jspecify.annotations.Nullable;
 
 /// Stable error codes shared by all features, each with the HTTP status that the REST API returns.
-
 public enum FailureCode {
   /// The input is malformed or has one invalid field.
   INVALID_REQUEST(400),

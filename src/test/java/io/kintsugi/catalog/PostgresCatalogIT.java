@@ -1,9 +1,9 @@
 package io.kintsugi.catalog;
 
 import io.kintsugi.core.bus.MessageBus;
-/// Runs the conformance suite against the real catalog.
 import org.junit.jupiter.api.AfterAll;
 
+/// Runs the conformance suite against the real catalog.
 class PostgresCatalogIT extends CatalogConformance {
   private final CatalogFixture catalog = new CatalogFixture();
 

@@ -1,8 +1,6 @@
 package io.kintsugi.testing;
 
 import static io.kintsugi.testing.InMemoryCatalog.handle;
-/// The garbage collection state of [InMemoryCatalog] for origins `a` and `b`. Tests supply the
-/// garbage and the orphan decisions.
 
 import io.kintsugi.contract.catalog.CatalogGcContract;
 import io.kintsugi.contract.catalog.CatalogGcContract.GarbageShard;
@@ -26,6 +24,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
+/// The garbage collection state of [InMemoryCatalog] for origins `a` and `b`. Tests supply the
+/// garbage and the orphan decisions.
 public final class FakeCatalogGc {
   public static final long EPOCH = 17;
   public static final long FILE_COUNT = 500;

@@ -11,7 +11,6 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import org.jspecify.annotations.Nullable;
 
 /// A heal task together with the write session that claimed it.
-
 public record HealClaim(HealTask task, WriteSession session) {
   /// The outcome of one repair attempt.
   ///
