@@ -138,10 +138,11 @@ class ObjectVerticleTest extends ObjectTestBase {
 
   @Test
   void instancesUseSeparateSessions() throws Exception {
+    fixture.awaitUntil(() -> fixture.catalog.sessionCount.get() == 1);
     await(vertx.undeploy(deploymentId));
-    long opened = fixture.catalog.sessionCount.get();
+
     deploy(CONFIG, 64_000_000, 2);
-    fixture.awaitUntil(() -> fixture.catalog.sessionCount.get() == opened + 2);
+    fixture.awaitUntil(() -> fixture.catalog.sessionCount.get() == 3);
     for (int i = 0; i < 6; i++) {
       var body = ObjectFixture.randomBytes(i, 1000);
       fixture.put("k" + i, body);
@@ -149,7 +150,7 @@ class ObjectVerticleTest extends ObjectTestBase {
     }
     assertThat(fixture.catalog.objects.commits)
         .extracting(CommitObject::sessionId)
-        .contains(InMemoryCatalog.sessionId(opened + 1), InMemoryCatalog.sessionId(opened + 2));
+        .contains(InMemoryCatalog.sessionId(2), InMemoryCatalog.sessionId(3));
     assertThat(fixture.catalog.objects.commits)
         .extracting(CommitObject::versionId)
         .doesNotHaveDuplicates();
