@@ -5,7 +5,7 @@ import io.kintsugi.format.WriteId;
 import java.util.HexFormat;
 import java.util.TreeSet;
 
-/// A lease from the catalog under which a writer allocates unique write ids. Its low-water mark
+/// A lease from the catalog under which a writer allocates unique write ids. Its low watermark
 /// shows the garbage collector which ids may still be committed.
 public final class WriteSession {
   private final String sessionId;
@@ -23,7 +23,7 @@ public final class WriteSession {
     extendLease(requestedNanos);
   }
 
-  /// Holds back the low-water mark until the outcome of a write is known.
+  /// Holds back the low watermark until the outcome of a write is known.
   public final class Reservation {
     private final WriteId writeId;
 
@@ -44,7 +44,7 @@ public final class WriteSession {
     }
   }
 
-  /// Allocates an id and keeps the low-water mark from passing it until the reservation is
+  /// Allocates an id and keeps the low watermark from passing it until the reservation is
   /// released.
   public Reservation reserve() {
     var reservation = new Reservation(nextWriteId());

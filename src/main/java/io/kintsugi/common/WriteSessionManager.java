@@ -28,7 +28,7 @@ public final class WriteSessionManager {
   private @Nullable WriteSession current;
   private @Nullable Future<WriteSession> opening;
 
-  /// @param holder the name of the writing feature, for diagnostics
+  /// @param holder the name of the writing feature, which identifies its sessions across restarts
   public WriteSessionManager(RuntimeEnvironment env, String holder) {
     this(env, holder, _ -> {});
   }
@@ -120,7 +120,7 @@ public final class WriteSessionManager {
   }
 
   /// Stops using the session for new writes, because a commit with an unknown outcome blocks its
-  /// low-water mark. Writes in progress continue.
+  /// low watermark. Writes in progress continue.
   public void retire(WriteSession session) {
     if (session == current) {
       current = null;

@@ -189,7 +189,7 @@ final class PackCompactor {
         .compose(_ -> copyInBatches(context, sourcePack, remaining));
   }
 
-  /// Holds the write session's low-water mark until the batch is committed.
+  /// Holds the write session's low watermark until the batch is committed.
   private Future<Void> copyBatch(
       GcTaskContext context, WriteSession session, String sourcePack, List<RecordRow> rows) {
     var hold = session.reserve();

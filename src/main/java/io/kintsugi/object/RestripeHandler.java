@@ -344,7 +344,7 @@ final class RestripeHandler {
         .onFailure(cause -> {
           var failure = KintsugiException.from(cause);
           if (RetryPolicy.isRetryable(failure)) {
-            // The swap may have committed, so the low-water mark must not pass it.
+            // The swap may have committed, so the low watermark must not pass it.
             sessions.retire(session);
             return;
           }

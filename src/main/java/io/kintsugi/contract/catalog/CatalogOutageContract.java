@@ -48,7 +48,7 @@ public final class CatalogOutageContract {
   ///
   /// @param since when the outage started; brief recoveries do not reset it
   /// @param markedLost whether an operator marked the origin as lost
-  /// @param out whether its shards count as ABSENT
+  /// @param out whether its shards are to be rebuilt elsewhere
   public record Outage(String originId, Instant since, boolean markedLost, boolean out) {}
 
   /// Records the observed availability of origins. Idempotent.

@@ -105,7 +105,7 @@ public final class ObjectCommitter {
 
   /// Commits are idempotent by write id, so they are retried until the outcome is known. After the
   /// deadline nothing is rolled back, because the commit may have succeeded. The session is retired
-  /// instead, and its low-water mark never passes this write.
+  /// instead, and its low watermark never passes this write.
   private <A> Future<A> commitWithRetry(
       WriteJob job,
       WriteSession.Reservation reservation,

@@ -79,7 +79,7 @@ public final class FileStat {
   }
 
   /// Creates the parents of `path` below `requiredDirectory`. The caller must sync them before
-  /// publishing. Fails with [DriverError.Exists] if a parent is a file or link.
+  /// publishing. Fails with [DriverError.AlreadyExists] if a parent is a file or link.
   public static void createParentDirectories(
       FileOrigin origin, String requiredDirectory, String path) throws DriverException {
     requireDirectory(origin, requiredDirectory);
