@@ -23,12 +23,13 @@
     <errorprone.version>2.50.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
     <jmh.version>1.37</jmh.version>
-    <test.forks>2</test.forks>
+    <test.forks>3</test.forks>
     <it.excluded>long</it.excluded>
     <it.forks>2</it.forks>
     <jvm.flags>@bin/compiler.options --add-modules=jdk.incubator.vector --enable-native-access=ALL-UNNAMED --sun-misc-unsafe-memory-access=allow</jvm.flags>
-    <!-- Less CPU time for garbage collection and JIT compilation; see the directives file. -->
-    <test.jvm.flags>-Xms512m -Xmx1g -XX:+UseSerialGC -XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput -XX:CompilerDirectivesFile=src/test/resources/jit-directives.json</test.jvm.flags>
+    <!-- Less CPU time for garbage collection and JIT compilation; see the directives file.
+         Tests that measure the heap need a full collection to leave no dead objects. -->
+    <test.jvm.flags>-Xms512m -Xmx1g -XX:+UseSerialGC -XX:MarkSweepDeadRatio=0 -XX:+UnlockDiagnosticVMOptions -XX:-DisplayVMOutput -XX:CompilerDirectivesFile=src/test/resources/jit-directives.json</test.jvm.flags>
   </properties>
 
   <dependencyManagement>

@@ -44,8 +44,7 @@ public final class WriteSession {
     }
   }
 
-  /// Allocates an id and keeps the low watermark from passing it until the reservation is
-  /// released.
+  /// Allocates an id and keeps the low watermark from passing it until the reservation is released.
   public Reservation reserve() {
     var reservation = new Reservation(nextWriteId());
     reservedCounters.add(reservation.writeId().counter());

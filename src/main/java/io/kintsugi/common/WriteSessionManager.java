@@ -21,6 +21,7 @@ public final class WriteSessionManager {
   private static final Logger LOG = LoggerFactory.getLogger(WriteSessionManager.class);
   private static final long OPEN_TIMEOUT_MILLIS = 10_000;
   private static final long CLOSE_TIMEOUT_MILLIS = 2_000;
+  private static final long RENEWAL_RETRY_MILLIS = 1_000;
 
   private final RuntimeEnvironment env;
   private final String holder;
@@ -105,7 +106,8 @@ public final class WriteSessionManager {
     if (failure.is(FailureCode.CONFLICT) || failure.is(FailureCode.NOT_FOUND)) {
       invalidate(session, failure.text());
     } else {
-      scheduleRenewal(session);
+      long delayMillis = Math.min(RENEWAL_RETRY_MILLIS, session.leaseMillis() / 3);
+      env.after(Duration.ofMillis(delayMillis), () -> renew(session));
     }
   }
 

@@ -17,7 +17,7 @@ sealed interface GcEligibility {
   /// catalog.
   record TooManyOrphans(long orphans, long referencedFiles) implements GcEligibility {
     String reason() {
-      return "%d of %d files appear to be orphans; check that the catalog is current, then run 'kintsugi gc --confirm-orphans' for this origin"
+      return "%d of %d files appear to be orphans; check that the catalog is current, then run 'kintsugi gc run --confirm-orphans ORIGIN'"
           .formatted(orphans, orphans + referencedFiles);
     }
   }

@@ -17,7 +17,8 @@ public record ErrorResponse(
     String message,
     JsonObject details,
     Map<String, String> headers) {
-  private static final Pattern BUS_ADDRESS = Pattern.compile("\\b\\w+\\.call\\.[\\w.@-]+");
+  private static final Pattern BUS_ADDRESS =
+      Pattern.compile("\\b\\w+\\.call\\.[a-z-]+\\.v\\d+(@[\\w.-]+)?");
   private static final int PRECONDITION_FAILED = 412;
   private static final Map<String, String> RETRY_SOON = Map.of("Retry-After", "1");
 

@@ -7,6 +7,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Map;
@@ -76,12 +77,15 @@ final class ShardSamples {
   private static byte[] blocks(PartialManifest draft, int index, byte[] data) {
     var layout = draft.layout();
     var geometry = layout.geometry();
+    int k = geometry.k();
+    var parityRow = new int[index < k ? 0 : k];
+    Arrays.setAll(parityRow, j -> k == 1 ? 1 : coefficient(k, index - k, j));
     var out = new ByteArrayOutputStream();
     for (int s = 0; s < layout.stripes(); s++) {
       int cell = layout.cellBytes(s);
       var block = new byte[StripeLayout.BLOCK_HEADER_BYTES + cell];
       for (int i = 0; i < cell; i++) {
-        block[StripeLayout.BLOCK_HEADER_BYTES + i] = symbol(layout, index, s, i, data);
+        block[StripeLayout.BLOCK_HEADER_BYTES + i] = symbol(layout, parityRow, index, s, i, data);
       }
       ShardBlock.encodeHeader(
           block, 0, draft.writeId(), index, geometry.k(), geometry.m(), s, cell);
@@ -90,7 +94,8 @@ final class ShardSamples {
     return out.toByteArray();
   }
 
-  private static byte symbol(StripeLayout layout, int index, int stripe, int pos, byte[] data) {
+  private static byte symbol(
+      StripeLayout layout, int[] parityRow, int index, int stripe, int pos, byte[] data) {
     int k = layout.geometry().k();
     if (index < k) {
       return pos < layout.dataBytes(stripe, index)
@@ -99,8 +104,7 @@ final class ShardSamples {
     }
     int parity = 0;
     for (int j = 0; j < k; j++) {
-      int factor = k == 1 ? 1 : coefficient(k, index - k, j);
-      parity ^= multiply(factor, symbol(layout, j, stripe, pos, data) & 0xff);
+      parity ^= multiply(parityRow[j], symbol(layout, parityRow, j, stripe, pos, data) & 0xff);
     }
     return (byte) parity;
   }

@@ -1,6 +1,5 @@
 package io.kintsugi.core.diagnostics;
 
-import io.vertx.core.Context;
 import io.vertx.core.Vertx;
 import io.vertx.core.internal.ContextInternal;
 import io.vertx.core.internal.VertxBootstrap;
@@ -25,9 +24,8 @@ public final class TraceContext {
 
   /// Returns the current trace id, or null outside a request.
   public static @Nullable String current() {
-    return Vertx.currentContext() instanceof Context context
-        ? context.getLocal(LOCAL, AccessMode.CONCURRENT)
-        : null;
+    var context = Vertx.currentContext();
+    return context == null ? null : context.getLocal(LOCAL, AccessMode.CONCURRENT);
   }
 
   /// Sets the trace id of the current request's context.

@@ -352,7 +352,7 @@ public final class SegmentRepair {
     // A backfill task ends here. OutageMonitor queues it again when the pool changes.
     var reason =
         BackfillBlockReason.NO_SPARE_DOMAIN
-            + ": no spare failure domain for the shards of out origins";
+            + ": no spare failure domain for the shards of origins that are marked out";
     return claim.isFullCheck()
         ? retryLater(reason)
         : trimmer
