@@ -34,6 +34,8 @@ sealed interface WriteQuorum {
     return layout.k() + Math.min(1, layout.m());
   }
 
+  /// Decides whether to commit, wait or fail.
+  ///
   /// @param medianNanos the median flush latency of the durable shards
   /// @param graceNanos the minimum wait for stragglers
   static WriteQuorum decide(ShardCounts counts, long medianNanos, long graceNanos) {

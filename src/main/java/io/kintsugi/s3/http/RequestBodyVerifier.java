@@ -103,7 +103,7 @@ public final class RequestBodyVerifier {
     }
     if (sha256 != null && payload instanceof PayloadSigningMode.Hashed(var expected)) {
       var actual = HexFormat.of().formatHex(sha256.digest());
-      if (!Digests.constantTimeEquals(actual, expected)) {
+      if (!Digests.constantTimeEquals(expected, actual)) {
         throw new S3GatewayException(
             S3ErrorCode.SHA256_MISMATCH,
             S3ErrorCode.SHA256_MISMATCH.defaultMessage(),
@@ -129,7 +129,7 @@ public final class RequestBodyVerifier {
       expected = normalizeBase64(value, header, declared.algorithm().widthBytes());
     }
     var actual = Base64.getEncoder().encodeToString(declared.checksum().value());
-    if (!Digests.constantTimeEquals(actual, expected)) {
+    if (!Digests.constantTimeEquals(expected, actual)) {
       throw S3GatewayException.of(
           S3ErrorCode.BAD_DIGEST,
           "The " + declared.algorithm() + " you specified did not match the calculated checksum.");
