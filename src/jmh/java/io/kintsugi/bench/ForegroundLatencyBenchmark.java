@@ -9,15 +9,15 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Random;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Predicate;
 import java.util.stream.IntStream;
 
-/// Measures client p99 latency at half the maximum load, with and without a full-origin heal at the
-/// default policy. Latency counts from an operation's scheduled start, to avoid coordinated
-/// omission.
+/// Measures the rate of a full-origin heal under a trickle of requests and under saturating load,
+/// and its effect on client p99 latency at half the maximum load. Latency counts from an
+/// operation's scheduled start, to avoid coordinated omission.
 public final class ForegroundLatencyBenchmark {
   private static final int CLIENTS = 16;
   private static final int OBJECTS = 256;
@@ -25,11 +25,12 @@ public final class ForegroundLatencyBenchmark {
   private static final int PUT_BYTES = 256 << 10;
   private static final int PUTS_IN_TEN = 3;
   private static final int STORED_BYTES = 64 << 20;
-  private static final int ORIGINS = 8;
   private static final int STORED_SHARD_MIN_BYTES = 8 << 20;
-  private static final long WARM_UP_SECONDS = 40;
-  private static final long LEAD_SECONDS = 10;
-  private static final double MILLI = 1e6;
+  private static final double TRICKLE_PER_SECOND = 2;
+  private static final double SATURATING = Double.POSITIVE_INFINITY;
+
+  /// Unmeasured time in which the node adjusts to a new load.
+  private static final long LEAD_MILLIS = 2_500;
 
   private final BenchNode node;
   private final Path data;
@@ -42,91 +43,78 @@ public final class ForegroundLatencyBenchmark {
     new Random(3).nextBytes(put);
   }
 
-  /// Sorted latencies of one round.
-  private record Round(long[] nanos, long[] gets, long[] puts, double perSecond) {
-    double millis(double quantile) {
-      return millis(nanos, quantile);
-    }
+  private record Measurement(double seconds, double perSecond, double p99Millis) {}
 
-    String formatP99ByMethod() {
-      return String.format(Locale.ROOT, "%.0f + %.0f", millis(gets, 0.99), millis(puts, 0.99));
-    }
+  private record Sample(long nanos, long due) {}
 
-    private static double millis(long[] nanos, double quantile) {
-      return nanos[(int) Math.min(nanos.length - 1, Math.ceil(quantile * nanos.length))] / MILLI;
-    }
-  }
-
-  private record Sample(long nanos, boolean put, long due) {}
-
-  /// Arguments: round pairs (default 7), seconds per round (60), GiB to heal (6), an empty
-  /// directory.
+  /// Arguments: rounds (default 5), seconds per baseline (20), GiB stored (6), `throttle_mbps` (the
+  /// node's default), an empty directory.
   public static void main(String[] arguments) throws Exception {
-    int pairs = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 7;
-    int seconds = arguments.length > 1 ? Integer.parseInt(arguments[1]) : 60;
+    int rounds = arguments.length > 0 ? Integer.parseInt(arguments[0]) : 5;
+    int seconds = arguments.length > 1 ? Integer.parseInt(arguments[1]) : 20;
     int gib = arguments.length > 2 ? Integer.parseInt(arguments[2]) : 6;
     var data =
-        arguments.length > 3
-            ? Files.createDirectories(Path.of(arguments[3]))
+        arguments.length > 4
+            ? Files.createDirectories(Path.of(arguments[4]))
             : Files.createTempDirectory("kintsugi-bench");
     try (var node = BenchNode.start(data)) {
-      new ForegroundLatencyBenchmark(node, data).run(pairs, seconds, gib);
+      var benchmark = new ForegroundLatencyBenchmark(node, data);
+      if (arguments.length > 3) {
+        benchmark.setHealPolicy("throttle_mbps", arguments[3]);
+      }
+      benchmark.run(rounds, seconds, gib);
     } finally {
-      if (arguments.length < 4) {
+      if (arguments.length < 5) {
         BenchNode.remove(data);
       }
     }
   }
 
-  private void run(int pairs, int seconds, int gib) throws Exception {
+  private void run(int rounds, int seconds, int gib) throws Exception {
     fill(gib);
-    load(Double.POSITIVE_INFINITY, Math.min(WARM_UP_SECONDS, 2L * seconds));
-    double maxRate = load(Double.POSITIVE_INFINITY, seconds / 2).perSecond();
-    double targetRate = maxRate / 2;
-    System.out.printf(
-        Locale.ROOT,
-        "at most %.0f operations/s from %d clients; half of it: %.0f%n",
-        maxRate,
-        CLIENTS,
-        targetRate);
-    load(targetRate, seconds / 2);
-    var ratios = new double[pairs];
-    // The first pair warms up the JIT for the heal path.
-    for (int pair = -1; pair < pairs; pair++) {
-      var baseline = loadWithScan(targetRate, seconds);
-      long startNanos = System.nanoTime();
-      int broken = breakOrigin(1 + (pair + 1) % ORIGINS);
-      var duringHeal = loadWithScan(targetRate, seconds);
-      boolean stillHealing = isHealing();
-      awaitHealed();
-      double healed = (System.nanoTime() - startNanos) / 1e9;
-      double ratio = duringHeal.millis(0.99) / baseline.millis(0.99);
-      if (pair >= 0) {
-        ratios[pair] = ratio;
-      }
+    // Warm up the JIT.
+    measureHeal(SATURATING);
+    measureBaseline(SATURATING, seconds);
+    measureHeal(0);
+    double halfLoad = measureBaseline(SATURATING, seconds).perSecond() / 2;
+    System.out.printf(Locale.ROOT, "half load: %.0f operations/s%n", halfLoad);
+    var trickleRatios = new double[rounds];
+    var saturatedRatios = new double[rounds];
+    var latencyRatios = new double[rounds];
+    for (int round = 0; round < rounds; round++) {
+      var idle = measureHeal(0);
+      var trickle = measureHeal(TRICKLE_PER_SECOND);
+      var saturated = measureHeal(SATURATING);
+      var baseline = measureBaseline(halfLoad, seconds);
+      var half = measureHeal(halfLoad);
+      trickleRatios[round] = idle.seconds() / trickle.seconds();
+      saturatedRatios[round] = idle.seconds() / saturated.seconds();
+      latencyRatios[round] = half.p99Millis() / baseline.p99Millis();
       System.out.printf(
           Locale.ROOT,
-          "%s  p50 %.1f -> %.1f ms  p99 %.1f -> %.1f ms (GET + PUT %s -> %s)  ratio %.2f  %d shards"
-              + " healed in %.0f s%s%n",
-          pair < 0 ? "warm-up" : "pair " + pair,
-          baseline.millis(0.5),
-          duringHeal.millis(0.5),
-          baseline.millis(0.99),
-          duringHeal.millis(0.99),
-          baseline.formatP99ByMethod(),
-          duringHeal.formatP99ByMethod(),
-          ratio,
-          broken,
-          healed,
-          stillHealing ? "" : " (before the round had ended)");
+          "heal idle %.1f s, trickle %.1f s, saturated %.1f s, half load %.1f s;"
+              + " p99 %.1f -> %.1f ms%n",
+          idle.seconds(),
+          trickle.seconds(),
+          saturated.seconds(),
+          half.seconds(),
+          baseline.p99Millis(),
+          half.p99Millis());
     }
+    printMedian("heal rate, trickle / idle (target >= 0.8)", trickleRatios);
+    printMedian("heal rate, saturated / idle (target >= 0.2)", saturatedRatios);
+    printMedian("client p99 at half load, heal / no heal (target <= 2)", latencyRatios);
+  }
+
+  private static void printMedian(String label, double[] ratios) {
     Arrays.sort(ratios);
     System.out.printf(
         Locale.ROOT,
-        "median ratio of p99 %.2f, from %.2f to %.2f%n",
-        ratios[pairs / 2],
+        "%s: %.2f (%.2f to %.2f)%n",
+        label,
+        ratios[ratios.length / 2],
         ratios[0],
-        ratios[pairs - 1]);
+        ratios[ratios.length - 1]);
   }
 
   private void fill(int gib) throws Exception {
@@ -145,72 +133,82 @@ public final class ForegroundLatencyBenchmark {
     }
   }
 
-  /// Runs one round. A quick scan during its lead time finds the damage and starts the heals.
-  private Round loadWithScan(double perSecond, long seconds) throws Exception {
-    try (var executor = Executors.newSingleThreadExecutor()) {
-      var round = executor.submit(() -> load(perSecond, LEAD_SECONDS, seconds));
-      node.scan("Quick");
-      return round.get();
+  private Measurement measureBaseline(double perSecond, int seconds) throws Exception {
+    return measure(
+        perSecond,
+        () -> {
+          TimeUnit.SECONDS.sleep(seconds);
+          return null;
+        });
+  }
+
+  /// Queues the damage first, so that the scan is not part of the measurement.
+  private Measurement measureHeal(double perSecond) throws Exception {
+    setHealPolicy("auto_heal_enabled", false);
+    breakOrigin();
+    node.scan("Quick");
+    if (!hasHeals("Queued")) {
+      throw new IllegalStateException("The scan queued no heals");
     }
+    return measure(
+        perSecond,
+        () -> {
+          setHealPolicy("auto_heal_enabled", true);
+          // A task can be claimed or released between two requests.
+          while (hasHeals("Running") || hasHeals("Queued") || hasHeals("Running")) {
+            TimeUnit.MILLISECONDS.sleep(100);
+          }
+          return null;
+        });
   }
 
-  private Round load(double perSecond, long seconds) throws Exception {
-    return load(perSecond, 0, seconds);
-  }
-
-  /// @param perSecond target rate, or infinity for a closed loop
-  /// @param leadSeconds unmeasured time at the start
-  private Round load(double perSecond, long leadSeconds, long seconds) throws Exception {
-    long begin = System.nanoTime();
-    long measureFromNanos = begin + TimeUnit.SECONDS.toNanos(leadSeconds);
-    long end = measureFromNanos + TimeUnit.SECONDS.toNanos(seconds);
-    double gapNanos = perSecond == Double.POSITIVE_INFINITY ? 0 : CLIENTS * 1e9 / perSecond;
+  /// Runs `action` under client load and measures the operations that were due in the meantime.
+  private Measurement measure(double perSecond, Callable<?> action) throws Exception {
+    var stop = new CountDownLatch(1);
     try (var threads = Executors.newFixedThreadPool(CLIENTS)) {
       var clients =
-          IntStream.range(0, CLIENTS)
-              .mapToObj(
-                  client -> (Callable<List<Sample>>) () -> runClient(client, begin, end, gapNanos))
+          IntStream.range(0, perSecond == 0 ? 0 : CLIENTS)
+              .mapToObj(client -> threads.submit(() -> runClient(client, perSecond, stop)))
               .toList();
-      var all = new ArrayList<Sample>();
-      for (var samples : threads.invokeAll(clients)) {
-        samples.get().stream()
-            .filter(sample -> sample.due() - measureFromNanos >= 0)
-            .forEach(all::add);
+      TimeUnit.MILLISECONDS.sleep(LEAD_MILLIS);
+      long startNanos = System.nanoTime();
+      try {
+        action.call();
+      } finally {
+        stop.countDown();
       }
-      double rate = all.size() * 1e9 / (System.nanoTime() - measureFromNanos);
-      return new Round(
-          sorted(all, _ -> true), sorted(all, d -> !d.put()), sorted(all, Sample::put), rate);
+      double seconds = (System.nanoTime() - startNanos) / 1e9;
+      var samples = new ArrayList<Sample>();
+      for (var client : clients) {
+        samples.addAll(client.get());
+      }
+      var nanos =
+          samples.stream()
+              .filter(sample -> sample.due() >= startNanos)
+              .mapToLong(Sample::nanos)
+              .sorted()
+              .toArray();
+      double p99Millis = nanos.length == 0 ? Double.NaN : nanos[nanos.length * 99 / 100] / 1e6;
+      return new Measurement(seconds, nanos.length / seconds, p99Millis);
     }
   }
 
-  private static long[] sorted(List<Sample> all, Predicate<Sample> filter) {
-    return all.stream().filter(filter).mapToLong(Sample::nanos).sorted().toArray();
-  }
-
-  private List<Sample> runClient(int client, long startNanos, long end, double gapNanos)
+  private List<Sample> runClient(int client, double perSecond, CountDownLatch stop)
       throws Exception {
     var random = new Random(client);
     var samples = new ArrayList<Sample>();
-    double due = startNanos + gapNanos * random.nextDouble();
-    while (true) {
-      long from = gapNanos == 0 ? System.nanoTime() : (long) due;
-      if (from >= end) {
-        return samples;
-      }
-      long early = from - System.nanoTime();
-      if (early > 0) {
-        TimeUnit.NANOSECONDS.sleep(early);
-      }
-      boolean put = operate(random);
-      samples.add(new Sample(System.nanoTime() - from, put, from));
-      due += gapNanos;
+    long gapNanos = (long) (CLIENTS * 1e9 / perSecond);
+    long due = System.nanoTime() + gapNanos * client / CLIENTS;
+    while (!stop.await(due - System.nanoTime(), TimeUnit.NANOSECONDS)) {
+      operate(random);
+      samples.add(new Sample(System.nanoTime() - due, due));
+      due = gapNanos == 0 ? System.nanoTime() : due + gapNanos;
     }
+    return samples;
   }
 
-  /// Runs one operation and returns whether it was a PUT.
-  private boolean operate(Random random) throws Exception {
-    boolean puts = random.nextInt(10) < PUTS_IN_TEN;
-    if (puts) {
+  private void operate(Random random) throws Exception {
+    if (random.nextInt(10) < PUTS_IN_TEN) {
       // Reuse keys so that the catalog does not grow with the run time.
       node.s3().put("/hot/put-" + keyCounter.getAndIncrement() % 1000, put);
     } else {
@@ -219,12 +217,11 @@ public final class ForegroundLatencyBenchmark {
         throw new IllegalStateException(actual.length + " bytes came back");
       }
     }
-    return puts;
   }
 
   /// Deletes the large objects' shards from one origin.
-  private int breakOrigin(int origin) throws IOException {
-    try (var paths = Files.walk(data.resolve("origins/disk-" + origin + "/objects"))) {
+  private void breakOrigin() throws IOException {
+    try (var paths = Files.walk(data.resolve("origins/disk-1/objects"))) {
       var shards =
           paths
               .filter(path -> Files.isRegularFile(path))
@@ -233,21 +230,16 @@ public final class ForegroundLatencyBenchmark {
       for (var shard : shards) {
         Files.delete(shard);
       }
-      return shards.size();
     }
   }
 
-  private boolean isHealing() throws Exception {
-    return !node.request("GET", "/admin/heal", "").path("active").isEmpty();
+  private boolean hasHeals(String status) throws Exception {
+    return !node.request("GET", "/admin/heal?limit=1&status=" + status, "")
+        .path("automatic")
+        .isEmpty();
   }
 
-  private void awaitHealed() throws Exception {
-    // There may be short idle gaps between heals.
-    for (int idlePolls = 0; idlePolls < 20; idlePolls++) {
-      if (isHealing()) {
-        idlePolls = 0;
-      }
-      TimeUnit.MILLISECONDS.sleep(200);
-    }
+  private void setHealPolicy(String field, Object value) throws Exception {
+    node.request("PUT", "/admin/policy/heal", "{\"" + field + "\":" + value + "}");
   }
 }

@@ -378,7 +378,7 @@ public final class CatalogVerticle extends VerticleBase {
     fenceChecked.handle(CatalogHealContract.CLAIM_HEALS, claims::claim);
     fenceChecked.handle(CatalogHealContract.RENEW_HEAL, claims::renew);
     fenceChecked.handle(CatalogHealContract.RESET_HEAL_BACKOFF, claims::resetBackoff);
-    dispatcher.handle(CatalogHealContract.LIST_ACTIVE_HEALS, claims::listActive);
+    dispatcher.handle(CatalogHealContract.LIST_HEAL_TASKS, claims::listTasks);
     dispatcher.handle(
         CatalogHealContract.GET_HEAL_QUEUE, new HealClaimRepository(countDb)::getQueueStats);
     var journalAsync = dispatcher.withMode(Mode.JOURNAL_ASYNC);

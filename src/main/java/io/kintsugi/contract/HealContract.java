@@ -1,10 +1,10 @@
 package io.kintsugi.contract;
 
-import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
-import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTasks;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListHealTasks;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealOutcome;
@@ -40,8 +40,8 @@ public final class HealContract {
 
   public static final RpcMethod<HealId, HealRequest> CANCEL_HEAL =
       new RpcMethod<>("heal.call.cancel-heal.v1", HealId.class, HealRequest.class);
-  public static final RpcMethod<ListActiveHeals, ActiveHeals> LIST_ACTIVE_HEALS =
-      new RpcMethod<>("heal.call.list-active-heals.v1", ListActiveHeals.class, ActiveHeals.class);
+  public static final RpcMethod<ListHealTasks, HealTasks> LIST_HEAL_TASKS =
+      new RpcMethod<>("heal.call.list-heal-tasks.v1", ListHealTasks.class, HealTasks.class);
   public static final RpcMethod<SubsystemStatus.GetStatus, SubsystemStatus> STATUS =
       new RpcMethod<>(
           "heal.call.status.v1", SubsystemStatus.GetStatus.class, SubsystemStatus.class);

@@ -187,13 +187,10 @@ public final class ObjectContract {
       int number,
       @Nullable String requestId) {}
 
-  /// The foreground load of one verticle instance, published every second while it is active.
+  /// The load of one verticle instance since its previous report. An idle instance sends none.
   ///
-  /// @param source identifies the instance
-  /// @param operations the operations completed in that second, excluding large uploads
-  /// @param p50Millis the median time to the first verified byte (reads) or to the commit (writes)
-  public record LoadReported(
-      String source, int inFlight, long operations, double p50Millis, double p99Millis) {}
+  /// @param requestMillis the time spent on client requests, summed over concurrent requests
+  public record LoadReported(long requestMillis) {}
 
   private ObjectContract() {}
 }

@@ -64,6 +64,8 @@ public final class PolicyContract {
   ///   `standard_buckets`
   /// @param rebuildAfterMillis how long an origin may be down before its shards are rebuilt
   ///   elsewhere, or [#NEVER]; null means 30 minutes
+  /// @param throttleMbps megabytes per second and origin for heals and scans while clients are
+  ///   busy; null means the default
   public record HealPolicy(
       long version,
       int maxConcurrentHeals,
@@ -73,9 +75,12 @@ public final class PolicyContract {
       Map<String, Priority> priorityMapping,
       int maxWorkers,
       int queueCapacity,
-      @Nullable Long rebuildAfterMillis) {
+      @Nullable Long rebuildAfterMillis,
+      @Nullable Long throttleMbps) {
     /// Value of `rebuildAfterMillis` that disables automatic rebuilding.
     public static final long NEVER = 0;
+
+    public static final long DEFAULT_THROTTLE_MBPS = 50;
 
     private static final long DEFAULT_REBUILD_AFTER_MILLIS = 1_800_000;
 
@@ -83,7 +88,7 @@ public final class PolicyContract {
       priorityMapping = Map.copyOf(priorityMapping);
     }
 
-    /// Creates a policy with the default rebuild delay.
+    /// Creates a policy with the default rebuild delay and throttle.
     public HealPolicy(
         long version,
         int maxConcurrentHeals,
@@ -102,7 +107,12 @@ public final class PolicyContract {
           priorityMapping,
           maxWorkers,
           queueCapacity,
+          null,
           null);
+    }
+
+    public long effectiveThrottleMbps() {
+      return throttleMbps == null ? DEFAULT_THROTTLE_MBPS : throttleMbps;
     }
 
     /// Returns the configured or default rebuild delay, or [#NEVER].
@@ -145,7 +155,8 @@ public final class PolicyContract {
       @Nullable Boolean autoHealEnabled,
       @Nullable Boolean healVerificationRequired,
       @Nullable Map<String, Priority> priorityMapping,
-      @Nullable Long rebuildAfterMillis) {
+      @Nullable Long rebuildAfterMillis,
+      @Nullable Long throttleMbps) {
     /// Creates a change that keeps the rebuild delay.
     public ChangeHealPolicy(
         @Nullable Long expectedVersion,
@@ -161,6 +172,7 @@ public final class PolicyContract {
           autoHealEnabled,
           healVerificationRequired,
           priorityMapping,
+          null,
           null);
     }
   }

@@ -51,8 +51,8 @@ final class HealRequestHandler {
                 CatalogHealContract.CANCEL_HEAL_REQUEST,
                 new CancelHealRequest(request.requestId())));
     bus.handle(
-        HealContract.LIST_ACTIVE_HEALS,
-        request -> bus.request(CatalogHealContract.LIST_ACTIVE_HEALS, request));
+        HealContract.LIST_HEAL_TASKS,
+        request -> bus.request(CatalogHealContract.LIST_HEAL_TASKS, request));
     bus.handle(HealContract.STATUS, _ -> Future.succeededFuture(scheduler.subsystemStatus()));
     bus.handle(HealContract.GET_HEAL_STATS, this::getStats);
     bus.handle(

@@ -1,5 +1,6 @@
 package io.kintsugi.heal;
 
+import io.kintsugi.common.BackgroundThrottle;
 import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.HealContract;
@@ -40,8 +41,7 @@ import io.kintsugi.heal.repair.HealCommitBatcher;
 import io.kintsugi.heal.repair.SegmentRepair;
 import io.kintsugi.heal.repair.ShardLocationCommitter;
 import io.kintsugi.heal.throttle.HealMemoryBudget;
-import io.kintsugi.heal.throttle.HealRateController;
-import io.kintsugi.heal.throttle.HealRateLimiter;
+import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.time.Instant;
@@ -80,7 +80,7 @@ final class HealScheduler {
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final WriteSessionManager sessions;
-  private final HealRateController rateController;
+  private final BackgroundThrottle throttle;
   private final HealMemoryBudget memoryBudget;
   private final HealCommitBatcher commitBatcher;
   private final HealRetryTrigger retryTrigger;
@@ -118,7 +118,7 @@ final class HealScheduler {
     resultReporter = new HealResultReporter(env, () -> closed);
     batchClaimPolicy = new BatchClaimPolicy(env);
     retryTrigger = new HealRetryTrigger(env, this::wake);
-    rateController = new HealRateController(env, () -> !running.isEmpty());
+    throttle = new BackgroundThrottle(env);
     rebalancer = new RebalanceCoordinator(env, this::wake, () -> running.isEmpty() && !isStopped());
     outages = new OutageMonitor(env, this::wake, rebalancer::isRemoved);
     memoryBudget = new HealMemoryBudget(Runtime.getRuntime().maxMemory());
@@ -137,7 +137,7 @@ final class HealScheduler {
     retryTrigger.start();
     outages.start();
     rebalancer.start();
-    rateController.start();
+    throttle.start();
   }
 
   Future<Void> stop() {
@@ -379,11 +379,9 @@ final class HealScheduler {
   }
 
   private SegmentRepair newRepair(HealPolicy policy, HealClaim claim) {
-    var rateLimiter =
-        claim.isEmergency() ? HealRateLimiter.UNLIMITED : rateController.rateLimiter();
     var committer = new ShardLocationCommitter(env, sessions, commitBatcher, claim);
     return new SegmentRepair(
-        env, rateLimiter, keys, memoryBudget, outages, rebalancer, committer, policy, claim);
+        env, throttle, keys, memoryBudget, outages, rebalancer, committer, policy, claim);
   }
 
   private void releaseIfNotStarted(SegmentRepair repair) {
@@ -398,8 +396,8 @@ final class HealScheduler {
     return workerLimit(policy) - activeSingleRepairs() - activeBatches;
   }
 
-  private int workerLimit(HealPolicy policy) {
-    return rateController.workerLimit(Math.min(policy.maxWorkers(), policy.maxConcurrentHeals()));
+  private static int workerLimit(HealPolicy policy) {
+    return Math.min(policy.maxWorkers(), policy.maxConcurrentHeals());
   }
 
   private int activeSingleRepairs() {
@@ -422,7 +420,7 @@ final class HealScheduler {
     batchedRepairs.addAll(batchable);
     new PackRepairBatch(
             env,
-            rateController.rateLimiter(),
+            new HealThrottle(throttle, () -> batchable.stream().anyMatch(SegmentRepair::isUrgent)),
             keys,
             sessions,
             policy.healVerificationRequired(),

@@ -17,6 +17,7 @@ import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.StreamTicket;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.read.ObjectReaderFactory;
+import io.kintsugi.object.support.ForegroundLoadReporter;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.List;
@@ -31,11 +32,16 @@ final class GetObjectHandler {
   private final ObjectReaderFactory readers;
   private final MemoryLimiter memoryLimiter;
   private final OfflineCacheClient cache;
+  private final ForegroundLoadReporter load;
 
   GetObjectHandler(
-      RuntimeEnvironment env, ObjectReaderFactory readers, MemoryLimiter memoryLimiter) {
+      RuntimeEnvironment env,
+      ObjectReaderFactory readers,
+      MemoryLimiter memoryLimiter,
+      ForegroundLoadReporter load) {
     this.env = env;
     this.readers = readers;
+    this.load = load;
     this.memoryLimiter = memoryLimiter;
     cache = new OfflineCacheClient(env);
   }
@@ -104,7 +110,7 @@ final class GetObjectHandler {
                       .map(tee -> {
                         var sink = env.streams().connect(destination);
                         var pump = new ResponsePump(reader, sink, tee.orElse(null));
-                        sink.done()
+                        load.track(sink.done())
                             .onComplete(_ -> {
                               reader.close();
                               permit.release();

@@ -80,26 +80,18 @@ public final class ObjectVerticle extends VerticleBase {
     var jobFactory = new WriteJobFactory(env);
     var writePipeline = new WritePipeline(writers, sessionManager, buckets, limiter);
     var committer = new ObjectCommitter(env, effectiveConfig, sessionManager);
-    var getHandler = new GetObjectHandler(env, readers, limiter);
+    var load = new ForegroundLoadReporter(env);
+    load.start();
+    var getHandler = new GetObjectHandler(env, readers, limiter, load);
     var putHandler = new PutObjectHandler(env, jobFactory, writePipeline, committer);
     var copyHandler =
         new CopyObjectHandler(env.bus(), readers, jobFactory, writePipeline, committer);
-    var load = new ForegroundLoadReporter(env);
-    load.start();
     var bus = env.bus();
-    bus.handle(
-        ObjectContract.PUT_OBJECT,
-        load.instrument(
-            putHandler::putObject,
-            put -> put.sizeBytes() <= ForegroundLoadReporter.MAX_TIMED_BODY_BYTES));
-    bus.handle(
-        ObjectContract.PUT_PART,
-        load.instrument(
-            putHandler::putPart,
-            part -> part.sizeBytes() <= ForegroundLoadReporter.MAX_TIMED_BODY_BYTES));
-    bus.handle(ObjectContract.GET_OBJECT, load.instrument(getHandler::getObject, _ -> true));
-    bus.handle(ObjectContract.COPY_OBJECT, copyHandler::copyObject);
-    bus.handle(ObjectContract.COPY_PART, copyHandler::copyPart);
+    bus.handle(ObjectContract.PUT_OBJECT, load.instrument(putHandler::putObject));
+    bus.handle(ObjectContract.PUT_PART, load.instrument(putHandler::putPart));
+    bus.handle(ObjectContract.GET_OBJECT, load.instrument(getHandler::getObject));
+    bus.handle(ObjectContract.COPY_OBJECT, load.instrument(copyHandler::copyObject));
+    bus.handle(ObjectContract.COPY_PART, load.instrument(copyHandler::copyPart));
     bus.handle(
         ObjectContract.RESTRIPE_SEGMENT,
         new RestripeHandler(writers, readers, sessionManager, buckets, limiter)::restripe);

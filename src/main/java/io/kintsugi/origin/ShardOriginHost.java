@@ -34,7 +34,6 @@ import io.kintsugi.origin.pack.PackBatchReader;
 import io.kintsugi.origin.pack.PackRecordCopier;
 import io.kintsugi.origin.pack.PackRecordLister;
 import io.kintsugi.origin.pack.PackStore;
-import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.kintsugi.origin.runtime.IoTask;
 import io.kintsugi.origin.runtime.JournalFileStore;
 import io.kintsugi.origin.runtime.ShardOrigin;
@@ -196,18 +195,12 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
       ShardHandle.requireValidLocation(packLocation);
     }
     origin.requireOwned(request.incarnation());
-    if (request.bytesPerSecond() < 0) {
-      throw KintsugiException.of(
-          FailureCode.INVALID_REQUEST,
-          "Rate limit must not be negative: " + request.bytesPerSecond());
-    }
-    var rateLimiter = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
     return ShardVerifier.verify(
         origin,
         ShardVerifier.parseName(request.name()),
         packLocation,
         request.depth(),
-        rateLimiter);
+        origin.readPermits(0, request.throttled()));
   }
 
   private static Future<EmptyResponse> verify(ShardOrigin origin, VerifyPartition request) {

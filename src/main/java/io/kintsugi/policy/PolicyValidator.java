@@ -29,6 +29,11 @@ final class PolicyValidator {
   private static final long MIN_INTERVAL_MILLIS = Duration.ofMinutes(1).toMillis();
   private static final long MAX_INTERVAL_MILLIS = Duration.ofDays(366).toMillis();
   private static final int MAX_WORKERS = 256;
+
+  /// At lower rates, concurrent verifications of packs would time out.
+  private static final int MIN_THROTTLE_MBPS = 10;
+
+  private static final int MAX_THROTTLE_MBPS = 1_000_000;
   private static final int MAX_QUEUE_SIZE = 10_000_000;
   private static final int MAX_PRIORITY_BUCKETS = 1_000;
   private static final String BUCKET_NAME = "\\.?[a-z0-9][a-z0-9.-]{1,62}";
@@ -82,7 +87,8 @@ final class PolicyValidator {
         mapping,
         old.maxWorkers(),
         old.queueCapacity(),
-        orElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()));
+        orElse(change.rebuildAfterMillis(), old.effectiveRebuildAfterMillis()),
+        orElse(change.throttleMbps(), old.effectiveThrottleMbps()));
   }
 
   /// Returns `old` unchanged if the request has no scan settings.
@@ -117,7 +123,8 @@ final class PolicyValidator {
         old.priorityMapping(),
         orElse(start.maxWorkers(), old.maxWorkers()),
         orElse(start.queueCapacity(), old.queueCapacity()),
-        old.rebuildAfterMillis());
+        old.rebuildAfterMillis(),
+        old.throttleMbps());
   }
 
   static SystemState applyStart(SystemState old, StartSystem start, Instant now) {
@@ -183,6 +190,12 @@ final class PolicyValidator {
     checkRange(violations, "max_concurrent_heals", policy.maxConcurrentHeals(), 1, MAX_WORKERS);
     checkRange(violations, "heal.max_workers", policy.maxWorkers(), 1, MAX_WORKERS);
     checkRange(violations, "heal.queue_capacity", policy.queueCapacity(), 1, MAX_QUEUE_SIZE);
+    checkRange(
+        violations,
+        "throttle_mbps",
+        policy.effectiveThrottleMbps(),
+        MIN_THROTTLE_MBPS,
+        MAX_THROTTLE_MBPS);
     long timeoutMillis = policy.emergencyHealTimeoutMillis();
     check(
         violations,

@@ -41,7 +41,6 @@ final class ExternalChangeVerifier {
   private static final int MAX_PENDING = 10_000;
 
   private static final int REPORT_BATCH_SIZE = 200;
-  private static final long BYTES_PER_SECOND = 50_000_000;
 
   private static final Duration MIN_SCAN_INTERVAL = Duration.ofMinutes(10);
 
@@ -104,11 +103,7 @@ final class ExternalChangeVerifier {
         .request(
             OriginContract.VERIFY_SHARD.at(shard.originId()),
             new VerifyShard(
-                shard.name().path(),
-                shard.incarnation(),
-                VerifyDepth.DEEP,
-                null,
-                BYTES_PER_SECOND));
+                shard.name().path(), shard.incarnation(), VerifyDepth.DEEP, null, true));
   }
 
   private void recordFinding(ChangedShard shard, ShardFinding finding) {

@@ -8,7 +8,7 @@ import static io.kintsugi.contract.catalog.CatalogHealContract.COMPLETE_HEAL;
 import static io.kintsugi.contract.catalog.CatalogHealContract.CREATE_HEAL_REQUEST;
 import static io.kintsugi.contract.catalog.CatalogHealContract.FIND_HEAL_REQUEST;
 import static io.kintsugi.contract.catalog.CatalogHealContract.GET_HEAL_QUEUE;
-import static io.kintsugi.contract.catalog.CatalogHealContract.LIST_ACTIVE_HEALS;
+import static io.kintsugi.contract.catalog.CatalogHealContract.LIST_HEAL_TASKS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.MOVE_SHARDS;
 import static io.kintsugi.contract.catalog.CatalogHealContract.RENEW_HEAL;
 import static io.kintsugi.contract.catalog.CatalogHealContract.REPORT_DAMAGE;
@@ -25,7 +25,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.FindHealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
-import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListHealTasks;
 import io.kintsugi.contract.catalog.CatalogHealContract.MoveShards;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ReportDamage;
@@ -289,7 +289,7 @@ class CatalogClaimsIT {
     putDamaged("a");
     putDamaged("waiting");
     var task = claim("me", 1).getFirst();
-    var active = catalog.call(LIST_ACTIVE_HEALS, new ListActiveHeals(9)).heals();
+    var active = catalog.call(LIST_HEAL_TASKS, new ListHealTasks(null, 9)).active();
     assertThat(active)
         .extracting(heal -> heal.taskId() + " " + heal.bucket() + "/" + heal.key())
         .containsExactly(task.taskId() + " " + bucket + "/a");
@@ -297,7 +297,28 @@ class CatalogClaimsIT {
     assertThat(active.getFirst().mode()).isEqualTo(HealMode.BACKGROUND);
     assertThat(active.getFirst().attempt()).isEqualTo(1);
     catalog.call(COMPLETE_HEAL, completion(task, "me", HealOutcome.RETRY, 60_000));
-    assertThat(catalog.call(LIST_ACTIVE_HEALS, new ListActiveHeals(9)).heals()).isEmpty();
+    assertThat(catalog.call(LIST_HEAL_TASKS, new ListHealTasks(null, 9)).active()).isEmpty();
+  }
+
+  @Test
+  void listsAutomaticHealsInEveryState() {
+    putDamaged("healed");
+    catalog.call(COMPLETE_HEAL, completion(claim("me", 1).getFirst(), "me", HealOutcome.HEALED, 0));
+    putDamaged("lost");
+    catalog.call(
+        COMPLETE_HEAL,
+        completion(claim("me", 1).getFirst(), "me", HealOutcome.UNRECOVERABLE, 60_000));
+    putDamaged("claimed");
+    claim("me", 1);
+    putDamaged("waiting");
+
+    assertThat(catalog.call(LIST_HEAL_TASKS, new ListHealTasks(null, 9)).automatic())
+        .extracting(heal -> heal.key() + " " + heal.status())
+        .containsExactly(
+            "waiting Queued", "claimed Running", "lost Unrecoverable", "healed Completed");
+    var completed = catalog.call(LIST_HEAL_TASKS, new ListHealTasks(HealStatus.COMPLETED, 1));
+    assertThat(completed.automatic()).extracting(heal -> heal.key()).containsExactly("healed");
+    assertThat(completed.active()).isEmpty();
   }
 
   @Test

@@ -204,6 +204,20 @@ class KintsugiCliTest {
   }
 
   @Test
+  void healListShowsEachAutomaticHealOnce() throws Exception {
+    var heals =
+        """
+        {"heals": [{"heal_request_id": "heal-1"}],
+         "active": [{"task_id": 6, "cause": "request"}, {"task_id": 7, "cause": "scan"}],
+         "automatic": [{"task_id": 8, "cause": "read"}, {"task_id": 7, "cause": "scan"}]}
+        """;
+    assertThat(runWithData(heals, "heal", "list").out())
+        .containsSubsequence("heal-1", "request", "task-7", "scan", "task-8", "read")
+        .containsOnlyOnce("task-7")
+        .doesNotContain("task-6");
+  }
+
+  @Test
   @DisplayName("F8: --watch fails if the operation does not complete")
   void watchFailsIfOperationIsIncomplete() throws Exception {
     var drain = "{\"id\":\"old\",\"state\":\"%s\",\"segments_left\":%d,\"moved\":1}";

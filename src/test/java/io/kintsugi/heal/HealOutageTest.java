@@ -172,7 +172,8 @@ class HealOutageTest {
             heal.priorityMapping(),
             8,
             100,
-            time.toMillis());
+            time.toMillis(),
+            null);
     services.policy.publish(services.env());
   }
 

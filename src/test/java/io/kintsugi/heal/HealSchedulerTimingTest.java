@@ -164,43 +164,75 @@ class HealSchedulerTimingTest {
     return null;
   }
 
-  /// Reports one second of load, so that heals run at the minimum rate while the baseline is
-  /// learned.
-  private void startUnderLoad() throws Exception {
+  /// Starts the healer with a 10 MB/s throttle and reports client load that lasts two seconds.
+  private void startUnderLoad(long requestMillis) throws Exception {
+    services.policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 10L);
     await(vertx.deployVerticle(verticle));
     Objects.requireNonNull(services.catalog.claims.poll(10, SECONDS));
-    services
-        .env()
-        .bus()
-        .publish(ObjectContract.LOAD_REPORTED, new LoadReported("node-1/1", 4, 200, 2, 9));
+    services.env().bus().publish(ObjectContract.LOAD_REPORTED, new LoadReported(requestMillis));
     // The load report is delivered asynchronously.
-    assertThat(services.catalog.healResults.poll(200, MILLISECONDS)).isNull();
-    advance(Duration.ofSeconds(1));
+    assertNotHealed();
   }
 
-  @Test
-  @DisplayName("A9: under load a heal is throttled but still progresses")
-  void throttlesHealUnderLoad() throws Exception {
-    startUnderLoad();
-    var stored = storeDamaged(1, HealMode.BACKGROUND);
-    advance(Duration.ofSeconds(2));
-    assertThat(services.catalog.healResults.poll(500, MILLISECONDS))
-        .as("no progress while the clock is stopped")
-        .isNull();
-    var result = advanceUntilResult(Duration.ofMillis(50), MAX_STEPS);
-    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.HEALED);
-    assertThat(services.catalog.segment(stored).locations().getFirst().attemptId())
-        .isNotEqualTo(stored.segment().locations().getFirst().attemptId());
+  /// Makes the scheduler claim tasks without advancing the clock.
+  private void wake() {
+    services.policy.publish(services.env());
   }
 
-  @Test
-  @DisplayName("an emergency heal ignores the rate limit")
-  void emergencyHealIsNotThrottled() throws Exception {
-    startUnderLoad();
-    storeDamaged(1, HealMode.EMERGENCY);
-    advance(Duration.ofSeconds(2));
+  private void assertNotHealed() throws Exception {
+    assertThat(services.catalog.healResults.poll(300, MILLISECONDS)).isNull();
+  }
+
+  private void assertHealedWhileClockIsStopped() throws Exception {
     var result = services.catalog.healResults.poll(10, SECONDS);
     assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.HEALED);
+  }
+
+  @Test
+  @DisplayName("A9: under load a heal progresses at the configured rate")
+  void throttlesHealUnderLoad() throws Exception {
+    startUnderLoad(1_000);
+    storeDamaged(1, HealMode.BACKGROUND);
+    wake();
+    // A shard of 750 kB takes 75 ms.
+    assertThat(advanceUntilResult(Duration.ofMillis(1), 70)).isNull();
+    var result = advanceUntilResult(Duration.ofMillis(1), 1_000);
+    assertThat(Objects.requireNonNull(result).outcome()).isEqualTo(HealOutcome.HEALED);
+  }
+
+  @Test
+  void runningHealSpeedsUpWhenLoadEnds() throws Exception {
+    startUnderLoad(1_000);
+    storeDamaged(1, HealMode.BACKGROUND);
+    wake();
+    assertNotHealed();
+    advance(Duration.ofSeconds(2));
+    assertHealedWhileClockIsStopped();
+  }
+
+  @Test
+  void lightLoadDoesNotThrottle() throws Exception {
+    startUnderLoad(999);
+    storeDamaged(1, HealMode.BACKGROUND);
+    wake();
+    assertHealedWhileClockIsStopped();
+  }
+
+  @Test
+  void emergencyHealIsNotThrottled() throws Exception {
+    startUnderLoad(1_000);
+    storeDamaged(1, HealMode.EMERGENCY);
+    wake();
+    assertHealedWhileClockIsStopped();
+  }
+
+  @Test
+  void healIsNotThrottledOnceItFindsNoRedundancyLeft() throws Exception {
+    startUnderLoad(1_000);
+    var stored = storeDamaged(1, HealMode.BACKGROUND);
+    services.origins.disk("disk-b").files.remove(stored.name(1));
+    wake();
+    assertHealedWhileClockIsStopped();
   }
 
   @Test

@@ -240,6 +240,10 @@ public final class OriginFixture {
     return onContext(() -> env.bus().request(method, request));
   }
 
+  <E extends Record> void publish(Topic<E> topic, E event) {
+    env.bus().publish(topic, event);
+  }
+
   public OriginState state(String id) throws Exception {
     return request(OriginContract.LIST_ORIGINS, new OriginContract.ListOrigins()).origins().stream()
         .filter(state -> state.id().equals(id))
@@ -451,7 +455,7 @@ public final class OriginFixture {
       throws Exception {
     return request(
         OriginContract.VERIFY_RECORDS.at(id),
-        new VerifyRecords(pack, incarnation(id), depth, bytesPerSecond, records));
+        new VerifyRecords(pack, incarnation(id), depth, bytesPerSecond, true, records));
   }
 
   record PartitionResult(List<ShardFinding> findings, PartitionSummary summary) {}

@@ -16,6 +16,9 @@ import static io.kintsugi.core.FailureCode.UNAVAILABLE;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.kintsugi.contract.ObjectContract;
+import io.kintsugi.contract.PolicyContract;
+import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
@@ -28,12 +31,14 @@ import io.kintsugi.format.OriginMarker;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.StripeLayout;
+import io.kintsugi.testing.FakePolicyService;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CountDownLatch;
 import java.util.function.UnaryOperator;
 import org.junit.jupiter.api.BeforeEach;
@@ -319,17 +324,19 @@ class OriginVerifyTest {
   }
 
   @Test
-  void shardVerificationRespectsRateLimit() throws Exception {
-    long startNanos = System.nanoTime();
-    fixture.request(VERIFY_SHARD.at("disk-1"), verify(2_000_000));
-    assertThat(System.nanoTime() - startNanos).isGreaterThan(200_000_000L);
-    OriginVerticleTest.assertFails(
-        INVALID_REQUEST, () -> fixture.request(VERIFY_SHARD.at("disk-1"), verify(-1)));
-  }
+  void scansAndHealsShareTheThrottleWhileClientsAreBusy() throws Exception {
+    var policy = new FakePolicyService();
+    policy.heal = new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, null, 2L);
+    fixture.publish(PolicyContract.POLICIES_CHANGED, policy.policies());
+    fixture.publish(ObjectContract.LOAD_REPORTED, new ObjectContract.LoadReported(1_000));
 
-  private VerifyShard verify(long bytesPerSecond) {
-    return new VerifyShard(
-        SHARDS.name(0).path(), fixture.incarnation("disk-1"), DEEP, null, bytesPerSecond);
+    long startNanos = System.nanoTime();
+    fixture.request(
+        VERIFY_SHARD.at("disk-1"),
+        new VerifyShard(SHARDS.name(0).path(), fixture.incarnation("disk-1"), DEEP, null, true));
+    assertThat(System.nanoTime() - startNanos).isGreaterThan(150_000_000L);
+    fixture.verifyPartition("disk-1", SHARDS.name(0).partition(), DEEP, 0);
+    assertThat(System.nanoTime() - startNanos).isGreaterThan(400_000_000L);
   }
 
   @Test

@@ -50,11 +50,11 @@ import io.kintsugi.contract.catalog.CatalogContract.Bucket;
 import io.kintsugi.contract.catalog.CatalogContract.BucketDurability;
 import io.kintsugi.contract.catalog.CatalogContract.BucketList;
 import io.kintsugi.contract.catalog.CatalogContract.DurabilityReport;
-import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeal;
-import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequestPage;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTaskSummary;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTasks;
 import io.kintsugi.contract.catalog.CatalogHealContract.Validation;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.Cluster;
@@ -365,12 +365,13 @@ public final class RestBusStubs {
     stub(HealContract.GET_HEAL, _ -> healed());
     stub(HealContract.LIST_HEALS, _ -> new HealRequestPage(List.of(healed(), queued()), null));
     stub(HealContract.CANCEL_HEAL, _ -> queued());
-    stub(HealContract.LIST_ACTIVE_HEALS, _ -> new ActiveHeals(List.of(active())));
+    stub(HealContract.LIST_HEAL_TASKS, _ -> new HealTasks(List.of(active()), List.of(active())));
   }
 
-  static ActiveHeal active() {
-    return new ActiveHeal(
+  static HealTaskSummary active() {
+    return new HealTaskSummary(
         17,
+        HealStatus.RUNNING,
         2,
         "user-uploads",
         "photos/IMG_002.jpg",

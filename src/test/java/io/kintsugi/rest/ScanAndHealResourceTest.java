@@ -6,6 +6,7 @@ import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.contract.ScanContract.StartScan;
 import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.contract.model.ScanStrategy;
@@ -162,7 +163,7 @@ class ScanAndHealResourceTest extends RestFixture {
 
   @Test
   @DisplayName("A5: running heals are listed, including automatic ones")
-  void listsActiveHeals() {
+  void listsHealTasks() {
     var data = client.get("/admin/heal").data();
     assertThat(data.getJsonArray("heals")).hasSize(2);
     assertThat(data.getJsonArray("active").getJsonObject(0).getMap())
@@ -174,8 +175,10 @@ class ScanAndHealResourceTest extends RestFixture {
         .containsEntry("mode", "Background")
         .containsEntry("cause", "scan")
         .containsEntry("attempt", 2);
-    assertThat(client.get("/admin/heal?status=Running").data().getJsonArray("active")).hasSize(1);
-    assertThat(client.get("/admin/heal?status=Failed").data().getJsonArray("active")).isEmpty();
+    assertThat(client.get("/admin/heal?status=Running").data().getJsonArray("automatic"))
+        .hasSize(1);
+    assertThat(stubs.lastRequest(HealContract.LIST_HEAL_TASKS).status())
+        .isEqualTo(HealStatus.RUNNING);
     assertThat(client.get("/admin/heal?after=heal-9").data().getJsonArray("active")).isEmpty();
   }
 }

@@ -9,8 +9,6 @@ import io.kintsugi.catalog.db.SqlIds;
 import io.kintsugi.catalog.db.SqlRows;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.object.WriteSessionRepository;
-import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeal;
-import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.ClaimedHeals;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
@@ -18,12 +16,15 @@ import io.kintsugi.contract.catalog.CatalogHealContract.GetHealQueue;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealBackoffReset;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealQueueStats;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
-import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTaskSummary;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTasks;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListHealTasks;
 import io.kintsugi.contract.catalog.CatalogHealContract.RenewHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.ResetHealBackoff;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
+import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardStatus;
@@ -40,6 +41,7 @@ import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
@@ -116,13 +118,28 @@ public final class HealClaimRepository {
           + " AND l.attempt_id = d.attempt_id WHERE t.task_id = ANY($1::bigint[])"
           + " ORDER BY d.task_id, d.shard_index, d.attempt_id";
 
-  private static final String LIST_ACTIVE =
-      "SELECT t.task_id, t.attempt, b.name AS bucket, coalesce(v.key, u.key) AS key, v.version_id,"
-          + " t.priority, t.mode, t.cause, t.claimed"
-          + " FROM heal_task t JOIN segment s ON s.write_id = t.write_id"
+  /// Filters by status (`$2`). A failed task is always retried, so it counts as queued.
+  private static final String LIST =
+      """
+      SELECT t.*, b.name AS bucket, coalesce(v.key, u.key) AS key, v.version_id
+        FROM (SELECT *, CASE WHEN state = 'done' AND outcome = 'gone' THEN 'Cancelled'
+                             WHEN state = 'done' THEN 'Completed'
+                             WHEN owner IS NOT NULL AND lease_until >= now() THEN 'Running'
+                             WHEN unrecoverable THEN 'Unrecoverable'
+                             ELSE 'Queued' END AS status
+                FROM heal_task) t
+        JOIN segment s ON s.write_id = t.write_id
+      """
           + DamageReportRepository.JOIN_OWNERS
-          + " WHERE t.state = 'open' AND t.owner IS NOT NULL AND t.lease_until >= now()"
+          + " WHERE ($2::text IS NULL OR t.status = $2)";
+
+  private static final String LIST_ACTIVE =
+      LIST
+          + " AND t.state = 'open' AND t.owner IS NOT NULL AND t.lease_until >= now()"
           + " ORDER BY t.claimed, t.task_id LIMIT $1";
+
+  private static final String LIST_AUTOMATIC =
+      LIST + " AND t.cause <> 'request' ORDER BY t.task_id DESC LIMIT $1";
 
   private static final String CLOSE_OBSOLETE =
       "UPDATE heal_task t SET state = 'done', outcome = 'gone', completed = now(), owner = NULL,"
@@ -383,16 +400,24 @@ public final class HealClaimRepository {
         FailureReason.CLAIM, "The claim on heal task " + taskId + " was lost");
   }
 
-  public Future<ActiveHeals> listActive(ListActiveHeals request) {
+  public Future<HealTasks> listTasks(ListHealTasks request) {
     CatalogErrors.requirePageSize(request.max(), 1, MAX_PAGE_SIZE);
-    return db.query(LIST_ACTIVE, (long) request.max())
-        .map(rows -> new ActiveHeals(SqlRows.map(rows, HealClaimRepository::toActiveHeal)));
+    return queryTasks(LIST_ACTIVE, request)
+        .compose(active ->
+            queryTasks(LIST_AUTOMATIC, request).map(automatic -> new HealTasks(active, automatic)));
   }
 
-  private static ActiveHeal toActiveHeal(Row row) {
+  private Future<List<HealTaskSummary>> queryTasks(String sql, ListHealTasks request) {
+    return db.query(sql, (long) request.max(), Objects.toString(request.status(), null))
+        .map(rows -> SqlRows.map(rows, HealClaimRepository::toHealTaskSummary));
+  }
+
+  private static HealTaskSummary toHealTaskSummary(Row row) {
     var version = row.getUUID("version_id");
-    return new ActiveHeal(
+    var claimed = row.getOffsetDateTime("claimed");
+    return new HealTaskSummary(
         row.getLong("task_id"),
+        LabeledEnum.parse(HealStatus.class, row.getString("status")),
         row.getInteger("attempt"),
         row.getString("bucket"),
         row.getString("key"),
@@ -400,6 +425,6 @@ public final class HealClaimRepository {
         PriorityCodec.decodePriority(row.getInteger("priority")),
         LabeledEnum.parse(HealMode.class, row.getString("mode")),
         LabeledEnum.parse(HealCause.class, row.getString("cause")),
-        row.getOffsetDateTime("claimed").toInstant());
+        claimed == null ? null : claimed.toInstant());
   }
 }

@@ -6,6 +6,8 @@ import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import java.io.PrintStream;
+import java.util.LinkedHashMap;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -72,21 +74,31 @@ public final class HealCommand extends Subcommand {
     return tasks().status(id, watch);
   }
 
-  @Command(mixinStandardHelpOptions = true, description = "Lists requests, newest first.")
+  @Command(mixinStandardHelpOptions = true, description = "Lists requested and automatic heals.")
   int list(
       @Option(names = "--status", description = "Filters by status.") @Nullable String status) {
     var data =
         api()
             .get(
                 "/admin/heal" + (status == null ? "" : "?status=" + AdminApiClient.escape(status)));
-    var table = new TextTable("HEAL", "STATUS", "PRIORITY", "OBJECT");
-    for (var heal : data.path("heals")) {
-      table.row(
-          heal.path("heal_request_id").asText(),
-          heal.path("status").asText(),
-          heal.path("priority").asText("-"),
-          heal.path("bucket").asText() + "/" + heal.path("object").asText());
+    var heals = new LinkedHashMap<String, JsonNode>();
+    data.path("heals").forEach(heal -> heals.put(heal.path("heal_request_id").asText(), heal));
+    // With a long queue, the running tasks are not among the newest.
+    for (var list : List.of("active", "automatic")) {
+      for (var task : data.path(list)) {
+        if (!task.path("cause").asText().equals("request")) {
+          heals.put("task-" + task.path("task_id").asText(), task);
+        }
+      }
     }
+    var table = new TextTable("HEAL", "STATUS", "PRIORITY", "CAUSE", "OBJECT");
+    heals.forEach((id, heal) ->
+        table.row(
+            id,
+            heal.path("status").asText(),
+            heal.path("priority").asText("-"),
+            heal.path("cause").asText("request"),
+            heal.path("bucket").asText() + "/" + heal.path("object").asText()));
     return printTable(data, table);
   }
 

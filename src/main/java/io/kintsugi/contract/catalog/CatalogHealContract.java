@@ -47,9 +47,8 @@ public final class CatalogHealContract {
   public static final RpcMethod<ResetHealBackoff, HealBackoffReset> RESET_HEAL_BACKOFF =
       new RpcMethod<>(
           "catalog.call.reset-heal-backoff.v1", ResetHealBackoff.class, HealBackoffReset.class);
-  public static final RpcMethod<ListActiveHeals, ActiveHeals> LIST_ACTIVE_HEALS =
-      new RpcMethod<>(
-          "catalog.call.list-active-heals.v1", ListActiveHeals.class, ActiveHeals.class);
+  public static final RpcMethod<ListHealTasks, HealTasks> LIST_HEAL_TASKS =
+      new RpcMethod<>("catalog.call.list-heal-tasks.v1", ListHealTasks.class, HealTasks.class);
   public static final RpcMethod<GetHealQueue, HealQueueStats> GET_HEAL_QUEUE =
       new RpcMethod<>("catalog.call.get-heal-queue.v1", GetHealQueue.class, HealQueueStats.class);
   public static final RpcMethod<RemapPriorities, EmptyResponse> REMAP_PRIORITIES =
@@ -297,18 +296,24 @@ public final class CatalogHealContract {
   /// The number of tasks made due. If it equals the requested maximum, more may remain.
   public record HealBackoffReset(int tasks) {}
 
-  /// Lists the running tasks of all nodes, oldest claim first.
-  public record ListActiveHeals(int max) {}
+  /// Lists the tasks of all nodes, optionally only those with the given status.
+  public record ListHealTasks(@Nullable HealStatus status, int max) {}
 
-  public record ActiveHeals(List<ActiveHeal> heals) {
-    public ActiveHeals {
-      heals = List.copyOf(heals);
+  /// Two views of the heal queue, which may overlap.
+  ///
+  /// @param active the running tasks, oldest claim first
+  /// @param automatic the tasks that were not created by a heal request, newest first
+  public record HealTasks(List<HealTaskSummary> active, List<HealTaskSummary> automatic) {
+    public HealTasks {
+      active = List.copyOf(active);
+      automatic = List.copyOf(automatic);
     }
   }
 
-  /// A running heal task; `started` is the start of the current attempt.
-  public record ActiveHeal(
+  /// A heal task; `started` is the start of its latest attempt, if any.
+  public record HealTaskSummary(
       long taskId,
+      HealStatus status,
       int attempt,
       String bucket,
       String key,
@@ -316,7 +321,7 @@ public final class CatalogHealContract {
       Priority priority,
       HealMode mode,
       HealCause cause,
-      Instant started) {}
+      @Nullable Instant started) {}
 
   public record GetHealQueue() {}
 

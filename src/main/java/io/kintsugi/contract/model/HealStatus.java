@@ -1,6 +1,6 @@
 package io.kintsugi.contract.model;
 
-/// The state of an on-demand heal request.
+/// The state of a heal request or task.
 public enum HealStatus implements LabeledEnum {
   QUEUED("Queued"),
   RUNNING("Running"),

@@ -315,16 +315,16 @@ public final class OriginContract {
   /// Requests verification of one shard.
   ///
   /// @param packLocation null for a standalone file
-  /// @param bytesPerSecond the read rate limit, or 0 for none
+  /// @param throttled whether reads are slowed down while clients are busy
   public record VerifyShard(
       String name,
       String incarnation,
       VerifyDepth depth,
       @Nullable PackLocation packLocation,
-      long bytesPerSecond) {
+      boolean throttled) {
     public VerifyShard(
         String name, String incarnation, VerifyDepth depth, @Nullable PackLocation packLocation) {
-      this(name, incarnation, depth, packLocation, 0);
+      this(name, incarnation, depth, packLocation, false);
     }
 
     public VerifyShard(String name, String incarnation, VerifyDepth depth) {
@@ -383,11 +383,13 @@ public final class OriginContract {
   /// Requests verification of records in one pack, which must be ordered by offset.
   ///
   /// @param bytesPerSecond the read rate limit, or 0 for none
+  /// @param throttled whether reads are slowed down while clients are busy
   public record VerifyRecords(
       String pack,
       String incarnation,
       VerifyDepth depth,
       long bytesPerSecond,
+      boolean throttled,
       List<ExpectedRecord> records) {
     public VerifyRecords {
       records = List.copyOf(records);
@@ -422,7 +424,8 @@ public final class OriginContract {
     }
   }
 
-  /// Requests verification of all shard files in a partition.
+  /// Requests verification of all shard files in a partition. Reads are slowed down while clients
+  /// are busy.
   ///
   /// @param bytesPerSecond the read rate limit, or 0 for none
   public record VerifyPartition(

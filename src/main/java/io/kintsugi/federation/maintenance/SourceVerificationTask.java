@@ -5,6 +5,7 @@ import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeMaintenanceContract.SourceProgress;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
+import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -30,7 +31,6 @@ import org.jspecify.annotations.Nullable;
 final class SourceVerificationTask {
   private static final int PAGE_SIZE = 200;
   private static final int MAX_UNREADABLE_SAMPLES = 10;
-  private static final double NANOS_PER_SECOND = 1e9;
 
   private final RuntimeEnvironment env;
   private final FileOriginStateCache origins;
@@ -51,7 +51,7 @@ final class SourceVerificationTask {
   private boolean running;
   private boolean stopped;
   private long retryAtNanos;
-  private long nextReadNanos;
+  private ByteRateLimiter rateLimiter;
 
   SourceVerificationTask(
       RuntimeEnvironment env,
@@ -79,8 +79,8 @@ final class SourceVerificationTask {
     checkpoint
         .unreadableSamples()
         .forEach(skipped -> unreadableSamples.put(skipped.path(), skipped));
-    nextReadNanos = env.nanos();
-    retryAtNanos = nextReadNanos;
+    rateLimiter = newRateLimiter(env, tree);
+    retryAtNanos = env.nanos();
   }
 
   static SourceProgress initialProgress(Source source) {
@@ -174,16 +174,18 @@ final class SourceVerificationTask {
     }
     var replica = page.get(index).getFirst();
     int next = index + 1;
-    long startNanos = env.nanos();
+    // The origin limits the rate within a file; this limits it across files.
+    var permit = rateLimiter.acquire(replica.fingerprint().sizeBytes());
     verifyFile(replica)
         .onSuccess(_ -> {
           advancePast(replica);
-          throttle(
-              startNanos,
-              replica.fingerprint().sizeBytes(),
-              () -> verifyNextFile(cursor, page, next, done));
+          permit.onSuccess(_ -> verifyNextFile(cursor, page, next, done));
         })
-        .onFailure(done::fail);
+        .onFailure(cause -> {
+          // The retry must not wait for bytes that were never read.
+          rateLimiter = newRateLimiter(env, tree);
+          done.fail(cause);
+        });
   }
 
   private boolean isVerifiedInThisRun(FileReplica replica) {
@@ -249,19 +251,7 @@ final class SourceVerificationTask {
     return replica.path().substring(source.path().isEmpty() ? 0 : source.path().length() + 1);
   }
 
-  /// Enforces the rate limit across files. Idle time does not accumulate credit.
-  private void throttle(long startNanos, long sizeBytes, Runnable next) {
-    long bytesPerSecond = tree.effectiveMaintenance().bytesPerSecond();
-    if (bytesPerSecond > 0) {
-      nextReadNanos =
-          Math.max(nextReadNanos, startNanos)
-              + (long) (sizeBytes * NANOS_PER_SECOND / bytesPerSecond);
-    }
-    var wait = Duration.ofNanos(bytesPerSecond > 0 ? nextReadNanos - env.nanos() : 0);
-    if (wait.toMillis() < 1) {
-      next.run();
-    } else {
-      env.after(wait, next);
-    }
+  private static ByteRateLimiter newRateLimiter(RuntimeEnvironment env, Tree tree) {
+    return new ByteRateLimiter(env, tree.effectiveMaintenance()::bytesPerSecond);
   }
 }

@@ -25,7 +25,7 @@ import io.kintsugi.heal.repair.HealResultFactory;
 import io.kintsugi.heal.repair.SegmentRepair;
 import io.kintsugi.heal.repair.ShardLocationCommitter;
 import io.kintsugi.heal.repair.ShardObservation;
-import io.kintsugi.heal.throttle.HealRateLimiter;
+import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -67,7 +67,7 @@ public final class PackRepairBatch {
   /// @param repairs one or more repairs that were claimed under the same session
   public PackRepairBatch(
       RuntimeEnvironment env,
-      HealRateLimiter rateLimiter,
+      HealThrottle throttle,
       KeyRing keys,
       WriteSessionManager sessions,
       boolean readBack,
@@ -77,8 +77,8 @@ public final class PackRepairBatch {
     this.env = env;
     this.readBack = readBack;
     this.repairs = List.copyOf(repairs);
-    verifier = new PackRepairVerifier(env, rateLimiter);
-    transfer = new PackRepairTransfer(env, rateLimiter, keys);
+    verifier = new PackRepairVerifier(env, throttle);
+    transfer = new PackRepairTransfer(env, throttle, keys);
   }
 
   /// Returns the repairs that succeeded and were committed. Never fails.

@@ -15,7 +15,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.format.KeyRing;
-import io.kintsugi.heal.throttle.HealRateLimiter;
+import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -30,14 +30,14 @@ import org.slf4j.LoggerFactory;
 final class PackRepairTransfer {
   private static final Logger LOG = LoggerFactory.getLogger(PackRepairTransfer.class);
 
-  private final HealRateLimiter rateLimiter;
+  private final HealThrottle throttle;
   private final KeyRing keys;
   private final RuntimeEnvironment env;
 
   private record PendingRecord(PackRepairItem item, ShardLocation target, InlineBytes bytes) {}
 
-  PackRepairTransfer(RuntimeEnvironment env, HealRateLimiter rateLimiter, KeyRing keys) {
-    this.rateLimiter = rateLimiter;
+  PackRepairTransfer(RuntimeEnvironment env, HealThrottle throttle, KeyRing keys) {
+    this.throttle = throttle;
     this.keys = keys;
     this.env = env;
   }
@@ -64,7 +64,7 @@ final class PackRepairTransfer {
     long totalBytes =
         packLocations.stream().mapToLong(packLocation -> packLocation.sizeBytes()).sum();
     var request = new ReadRecords(items.getFirst().source.incarnation(), packLocations);
-    return rateLimiter
+    return throttle
         .acquire(origin, totalBytes)
         .compose(_ -> env.bus().request(OriginContract.READ_RECORDS.at(origin), request))
         .otherwise(cause -> {
@@ -139,7 +139,7 @@ final class PackRepairTransfer {
       totalBytes += pending.bytes().sizeBytes();
     }
     var request = new WriteRecords(pendingRecords.getFirst().target().incarnation(), records);
-    return rateLimiter
+    return throttle
         .acquire(origin, totalBytes)
         .compose(_ -> env.bus().request(OriginContract.WRITE_RECORDS.at(origin), request))
         .otherwise(cause -> {

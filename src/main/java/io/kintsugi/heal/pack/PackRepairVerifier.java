@@ -17,7 +17,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.heal.repair.ShardObservation;
-import io.kintsugi.heal.throttle.HealRateLimiter;
+import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -29,11 +29,11 @@ import java.util.Map;
 /// Verifies the packed records of many segments with one request per pack.
 final class PackRepairVerifier {
   private final RuntimeEnvironment env;
-  private final HealRateLimiter rateLimiter;
+  private final HealThrottle throttle;
 
-  PackRepairVerifier(RuntimeEnvironment env, HealRateLimiter rateLimiter) {
+  PackRepairVerifier(RuntimeEnvironment env, HealThrottle throttle) {
     this.env = env;
-    this.rateLimiter = rateLimiter;
+    this.throttle = throttle;
   }
 
   record RecordRef(Segment segment, ShardLocation location) {
@@ -77,15 +77,11 @@ final class PackRepairVerifier {
       VerifyDepth depth,
       Map<RecordRef, ShardObservation> observations) {
     packRecords.sort(Comparator.comparingLong(ref -> ref.packed().offset()));
-    long bytes = packRecords.stream().mapToLong(ref -> ref.packed().sizeBytes()).sum();
-    var permit =
-        depth == VerifyDepth.QUICK
-            ? Future.<Void>succeededFuture()
-            : rateLimiter.acquire(pack.originId(), bytes);
     var records = packRecords.stream().map(PackRepairVerifier::toExpectedRecord).toList();
-    var request = new VerifyRecords(pack.name(), pack.incarnation(), depth, 0, records);
-    return permit
-        .compose(_ -> env.bus().request(OriginContract.VERIFY_RECORDS.at(pack.originId()), request))
+    var request =
+        new VerifyRecords(pack.name(), pack.incarnation(), depth, 0, !throttle.isExempt(), records);
+    return env.bus()
+        .request(OriginContract.VERIFY_RECORDS.at(pack.originId()), request)
         .map(response -> {
           recordFindings(packRecords, response, depth, observations);
           return null;

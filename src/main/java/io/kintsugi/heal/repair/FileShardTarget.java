@@ -10,7 +10,6 @@ import io.kintsugi.core.stream.BlockBufferPool;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.format.ShardHeader;
-import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -22,13 +21,8 @@ final class FileShardTarget extends ShardTarget {
   private final Future<ShardWritten> response;
   private boolean headerWritten;
 
-  FileShardTarget(
-      RuntimeEnvironment env,
-      HealRateLimiter rateLimiter,
-      ShardLocation location,
-      String name,
-      ShardHeader header) {
-    super(rateLimiter, location, header);
+  FileShardTarget(RuntimeEnvironment env, ShardLocation location, String name, ShardHeader header) {
+    super(location, header);
     sink = env.streams().offer();
     var request = new WriteShard(name, location.incarnation(), header.fileBytes(), sink.offer());
     response =

@@ -10,7 +10,6 @@ import io.kintsugi.format.ShardFooter;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
-import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayList;
@@ -22,7 +21,6 @@ import java.util.Set;
 /// hash in the catalog and carry a valid MAC of the cluster key.
 public final class FooterLocator {
   private final RuntimeEnvironment env;
-  private final HealRateLimiter rateLimiter;
   private final KeyRing keys;
   private final Segment segment;
   private final SegmentShardSet shards;
@@ -42,14 +40,8 @@ public final class FooterLocator {
   /// The footer matches the committed hash, but its manifest is unusable.
   record Rejected(String reason) implements Result {}
 
-  FooterLocator(
-      RuntimeEnvironment env,
-      HealRateLimiter rateLimiter,
-      KeyRing keys,
-      Segment segment,
-      SegmentShardSet shards) {
+  FooterLocator(RuntimeEnvironment env, KeyRing keys, Segment segment, SegmentShardSet shards) {
     this.env = env;
-    this.rateLimiter = rateLimiter;
     this.keys = keys;
     this.segment = segment;
     this.shards = shards;
@@ -84,7 +76,6 @@ public final class FooterLocator {
     var reader =
         SourceShardReader.open(
             env,
-            rateLimiter,
             location,
             shards.shardName(location),
             header(segment, index).layout().footerOffset(),

@@ -10,7 +10,6 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.format.ShardHeader;
-import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import java.io.ByteArrayOutputStream;
 import java.util.List;
@@ -22,13 +21,8 @@ final class PackShardTarget extends ShardTarget {
   private final String name;
   private final ByteArrayOutputStream bytes = new ByteArrayOutputStream();
 
-  PackShardTarget(
-      RuntimeEnvironment env,
-      HealRateLimiter rateLimiter,
-      ShardLocation location,
-      String name,
-      ShardHeader header) {
-    super(rateLimiter, location, header);
+  PackShardTarget(RuntimeEnvironment env, ShardLocation location, String name, ShardHeader header) {
+    super(location, header);
     this.env = env;
     this.name = name;
     bytes.writeBytes(header.encode());

@@ -6,22 +6,22 @@ import io.kintsugi.contract.ObjectContract.RestripeSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.heal.throttle.HealRateLimiter;
+import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 
 /// The restripe step of a [SegmentRepair]: requests that the object service rewrite an intact
 /// segment with its bucket's full erasure layout.
 final class RestripeTask {
   private final RuntimeEnvironment env;
-  private final HealRateLimiter rateLimiter;
+  private final HealThrottle throttle;
   private final HealTask task;
   private final SegmentShardSet shards;
   private boolean hashesVerified;
 
   RestripeTask(
-      RuntimeEnvironment env, HealRateLimiter rateLimiter, HealTask task, SegmentShardSet shards) {
+      RuntimeEnvironment env, HealThrottle throttle, HealTask task, SegmentShardSet shards) {
     this.env = env;
-    this.rateLimiter = rateLimiter;
+    this.throttle = throttle;
     this.task = task;
     this.shards = shards;
   }
@@ -47,7 +47,7 @@ final class RestripeTask {
         sources.stream()
             .map(ShardLocation::originId)
             .distinct()
-            .map(origin -> rateLimiter.acquire(origin, segment.shardBytes()))
+            .map(origin -> throttle.acquire(origin, segment.shardBytes()))
             .toList();
     var request =
         new RestripeSegment(

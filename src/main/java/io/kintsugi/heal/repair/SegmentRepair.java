@@ -1,5 +1,6 @@
 package io.kintsugi.heal.repair;
 
+import io.kintsugi.common.BackgroundThrottle;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
 import io.kintsugi.contract.catalog.CatalogHealContract.ShardMove;
 import io.kintsugi.contract.model.HealOutcome;
@@ -18,7 +19,7 @@ import io.kintsugi.heal.backfill.OutageMonitor;
 import io.kintsugi.heal.backfill.RebalanceCoordinator;
 import io.kintsugi.heal.repair.HealClaim.RepairOutcome;
 import io.kintsugi.heal.throttle.HealMemoryBudget;
-import io.kintsugi.heal.throttle.HealRateLimiter;
+import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -49,7 +50,7 @@ public final class SegmentRepair {
   private static final int EXTRA_PASSES = 3;
 
   private final RuntimeEnvironment env;
-  private final HealRateLimiter rateLimiter;
+  private final HealThrottle throttle;
   private final KeyRing keys;
   private final HealMemoryBudget memoryBudget;
   private final ShardLocationCommitter committer;
@@ -74,7 +75,7 @@ public final class SegmentRepair {
 
   public SegmentRepair(
       RuntimeEnvironment env,
-      HealRateLimiter rateLimiter,
+      BackgroundThrottle sharedThrottle,
       KeyRing keys,
       HealMemoryBudget memoryBudget,
       OutageMonitor outages,
@@ -83,17 +84,17 @@ public final class SegmentRepair {
       HealPolicy policy,
       HealClaim claim) {
     this.env = env;
-    this.rateLimiter = rateLimiter;
+    throttle = new HealThrottle(sharedThrottle, this::isUrgent);
     this.keys = keys;
     this.memoryBudget = memoryBudget;
     this.committer = committer;
     this.policy = policy;
     this.claim = claim;
     segment = claim.task().segment();
-    shards = new SegmentShardSet(env, rateLimiter, outages, rebalancer, segment);
+    shards = new SegmentShardSet(env, throttle, outages, rebalancer, segment);
     trimmer = new ExcessReplicaRemover(outages, rebalancer, claim, shards, committer);
     mover = new ShardMover(outages, rebalancer, claim, shards, trimmer);
-    restripe = new RestripeTask(env, rateLimiter, claim.task(), shards);
+    restripe = new RestripeTask(env, throttle, claim.task(), shards);
     claimedNanos = env.nanos();
   }
 
@@ -135,7 +136,7 @@ public final class SegmentRepair {
     if (++passes > segment.layout().shards() + EXTRA_PASSES) {
       return retryLater("the repair did not finish in " + passes + " passes");
     }
-    var footerLocator = new FooterLocator(env, rateLimiter, keys, segment, shards);
+    var footerLocator = new FooterLocator(env, keys, segment, shards);
     return footerLocator
         .find(sources)
         .compose(found ->
@@ -172,11 +173,10 @@ public final class SegmentRepair {
     var header = FooterLocator.header(segment, 0);
     var memory = memoryBudget.reserve(sources.size() + destinations.size());
     int windowBytes =
-        rateLimiter.isUnlimited() ? memory.windowBytes() : StreamTransport.SHARD_WINDOW_BYTES;
-    var readers = SourceShardReader.openAll(env, rateLimiter, shards, header, sources, windowBytes);
+        throttle.isActive() ? StreamTransport.SHARD_WINDOW_BYTES : memory.windowBytes();
+    var readers = SourceShardReader.openAll(env, shards, header, sources, windowBytes);
     var writeIds = claim.session().reserve();
-    var targets =
-        ShardTarget.openAll(env, rateLimiter, shards, header, destinations, claim.session());
+    var targets = ShardTarget.openAll(env, shards, header, destinations, claim.session());
     long startNanos = env.nanos();
     var reconstructor =
         new ShardReconstructor(
@@ -186,7 +186,8 @@ public final class SegmentRepair {
             targets,
             footer,
             segment.shardSha256(),
-            () -> rateLimiter.isUnlimited() ? memory.blocks() : 1);
+            memory.blocks(),
+            throttle);
     activeReconstructor = reconstructor;
     var emergencyTimer = startEmergencyTimer(reconstructor);
     return reconstructor
@@ -457,6 +458,11 @@ public final class SegmentRepair {
 
   public HealClaim claim() {
     return claim;
+  }
+
+  /// Returns whether the repair must not be throttled, which can change as it finds more damage.
+  public boolean isUrgent() {
+    return claim.isEmergency() || shards.hasLostAllRedundancy(claim.task());
   }
 
   /// Returns the time since the task was claimed.

@@ -19,7 +19,7 @@ import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.heal.backfill.OutageMonitor;
 import io.kintsugi.heal.backfill.RebalanceCoordinator;
-import io.kintsugi.heal.throttle.HealRateLimiter;
+import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -35,7 +35,7 @@ import org.jspecify.annotations.Nullable;
 /// and chooses destinations for new copies.
 final class SegmentShardSet {
   private final RuntimeEnvironment env;
-  private final HealRateLimiter rateLimiter;
+  private final HealThrottle throttle;
   private final Segment segment;
   private final OutageMonitor outages;
   private final RebalanceCoordinator rebalancer;
@@ -52,12 +52,12 @@ final class SegmentShardSet {
 
   SegmentShardSet(
       RuntimeEnvironment env,
-      HealRateLimiter rateLimiter,
+      HealThrottle throttle,
       OutageMonitor outages,
       RebalanceCoordinator rebalancer,
       Segment segment) {
     this.env = env;
-    this.rateLimiter = rateLimiter;
+    this.throttle = throttle;
     this.segment = segment;
     this.outages = outages;
     this.rebalancer = rebalancer;
@@ -161,6 +161,19 @@ final class SegmentShardSet {
   boolean isHealthy() {
     return observations.size() == effectiveLayout().shards()
         && observations.values().stream().allMatch(ShardObservation::isHealthy);
+  }
+
+  /// Returns whether shards were lost and one more loss would make the segment unreadable. Relies
+  /// on the task's damage reports for the shards that have not been checked yet.
+  boolean hasLostAllRedundancy(HealTask task) {
+    long usable =
+        locations.keySet().stream()
+            .filter(index ->
+                observations.containsKey(index)
+                    ? get(index).hasUsableBlocks()
+                    : task.knownDamage().stream().noneMatch(damage -> damage.shardIndex() == index))
+            .count();
+    return usable < locations.size() && usable <= segment.layout().k();
   }
 
   long healthyCount() {
@@ -279,22 +292,15 @@ final class SegmentShardSet {
 
   /// Verifies one copy. A failed request yields UNREACHABLE.
   Future<ShardObservation> verify(ShardLocation location, VerifyDepth depth) {
-    boolean readsAllBlocks = depth == VerifyDepth.DEEP || depth == VerifyDepth.FORENSIC;
-    var permit =
-        readsAllBlocks
-            ? rateLimiter.acquire(location.originId(), segment.shardBytes())
-            : Future.<Void>succeededFuture();
-    return permit
-        .compose(_ ->
-            env.bus()
-                .request(
-                    OriginContract.VERIFY_SHARD.at(location.originId()),
-                    new VerifyShard(
-                        shardName(location),
-                        location.incarnation(),
-                        depth,
-                        location.packed(),
-                        rateLimiter.bytesPerSecond())))
+    return env.bus()
+        .request(
+            OriginContract.VERIFY_SHARD.at(location.originId()),
+            new VerifyShard(
+                shardName(location),
+                location.incarnation(),
+                depth,
+                location.packed(),
+                !throttle.isExempt()))
         .map(finding -> ShardObservation.of(segment, location, finding, depth))
         .otherwise(cause ->
             ShardObservation.of(

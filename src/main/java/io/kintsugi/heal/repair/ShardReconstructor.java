@@ -7,6 +7,7 @@ import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
+import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -17,9 +18,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
-import java.util.function.IntSupplier;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -34,7 +35,8 @@ final class ShardReconstructor {
   private final List<ShardTarget> targets;
   private final byte[] footer;
   private final List<String> shardSha256;
-  private final IntSupplier stripesPerStep;
+  private final int maxStripesPerStep;
+  private final HealThrottle throttle;
   private final Promise<Outcome> promise = Promise.promise();
   private int nextStripe;
   private boolean ended;
@@ -66,14 +68,16 @@ final class ShardReconstructor {
       List<ShardTarget> targets,
       byte[] footer,
       List<String> shardSha256,
-      IntSupplier stripesPerStep) {
+      int maxStripesPerStep,
+      HealThrottle throttle) {
     this.env = env;
     this.header = header;
     this.sources = new TreeMap<>(sources);
     this.targets = targets;
     this.footer = footer;
     this.shardSha256 = shardSha256;
-    this.stripesPerStep = stripesPerStep;
+    this.maxStripesPerStep = maxStripesPerStep;
+    this.throttle = throttle;
   }
 
   /// Runs the pass. Never fails; errors are reported in the outcome.
@@ -110,9 +114,24 @@ final class ShardReconstructor {
       return;
     }
     int firstStripe = nextStripe;
-    nextStripe = Math.min(header.blocks(), firstStripe + stripesPerStep.getAsInt());
+    nextStripe =
+        Math.min(header.blocks(), firstStripe + (throttle.isActive() ? 1 : maxStripesPerStep));
     var lengths =
         IntStream.range(firstStripe, nextStripe).mapToObj(header.layout()::blockBytes).toList();
+    long bytes = lengths.stream().mapToLong(Integer::longValue).sum();
+    var permits =
+        Stream.concat(
+                sources.values().stream().map(SourceShardReader::originId),
+                activeTargets().stream().map(target -> target.location().originId()))
+            .map(originId -> throttle.acquire(originId, bytes))
+            .toList();
+    Future.all(permits).onSuccess(_ -> readStripes(firstStripe, lengths));
+  }
+
+  private void readStripes(int firstStripe, List<Integer> lengths) {
+    if (ended) {
+      return;
+    }
     var blocks = new HashMap<Integer, List<Buffer>>();
     var failed = new HashSet<Integer>();
     var reads = new ArrayList<Future<?>>();
@@ -166,7 +185,7 @@ final class ShardReconstructor {
     var writes = new ArrayList<Future<Void>>();
     for (var target : activeTargets()) {
       var rebuilt = blocks.getOrDefault(target.index(), List.of());
-      writes.add(target.writeBlocks(rebuilt));
+      writes.add(target.send(rebuilt));
     }
     Future.all(writes).onComplete(_ -> readNextStripes());
   }

@@ -8,7 +8,6 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.ShardDigest;
 import io.kintsugi.format.ShardHeader;
-import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
@@ -19,12 +18,10 @@ import org.jspecify.annotations.Nullable;
 abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
   final ShardHeader header;
   private final ShardDigest digest;
-  private final HealRateLimiter rateLimiter;
   private ShardLocation location;
   private @Nullable KintsugiException failure;
 
-  ShardTarget(HealRateLimiter rateLimiter, ShardLocation location, ShardHeader header) {
-    this.rateLimiter = rateLimiter;
+  ShardTarget(ShardLocation location, ShardHeader header) {
     this.location = location;
     this.header = header;
     digest = new ShardDigest(header);
@@ -33,7 +30,6 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
   /// @param destinations origins by shard index
   static List<ShardTarget> openAll(
       RuntimeEnvironment env,
-      HealRateLimiter rateLimiter,
       SegmentShardSet shards,
       ShardHeader header,
       Map<Integer, OriginState> destinations,
@@ -51,18 +47,13 @@ abstract sealed class ShardTarget permits FileShardTarget, PackShardTarget {
       var name = shards.shardName(location);
       targets.add(
           small
-              ? new PackShardTarget(env, rateLimiter, location, name, header.withIndex(index))
-              : new FileShardTarget(env, rateLimiter, location, name, header.withIndex(index)));
+              ? new PackShardTarget(env, location, name, header.withIndex(index))
+              : new FileShardTarget(env, location, name, header.withIndex(index)));
     });
     return targets;
   }
 
-  /// Writes blocks under the rate limit. Completes when the target can accept more or has failed.
-  Future<Void> writeBlocks(List<byte[]> blocks) {
-    long bytes = blocks.stream().mapToLong(block -> block.length).sum();
-    return rateLimiter.acquire(location.originId(), bytes).compose(_ -> send(blocks));
-  }
-
+  /// Completes when the target can accept more blocks or has failed.
   abstract Future<Void> send(List<byte[]> blocks);
 
   /// Appends the footer. Completes when the shard is durable or the target has failed.

@@ -10,7 +10,6 @@ import io.kintsugi.core.stream.BufferLease;
 import io.kintsugi.core.stream.ByteStreamSource;
 import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.kintsugi.format.ShardHeader;
-import io.kintsugi.heal.throttle.HealRateLimiter;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
@@ -20,43 +19,34 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Reads a source shard's byte stream in chunks of known length, under the heal rate limit.
-/// Backpressure limits buffering to the requested bytes plus one window.
+/// Reads a source shard's byte stream in chunks of known length. Backpressure limits buffering to
+/// the requested bytes plus one window.
 final class SourceShardReader {
   private final ByteStreamSource source;
-  private final HealRateLimiter rateLimiter;
   private final String originId;
   private final ArrayDeque<Buffer> buffered = new ArrayDeque<>();
   private int bufferedBytes;
-
-  /// Read-ahead bytes that have already been charged to the rate limiter.
-  private long prepaidBytes;
 
   private List<Integer> pendingLengths = List.of();
   private boolean paused;
   private @Nullable Promise<List<Buffer>> pendingRead;
   private @Nullable KintsugiException failure;
 
-  private SourceShardReader(ByteStreamSource source, HealRateLimiter rateLimiter, String originId) {
+  private SourceShardReader(ByteStreamSource source, String originId) {
     this.source = source;
-    this.rateLimiter = rateLimiter;
     this.originId = originId;
   }
 
-  /// Requests a byte range. The first window is charged up front because the origin starts reading
-  /// ahead immediately.
+  /// Requests a byte range.
   static SourceShardReader open(
       RuntimeEnvironment env,
-      HealRateLimiter rateLimiter,
       ShardLocation location,
       String name,
       long offset,
       long lengthBytes,
       int windowBytes) {
-    var reader =
-        new SourceShardReader(env.streams().listen(windowBytes), rateLimiter, location.originId());
+    var reader = new SourceShardReader(env.streams().listen(windowBytes), location.originId());
     reader.attachHandlers();
-    reader.prepaidBytes = Math.min(windowBytes, lengthBytes);
     var ticket = reader.source.ticket();
     var request =
         new ReadShard(
@@ -68,16 +58,13 @@ final class SourceShardReader {
             location.packed(),
             true,
             false);
-    rateLimiter
-        .acquire(location.originId(), reader.prepaidBytes)
-        .onSuccess(_ -> reader.sendRequest(env, request));
+    reader.sendRequest(env, request);
     return reader;
   }
 
   /// Opens a reader for the blocks of each shard, by index. Returns none for an empty segment.
   static Map<Integer, SourceShardReader> openAll(
       RuntimeEnvironment env,
-      HealRateLimiter rateLimiter,
       SegmentShardSet shards,
       ShardHeader header,
       List<Integer> indexes,
@@ -89,7 +76,6 @@ final class SourceShardReader {
           index,
           open(
               env,
-              rateLimiter,
               location,
               shards.shardName(location),
               header.layout().blockOffset(0),
@@ -100,14 +86,12 @@ final class SourceShardReader {
   }
 
   private void sendRequest(RuntimeEnvironment env, ReadShard request) {
-    if (failure == null) {
-      env.bus()
-          .request(OriginContract.READ_SHARD.at(originId), request)
-          .onFailure(cause -> {
-            source.cancel(KintsugiException.from(cause));
-            fail(KintsugiException.from(cause));
-          });
-    }
+    env.bus()
+        .request(OriginContract.READ_SHARD.at(originId), request)
+        .onFailure(cause -> {
+          source.cancel(KintsugiException.from(cause));
+          fail(KintsugiException.from(cause));
+        });
   }
 
   private void attachHandlers() {
@@ -123,25 +107,23 @@ final class SourceShardReader {
 
   /// Reads the next chunks. Only one read may be pending, and the caller must release the buffers.
   Future<List<Buffer>> read(List<Integer> lengths) {
-    int length = sum(lengths);
-    long unpaid = Math.max(0, length - prepaidBytes);
-    prepaidBytes -= length - unpaid;
-    return (unpaid == 0 ? Future.<Void>succeededFuture() : rateLimiter.acquire(originId, unpaid))
-        .compose(_ -> {
-          var promise = Promise.<List<Buffer>>promise();
-          pendingRead = promise;
-          pendingLengths = lengths;
-          completePendingRead();
-          if (paused && pendingRead != null) {
-            paused = false;
-            source.resume();
-          }
-          return promise.future();
-        });
+    var promise = Promise.<List<Buffer>>promise();
+    pendingRead = promise;
+    pendingLengths = lengths;
+    completePendingRead();
+    if (paused && pendingRead != null) {
+      paused = false;
+      source.resume();
+    }
+    return promise.future();
   }
 
   private static int sum(List<Integer> lengths) {
     return lengths.stream().mapToInt(Integer::intValue).sum();
+  }
+
+  String originId() {
+    return originId;
   }
 
   boolean hasPendingRead() {

@@ -5,85 +5,55 @@ import io.kintsugi.contract.ObjectContract.LoadReported;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
 import java.time.Duration;
-import java.util.Arrays;
 import java.util.function.Function;
-import java.util.function.Predicate;
 
-/// Publishes the latency of client requests so that background work can yield. It reports as soon
-/// as the instance becomes active, then every second until it is idle.
+/// Publishes the time spent on client requests so that background work can yield.
 public final class ForegroundLoadReporter {
-  /// Larger uploads are not timed, because their duration depends on the client.
-  public static final long MAX_TIMED_BODY_BYTES = 1 << 20;
+  private static final Duration PERIOD = Duration.ofMillis(250);
 
-  private static final Duration PERIOD = Duration.ofSeconds(1);
-  private static final double NANOS_PER_MILLI = 1e6;
-
-  /// Further samples within one period overwrite the oldest.
-  private static final int MAX_SAMPLES = 4_096;
+  /// Added to each request, so that frequent requests count as load however fast they are.
+  private static final Duration REQUEST_OVERHEAD = Duration.ofMillis(20);
 
   private final RuntimeEnvironment env;
-  private final String source;
-  private final long[] samplesNanos = new long[MAX_SAMPLES];
-  private int operations;
   private int inFlight;
-  private boolean reportedActive;
+  private long unreportedNanos;
+  private long updatedNanos;
 
   public ForegroundLoadReporter(RuntimeEnvironment env) {
     this.env = env;
-    source = env.node() + "/" + Long.toHexString(env.random().nextLong());
   }
 
   public void start() {
     env.every(PERIOD, this::report);
   }
 
-  /// Wraps a handler to count its in-flight requests and time those that match `isTimed`.
-  public <Q, A> Function<Q, Future<A>> instrument(
-      Function<Q, Future<A>> handler, Predicate<Q> isTimed) {
+  /// Wraps a handler so that its requests count as load.
+  public <Q, A> Function<Q, Future<A>> instrument(Function<Q, Future<A>> handler) {
     return request -> {
-      long startNanos = env.nanos();
-      inFlight++;
-      if (!reportedActive) {
-        reportedActive = true;
-        publish(new long[0]);
-      }
-      return handler
-          .apply(request)
-          .onComplete(_ -> {
-            inFlight--;
-            if (isTimed.test(request)) {
-              samplesNanos[operations++ % MAX_SAMPLES] = env.nanos() - startNanos;
-            }
-          });
+      unreportedNanos += REQUEST_OVERHEAD.toNanos();
+      return track(handler.apply(request));
     };
   }
 
+  /// Counts the time until `work` completes as load.
+  public <T> Future<T> track(Future<T> work) {
+    update(1);
+    return work.onComplete(_ -> update(-1));
+  }
+
+  private void update(int inFlightChange) {
+    long nowNanos = env.nanos();
+    unreportedNanos += inFlight * (nowNanos - updatedNanos);
+    updatedNanos = nowNanos;
+    inFlight += inFlightChange;
+  }
+
   private void report() {
-    boolean idle = operations == 0 && inFlight == 0;
-    if (!idle || reportedActive) {
-      var sorted = Arrays.copyOf(samplesNanos, Math.min(operations, MAX_SAMPLES));
-      Arrays.sort(sorted);
-      publish(sorted);
+    update(0);
+    if (unreportedNanos > 0) {
+      var load = new LoadReported(Duration.ofNanos(unreportedNanos).toMillis());
+      unreportedNanos = 0;
+      env.bus().publish(ObjectContract.LOAD_REPORTED, load);
     }
-    reportedActive = !idle;
-    operations = 0;
-  }
-
-  private void publish(long[] sorted) {
-    env.bus()
-        .publish(
-            ObjectContract.LOAD_REPORTED,
-            new LoadReported(
-                source,
-                inFlight,
-                operations,
-                quantileMillis(sorted, 0.50),
-                quantileMillis(sorted, 0.99)));
-  }
-
-  private static double quantileMillis(long[] sorted, double quantile) {
-    return sorted.length == 0
-        ? 0
-        : sorted[(int) Math.ceil(quantile * sorted.length) - 1] / NANOS_PER_MILLI;
   }
 }

@@ -3,6 +3,7 @@ package io.kintsugi.origin.file;
 import io.kintsugi.common.Digests;
 import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
 import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
+import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.StorageDriver;
@@ -20,14 +21,13 @@ import java.util.HexFormat;
 public final class FileHasher {
   private static final Duration RECENT_WRITE_WINDOW = Duration.ofMinutes(1);
   private static final int READ_BYTES = 1 << 20;
-  private static final long NANOS_PER_SECOND = 1_000_000_000;
 
   private final FileOrigin origin;
   private final HashFile request;
   private final StorageDriver.ReadHandle file;
   private final MessageDigest digest = Digests.newDigest("SHA-256");
   private final Promise<FileHash> result = Promise.promise();
-  private final long startNanos;
+  private final ByteRateLimiter rateLimiter;
   private final long deadlineNanos;
   private long offset;
 
@@ -37,7 +37,7 @@ public final class FileHasher {
     this.request = request;
     this.file = file;
     this.deadlineNanos = deadlineNanos;
-    startNanos = origin.env().nanos();
+    rateLimiter = new ByteRateLimiter(origin.env(), request::bytesPerSecond);
   }
 
   public static Future<FileHash> start(FileOrigin origin, HashFile request) {
@@ -86,14 +86,16 @@ public final class FileHasher {
       finish();
       return;
     }
-    long rate = request.bytesPerSecond();
-    long dueNanos = rate == 0 ? 0 : startNanos + (long) (offset * (double) NANOS_PER_SECOND / rate);
-    long waitNanos = rate == 0 ? 0 : Math.min(dueNanos, deadlineNanos) - origin.env().nanos();
-    if (waitNanos <= 0) {
-      readNext();
-    } else {
-      origin.env().after(Duration.ofNanos(waitNanos), this::readNext);
-    }
+    Promise<Void> ready = Promise.promise();
+    var untilDeadline = Duration.ofNanos(deadlineNanos - origin.env().nanos()).plusMillis(1);
+    var timer = origin.env().after(untilDeadline, ready::tryComplete);
+    rateLimiter.acquire(bytesRead).onSuccess(ready::tryComplete);
+    ready
+        .future()
+        .onSuccess(_ -> {
+          timer.cancel();
+          readNext();
+        });
   }
 
   private void finish() {

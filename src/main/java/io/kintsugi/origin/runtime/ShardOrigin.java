@@ -1,7 +1,9 @@
 package io.kintsugi.origin.runtime;
 
+import io.kintsugi.common.BackgroundThrottle;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -20,6 +22,7 @@ import io.vertx.core.Future;
 import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -32,6 +35,7 @@ public final class ShardOrigin extends AbstractOrigin {
   private final KeyRing keys;
   private final OriginInitializer initializer;
   public final VerifyBufferPool verifyBuffers = new VerifyBufferPool();
+  private final BackgroundThrottle throttle;
   private DirectorySyncBatcher directorySync;
 
   /// Incremented whenever directory entries may have been lost, by a failed directory fsync or a
@@ -53,6 +57,20 @@ public final class ShardOrigin extends AbstractOrigin {
     this.keys = keys;
     initializer = new OriginInitializer(env, config, liveConfig, keys, driver, probeExecutor);
     directorySync = new DirectorySyncBatcher(this, driver);
+    throttle = new BackgroundThrottle(env);
+    throttle.start();
+  }
+
+  /// Returns the function that a verification calls with the size of each read. Its result
+  /// completes when the next read may start.
+  ///
+  /// @param bytesPerSecond the verification's own limit, or 0 for none
+  /// @param throttled whether the [BackgroundThrottle] applies as well
+  public LongFunction<Future<Void>> readPermits(long bytesPerSecond, boolean throttled) {
+    var limiter = new ByteRateLimiter(env, () -> bytesPerSecond);
+    return throttled
+        ? bytes -> Future.all(limiter.acquire(bytes), throttle.acquire(id(), bytes)).mapEmpty()
+        : limiter::acquire;
   }
 
   /// Sets the callback for a change of root, marker or incarnation, which invalidates all open

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.sync;
 
+import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.delta.ChunkIndexBuilder;
@@ -11,12 +12,10 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.file.FileStat;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.kintsugi.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /// Returns the chunk index of a file from the origin's cache, or builds and caches it by reading
@@ -46,7 +45,7 @@ final class ChunkIndexLoader {
     this.origin = origin;
     this.request = request;
     this.observer = observer;
-    rateLimiter = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
+    rateLimiter = new ByteRateLimiter(origin.env(), request::bytesPerSecond);
   }
 
   /// Fails with NOT_FOUND only if the file is missing from the registered root.
@@ -136,19 +135,12 @@ final class ChunkIndexLoader {
           if (read == 0) {
             done.fail(fileChanged());
           } else {
-            throttle(read, () -> readFrom(file, fingerprint, builder, buffer, offset + read, done));
+            rateLimiter
+                .acquire(read)
+                .onSuccess(_ -> readFrom(file, fingerprint, builder, buffer, offset + read, done));
           }
         })
         .onFailure(done::fail);
-  }
-
-  private void throttle(int readBytes, Runnable next) {
-    long delayMillis = rateLimiter.delayMillis(readBytes, origin.env().nanos());
-    if (delayMillis <= 0) {
-      next.run();
-    } else {
-      origin.env().after(Duration.ofMillis(delayMillis), next);
-    }
   }
 
   private LoadedIndex finish(

@@ -2,6 +2,7 @@ package io.kintsugi.origin.sync;
 
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
+import io.kintsugi.core.ByteRateLimiter;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -14,12 +15,10 @@ import io.kintsugi.delta.DeltaPlan.Piece;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.file.UserFilePaths;
-import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.kintsugi.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
-import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -66,7 +65,7 @@ final class DeltaApplier {
     this.source = source;
     this.pieces = pieces;
     this.observer = observer;
-    rateLimiter = new ByteRateLimiter(source.bytesPerSecond(), origin.env().nanos());
+    rateLimiter = new ByteRateLimiter(origin.env(), source::bytesPerSecond);
   }
 
   long sentBytes() {
@@ -205,18 +204,8 @@ final class DeltaApplier {
         })
         .onComplete(_ -> writing = false)
         .compose(_ -> failIfCancelled())
-        .onSuccess(_ -> resume(input, bytes.length()))
+        .onSuccess(_ -> rateLimiter.acquire(bytes.length()).onSuccess(_ -> input.resume()))
         .onFailure(cause -> fail(input, fetched, cause));
-  }
-
-  /// Resumes the stream after the rate limiter's delay.
-  private void resume(ByteStreamSource input, int receivedBytes) {
-    long delayMillis = rateLimiter.delayMillis(receivedBytes, origin.env().nanos());
-    if (delayMillis <= 0) {
-      input.resume();
-    } else {
-      origin.env().after(Duration.ofMillis(delayMillis), input::resume);
-    }
   }
 
   private Future<Void> failIfCancelled() {

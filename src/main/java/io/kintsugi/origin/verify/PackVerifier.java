@@ -14,13 +14,13 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.shard.ShardHandle;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongFunction;
 
 /// Verifies the expected shards of one pack. A fast sequential pass finds the suspects, which are
 /// then verified individually to produce findings.
@@ -33,7 +33,7 @@ public final class PackVerifier {
   private final ShardOrigin origin;
   private final VerifyDepth depth;
   private final List<ExpectedShard> records;
-  private final ByteRateLimiter rateLimiter;
+  private final LongFunction<Future<Void>> readPermits;
   private final List<ShardFinding> findings = new ArrayList<>();
   private long readBytes;
   private int consecutiveUnreadable;
@@ -42,7 +42,7 @@ public final class PackVerifier {
     this.origin = origin;
     this.depth = request.depth();
     this.records = records;
-    rateLimiter = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
+    readPermits = origin.readPermits(request.bytesPerSecond(), request.throttled());
   }
 
   public static Future<RecordFindings> verify(ShardOrigin origin, VerifyRecords request) {
@@ -97,7 +97,7 @@ public final class PackVerifier {
         .compose(open -> {
           var checker =
               new SequentialPackChecker(
-                  origin, open.file(), open.sizeBytes(), records, depth, rateLimiter);
+                  origin, open.file(), open.sizeBytes(), records, depth, readPermits);
           return checker
               .run()
               .onComplete(_ -> {
@@ -128,7 +128,7 @@ public final class PackVerifier {
               record.name().path(), "skipped after repeated read failures"));
       return Future.succeededFuture();
     }
-    return ShardVerifier.verify(origin, record.name(), record.location(), depth, rateLimiter)
+    return ShardVerifier.verify(origin, record.name(), record.location(), depth, readPermits)
         .map(finding -> {
           readBytes += finding.readBytes();
           consecutiveUnreadable =

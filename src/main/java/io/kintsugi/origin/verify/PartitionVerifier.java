@@ -13,7 +13,6 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.kintsugi.origin.runtime.IoTask;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.vertx.core.Future;
@@ -25,6 +24,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.IntFunction;
+import java.util.function.LongFunction;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -44,7 +44,7 @@ public final class PartitionVerifier {
   private final ShardOrigin origin;
   private final VerifyPartition request;
   private final ByteStreamSink sink;
-  private final ByteRateLimiter rateLimiter;
+  private final LongFunction<Future<Void>> readPermits;
   private Buffer lines = Buffer.buffer();
   private RuntimeEnvironment.Timer keepaliveTimer = () -> false;
   private boolean idle;
@@ -55,7 +55,7 @@ public final class PartitionVerifier {
     this.origin = origin;
     this.request = request;
     this.sink = sink;
-    rateLimiter = new ByteRateLimiter(request.bytesPerSecond(), origin.env().nanos());
+    readPermits = origin.readPermits(request.bytesPerSecond(), true);
   }
 
   /// Starts the verification. Results and errors are reported on the stream.
@@ -114,7 +114,7 @@ public final class PartitionVerifier {
     return sequentially(
         names.size(),
         index ->
-            ShardVerifier.verify(origin, names.get(index), request.depth(), rateLimiter)
+            ShardVerifier.verify(origin, names.get(index), request.depth(), readPermits)
                 .compose(this::emit));
   }
 

@@ -8,16 +8,15 @@ import io.kintsugi.format.ShardChecker;
 import io.kintsugi.format.ShardHeader;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.verify.PackVerifier.ExpectedShard;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /// Checks the expected shards of a pack in large sequential reads and returns those that did not
@@ -32,7 +31,7 @@ final class SequentialPackChecker {
   private final StorageDriver.ReadHandle pack;
   private final List<ExpectedShard> records;
   private final VerifyDepth depth;
-  private final ByteRateLimiter rateLimiter;
+  private final LongFunction<Future<Void>> readPermits;
   private final List<ExpectedShard> suspects = new ArrayList<>();
   private final byte[] headerArea = new byte[StripeLayout.FILE_HEADER_BYTES];
   private long packBytes;
@@ -51,13 +50,13 @@ final class SequentialPackChecker {
       long packBytes,
       List<ExpectedShard> records,
       VerifyDepth depth,
-      ByteRateLimiter rateLimiter) {
+      LongFunction<Future<Void>> readPermits) {
     this.origin = origin;
     this.pack = pack;
     this.packBytes = packBytes;
     this.records = records;
     this.depth = depth;
-    this.rateLimiter = rateLimiter;
+    this.readPermits = readPermits;
   }
 
   long readBytes() {
@@ -103,7 +102,7 @@ final class SequentialPackChecker {
             // The pack was truncated after it was opened.
             packBytes = offset + read;
           }
-          throttle(read, () -> checkAndContinue(done));
+          readPermits.apply(read).onSuccess(_ -> checkAndContinue(done));
         })
         .onFailure(cause -> {
           if (DriverErrorMapper.driverError(cause) == null) {
@@ -115,15 +114,6 @@ final class SequentialPackChecker {
             checkAndContinue(done);
           }
         });
-  }
-
-  private void throttle(int bytes, Runnable next) {
-    long delay = rateLimiter.delayMillis(bytes, origin.env().nanos());
-    if (delay <= 0) {
-      next.run();
-    } else {
-      origin.env().after(Duration.ofMillis(delay), next);
-    }
   }
 
   /// Marks every record that overlaps a failed read for individual verification.

@@ -16,7 +16,6 @@ import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.StoragePaths.ShardName;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.origin.health.IoOperationType;
-import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.ShardOrigin;
 import io.kintsugi.origin.runtime.VerifyBufferPool;
@@ -24,9 +23,9 @@ import io.kintsugi.origin.shard.ShardHandle;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.Arrays;
 import java.util.OptionalInt;
+import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
 
 /// Verifies one shard on its origin to a given depth. Buffers one window at a time, and holds no
@@ -43,7 +42,7 @@ public final class ShardVerifier {
   private final @Nullable PackLocation packLocation;
   private final long sizeBytes;
   private final VerifyDepth depth;
-  private final ByteRateLimiter rateLimiter;
+  private final LongFunction<Future<Void>> readPermits;
   private ShardChecker checker;
   private @Nullable ShardHeader recoveredHeader;
   private byte[] window = EMPTY;
@@ -56,21 +55,24 @@ public final class ShardVerifier {
       @Nullable PackLocation packLocation,
       ShardHandle shard,
       VerifyDepth depth,
-      ByteRateLimiter rateLimiter) {
+      LongFunction<Future<Void>> readPermits) {
     this.origin = origin;
     this.name = name;
     this.packLocation = packLocation;
     this.shard = shard;
     this.sizeBytes = shard.sizeBytes();
     this.depth = depth;
-    this.rateLimiter = rateLimiter;
+    this.readPermits = readPermits;
     checker = newChecker(ShardChecker.ExpectedShard.of(name));
   }
 
   /// Verifies a standalone shard file.
   static Future<ShardFinding> verify(
-      ShardOrigin origin, ShardName name, VerifyDepth depth, ByteRateLimiter rateLimiter) {
-    return verify(origin, name, null, depth, rateLimiter);
+      ShardOrigin origin,
+      ShardName name,
+      VerifyDepth depth,
+      LongFunction<Future<Void>> readPermits) {
+    return verify(origin, name, null, depth, readPermits);
   }
 
   /// Verifies a shard. Backend errors are returned as findings.
@@ -81,7 +83,7 @@ public final class ShardVerifier {
       ShardName name,
       @Nullable PackLocation packLocation,
       VerifyDepth depth,
-      ByteRateLimiter rateLimiter) {
+      LongFunction<Future<Void>> readPermits) {
     var finding =
         depth == VerifyDepth.QUICK
             ? origin.runChecked(() -> verifySize(origin.driver(), name, packLocation))
@@ -91,7 +93,7 @@ public final class ShardVerifier {
                 () ->
                     ShardHandle.openForVerify(origin, name.path(), packLocation)
                         .compose(shard ->
-                            new ShardVerifier(origin, name, packLocation, shard, depth, rateLimiter)
+                            new ShardVerifier(origin, name, packLocation, shard, depth, readPermits)
                                 .run()));
     return finding.recover(cause -> onReadFailed(origin, name.path(), packLocation, cause));
   }
@@ -190,7 +192,7 @@ public final class ShardVerifier {
     }
     hintReadAhead(range.offset());
     (shard.file().prefersLargeReads() ? checkZeroCopy(range) : checkBuffered(range))
-        .compose(this::throttle)
+        .compose(readPermits::apply)
         .onSuccess(_ -> checkNextRange(checked))
         .onFailure(checked::fail);
   }
@@ -262,16 +264,6 @@ public final class ShardVerifier {
       }
     }
     return windowBytes;
-  }
-
-  private Future<Void> throttle(int windowBytes) {
-    long delay = rateLimiter.delayMillis(windowBytes, origin.env().nanos());
-    if (delay <= 0) {
-      return Future.succeededFuture();
-    }
-    Promise<Void> elapsed = Promise.promise();
-    origin.env().after(Duration.ofMillis(delay), elapsed::complete);
-    return elapsed.future();
   }
 
   private Future<byte[]> read(long offset, int length) {

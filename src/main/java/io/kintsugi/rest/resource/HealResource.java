@@ -4,10 +4,11 @@ import io.kintsugi.contract.HealContract;
 import io.kintsugi.contract.HealContract.HealId;
 import io.kintsugi.contract.HealContract.ListHeals;
 import io.kintsugi.contract.HealContract.RequestHeal;
-import io.kintsugi.contract.catalog.CatalogHealContract.ActiveHeal;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealRequest;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
-import io.kintsugi.contract.catalog.CatalogHealContract.ListActiveHeals;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTaskSummary;
+import io.kintsugi.contract.catalog.CatalogHealContract.HealTasks;
+import io.kintsugi.contract.catalog.CatalogHealContract.ListHealTasks;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
@@ -29,7 +30,7 @@ import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// REST endpoints to submit, inspect and cancel heal requests, and to list running heals.
+/// REST endpoints to submit, inspect and cancel heal requests, and to list heal tasks.
 public final class HealResource {
 
   private static final int DEFAULT_RETRIES = 3;
@@ -93,37 +94,34 @@ public final class HealResource {
                 query.text("after"),
                 (int) query.longValue("limit", 1, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)));
     var page = env.bus().request(HealContract.LIST_HEALS, request);
-    return listActive(request)
-        .compose(active ->
+    return listTasks(request)
+        .compose(tasks ->
             page.map(requests -> {
               var heals = requests.requests().stream().map(HealResource::toJson).toList();
               return RestResponse.data(
                   new JsonObject()
                       .put("heals", heals)
-                      .put("active", active)
+                      .put("active", tasks.active().stream().map(HealResource::toJson).toList())
+                      .put(
+                          "automatic",
+                          tasks.automatic().stream().map(HealResource::toJson).toList())
                       .put("next_after", requests.nextAfter()));
             }));
   }
 
-  /// Running heals appear only on the first page, and only if the status filter includes them.
-  private Future<JsonArray> listActive(ListHeals request) {
-    boolean includeRunning = request.status() == null || request.status() == HealStatus.RUNNING;
-    if (!includeRunning || request.after() != null) {
-      return Future.succeededFuture(new JsonArray());
-    }
-    return env.bus()
-        .request(HealContract.LIST_ACTIVE_HEALS, new ListActiveHeals(request.max()))
-        .map(active -> {
-          var heals = new JsonArray();
-          active.heals().forEach(heal -> heals.add(toJson(heal)));
-          return heals;
-        });
+  /// Tasks appear only on the first page.
+  private Future<HealTasks> listTasks(ListHeals request) {
+    return request.after() == null
+        ? env.bus()
+            .request(
+                HealContract.LIST_HEAL_TASKS, new ListHealTasks(request.status(), request.max()))
+        : Future.succeededFuture(new HealTasks(List.of(), List.of()));
   }
 
-  private static JsonObject toJson(ActiveHeal heal) {
+  private static JsonObject toJson(HealTaskSummary heal) {
     return new JsonObject()
         .put("task_id", heal.taskId())
-        .put("status", HealStatus.RUNNING.toString())
+        .put("status", heal.status().toString())
         .put("bucket", heal.bucket())
         .put("object", heal.key())
         .put("version_id", heal.versionId())
@@ -131,7 +129,7 @@ public final class HealResource {
         .put("mode", heal.mode().toString())
         .put("cause", heal.cause().toString())
         .put("attempt", heal.attempt())
-        .put("started_at", ResponseEnvelope.time(heal.started()));
+        .put("started_at", ResponseEnvelope.timeOrNull(heal.started()));
   }
 
   private Function<RestRequest, Future<RestResponse>> handlerById(

@@ -93,7 +93,8 @@ public final class PolicyResource {
         body.flag("auto_heal_enabled"),
         body.flag("heal_verification_required"),
         readPriorityMapping(body.object("priority_mapping")),
-        rebuildAfter(body));
+        rebuildAfter(body),
+        body.longValue("throttle_mbps", 0, MAX_BANDWIDTH_MBPS));
   }
 
   /// Zero and `never` both disable the automatic rebuild.
@@ -171,6 +172,7 @@ public final class PolicyResource {
         new JsonObject()
             .put("version", policy.version())
             .put("max_concurrent_heals", policy.maxConcurrentHeals())
+            .put("throttle_mbps", policy.effectiveThrottleMbps())
             .put("emergency_heal_timeout", DurationFormat.formatExact(timeoutMillis))
             .put("emergency_heal_timeout_seconds", JsonNumbers.seconds(timeoutMillis))
             .put("auto_heal_enabled", policy.autoHealEnabled())

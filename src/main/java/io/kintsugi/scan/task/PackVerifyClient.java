@@ -109,6 +109,7 @@ final class PackVerifyClient {
             first.incarnation(),
             context.depth(),
             bytesPerSecond,
+            true,
             refs.stream().map(RecordRef::record).toList());
     return context
         .env()

@@ -30,7 +30,7 @@ class OutagePolicyTest {
   private HealPolicy policy = policy(null);
 
   private static HealPolicy policy(@Nullable Long rebuildAfterMillis) {
-    return new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, rebuildAfterMillis);
+    return new HealPolicy(1, 8, 300_000, true, true, Map.of(), 8, 100, rebuildAfterMillis, null);
   }
 
   /// Runs one check and stores its decision as the catalog would.

@@ -5,11 +5,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.LoadReported;
+import io.kintsugi.core.SimulatedTime;
 import io.kintsugi.object.ObjectFixture;
 import io.kintsugi.object.ObjectTestBase;
-import java.util.ArrayList;
-import java.util.List;
-import java.util.Objects;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
 import java.util.concurrent.LinkedBlockingQueue;
 import org.junit.jupiter.api.Test;
 
@@ -17,47 +18,29 @@ import org.junit.jupiter.api.Test;
 class ForegroundLoadReporterTest extends ObjectTestBase {
   private final LinkedBlockingQueue<LoadReported> reports = new LinkedBlockingQueue<>();
 
-  /// Ignores idle reports between the operations.
-  private List<LoadReported> untilIdleAfter(long operations) throws InterruptedException {
-    var seen = new ArrayList<LoadReported>();
-    var next = Objects.requireNonNull(reports.poll(30, SECONDS), "no report");
-    while (operations(seen) < operations || next.operations() > 0 || next.inFlight() > 0) {
-      seen.add(next);
-      next = Objects.requireNonNull(reports.poll(30, SECONDS), "no report that it is idle");
-    }
-    return seen;
-  }
-
-  private static long operations(List<LoadReported> seen) {
-    return seen.stream().mapToLong(LoadReported::operations).sum();
+  @Test
+  void clientRequestsAreReported() throws Exception {
+    fixture.env().bus().subscribe(ObjectContract.LOAD_REPORTED, reports::add);
+    fixture.put("a", ObjectFixture.randomBytes(1, 1_000));
+    assertThat(reports.poll(10, SECONDS)).isNotNull();
   }
 
   @Test
-  void reportsWhileActiveAndOnceWhenIdle() throws Exception {
+  void reportsTimeOfRequestsInProgressAndNothingWhenIdle() throws Exception {
     fixture.env().bus().subscribe(ObjectContract.LOAD_REPORTED, reports::add);
-    var body = ObjectFixture.randomBytes(1, 200_000);
-    fixture.put("a", body);
-    fixture.put("b", body);
-    fixture.get("a", null, null, null);
-    var seen = untilIdleAfter(3);
-    assertThat(seen.getFirst().inFlight())
-        .as("the first request is reported immediately")
-        .isEqualTo(1);
-    assertThat(seen.getFirst().operations()).isZero();
-    assertThat(operations(seen)).isEqualTo(3);
-    assertThat(seen).allMatch(load -> load.p50Millis() <= load.p99Millis());
-    assertThat(seen).anyMatch(load -> load.p99Millis() > 0);
-    assertThat(seen).extracting(LoadReported::source).containsOnly(seen.getFirst().source());
-    assertThat(reports.poll(2, SECONDS)).as("idleness is reported only once").isNull();
-  }
+    var time = new SimulatedTime(fixture.env());
+    var reporter = new ForegroundLoadReporter(time);
+    reporter.start();
+    Promise<Void> response = Promise.promise();
+    var handler = reporter.instrument(_ -> response.future());
+    var both = Future.all(handler.apply("a"), handler.apply("b"));
 
-  @Test
-  void doesNotTimeLargeUploads() throws Exception {
-    fixture.env().bus().subscribe(ObjectContract.LOAD_REPORTED, reports::add);
-    fixture.put(
-        "long",
-        ObjectFixture.randomBytes(2, (int) ForegroundLoadReporter.MAX_TIMED_BODY_BYTES + 1));
-    fixture.put("short", ObjectFixture.randomBytes(2, 1_000));
-    assertThat(operations(untilIdleAfter(1))).isEqualTo(1);
+    time.advance(Duration.ofMillis(300));
+    assertThat(reports.poll(10, SECONDS)).isEqualTo(new LoadReported(2 * (20 + 250)));
+    response.complete();
+    assertThat(both.succeeded()).isTrue();
+    time.advance(Duration.ofSeconds(5));
+    assertThat(reports.poll(10, SECONDS)).isEqualTo(new LoadReported(2 * 50));
+    assertThat(reports.poll(1, SECONDS)).isNull();
   }
 }

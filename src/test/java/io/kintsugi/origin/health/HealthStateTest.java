@@ -5,7 +5,6 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.OriginKind;
-import io.kintsugi.origin.runtime.ByteRateLimiter;
 import io.vertx.core.json.JsonObject;
 import java.time.Duration;
 import java.util.List;
@@ -149,14 +148,5 @@ class HealthStateTest {
     }
     assertThat(latency.percentileMillis(0.5)).isEqualTo(50);
     assertThat(latency.percentileMillis(0.99)).isEqualTo(99);
-  }
-
-  @Test
-  void rateLimiterAccumulatesDelayButNoCredit() {
-    var rateLimiter = new ByteRateLimiter(1_000, 0);
-    assertThat(rateLimiter.delayMillis(500, 0)).isEqualTo(500);
-    assertThat(rateLimiter.delayMillis(500, 0)).isEqualTo(1_000);
-    assertThat(rateLimiter.delayMillis(500, 10_000_000_000L)).isEqualTo(500);
-    assertThat(new ByteRateLimiter(0, 0).delayMillis(1L << 40, 0)).isZero();
   }
 }

@@ -1,4 +1,0 @@
-@NullMarked
-package io.kintsugi.heal.throttle;
-
-import org.jspecify.annotations.NullMarked;
