@@ -1,6 +1,7 @@
 package io.kintsugi.contract;
 
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.bus.RpcMethod;
@@ -21,6 +22,11 @@ public final class JournalContract {
   public static final RpcMethod<SyncJournal, JournalSynced> SYNC =
       new RpcMethod<>("journal.call.sync.v1", SyncJournal.class, JournalSynced.class, 10_000);
 
+  /// Updates the membership files and responds once the origins that are not draining hold the
+  /// whole journal. Idempotent; the work continues after a TIMEOUT.
+  public static final RpcMethod<RepairJournal, EmptyResponse> REPAIR =
+      new RpcMethod<>("journal.call.repair.v1", RepairJournal.class, EmptyResponse.class, 25_000);
+
   public static final RpcMethod<GetJournal, JournalView> GET_JOURNAL =
       new RpcMethod<>("journal.call.get-journal.v1", GetJournal.class, JournalView.class);
 
@@ -28,6 +34,8 @@ public final class JournalContract {
   /// CONFLICT if the catalog is in use or a rebuild is running.
   public static final RpcMethod<StartRebuild, JournalView> START_REBUILD =
       new RpcMethod<>("journal.call.start-rebuild.v1", StartRebuild.class, JournalView.class);
+
+  public record RepairJournal() {}
 
   public record SyncJournal() {}
 
@@ -58,7 +66,7 @@ public final class JournalContract {
   /// Options of a catalog rebuild.
   ///
   /// @param dryRun only report what would be restored
-  /// @param acceptGap continue past missing changes
+  /// @param acceptGap continue although changes are, or may be, missing
   /// @param fromEmpty discard the current catalog contents first
   public record StartRebuild(boolean dryRun, boolean acceptGap, boolean fromEmpty) {}
 

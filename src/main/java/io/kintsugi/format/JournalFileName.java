@@ -12,6 +12,10 @@ import java.util.regex.Pattern;
 /// @param snapshot true if the file holds a full snapshot rather than changes
 public record JournalFileName(long instanceId, long number, boolean snapshot) {
   public static final String DIRECTORY = "journal";
+
+  /// Lists the origins of the pool. Unlike journal files, it is replaced when it changes.
+  public static final String MEMBERSHIP_PATH = DIRECTORY + "/membership";
+
   private static final String SNAPSHOT_SUFFIX = ".snapshot";
   private static final int HEX_CHARS = 16;
   private static final Pattern NAME =

@@ -39,7 +39,9 @@ public record JournalRecord(
     CHANGES(1),
     SNAPSHOT_PIECE(2),
     /// The last record of a snapshot. A snapshot without it is incomplete.
-    SNAPSHOT_END(3);
+    SNAPSHOT_END(3),
+    /// The only record of the membership file.
+    MEMBERSHIP(4);
 
     private final int code;
 

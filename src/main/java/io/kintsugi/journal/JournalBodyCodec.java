@@ -23,7 +23,7 @@ public final class JournalBodyCodec {
     return encode(clusterId, rows);
   }
 
-  private static String encode(String clusterId, List<? extends Record> entries) {
+  static String encode(String clusterId, List<? extends Record> entries) {
     var text = new StringBuilder(JsonCodec.encodeToString(new BodyHeader(clusterId))).append('\n');
     entries.forEach(entry -> text.append(JsonCodec.encodeToString(entry)).append('\n'));
     return text.toString();

@@ -3,6 +3,7 @@ package io.kintsugi.journal;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.JournalSynced;
 import io.kintsugi.contract.JournalContract.JournalView;
+import io.kintsugi.contract.JournalContract.RepairJournal;
 import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
@@ -10,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SetFence;
 import io.kintsugi.contract.catalog.FenceCode;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.RunState;
 import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.contract.origin.OriginContract;
@@ -71,6 +73,8 @@ final class JournalCoordinator {
   private Set<String> uncheckedOrigins = Set.of();
 
   private boolean rechecking;
+  private boolean maintaining;
+  private boolean originsChanged;
 
   JournalCoordinator(RuntimeEnvironment env, KeyRing keys, long snapshotBytes) {
     this.env = env;
@@ -171,7 +175,8 @@ final class JournalCoordinator {
           }
           caughtUp.onFailure(cause ->
               LOG.warn("Journal catch-up failed error={}", KintsugiException.from(cause).text()));
-          return waitAtMost(CATCH_UP_TIMEOUT, caughtUp);
+          return waitAtMost(
+              CATCH_UP_TIMEOUT, caughtUp.compose(_ -> maintenance.publishMembership()));
         })
         .onSuccess(_ ->
             LOG.info(
@@ -325,18 +330,43 @@ final class JournalCoordinator {
         });
   }
 
+  void onOriginChanged() {
+    originsChanged = true;
+  }
+
+  /// Starts maintenance early if an origin has changed, for example because it is being drained.
+  void poll() {
+    onChangesCommitted();
+    if (originsChanged) {
+      startMaintenanceIfIdle();
+    }
+  }
+
+  private void startMaintenanceIfIdle() {
+    if (maintaining || !consistency.isConsistent()) {
+      return;
+    }
+    maintaining = true;
+    originsChanged = false;
+    recheckLateOrigins()
+        .compose(_ -> consistency.isConsistent() ? maintenance.run() : Future.succeededFuture())
+        .onFailure(cause ->
+            LOG.warn("Journal maintenance failed error={}", KintsugiException.from(cause).text()))
+        .onComplete(_ -> maintaining = false);
+  }
+
   void runMaintenance() {
+    startMaintenanceIfIdle();
     if (consistency.isConsistent()) {
-      recheckLateOrigins()
-          .compose(_ -> consistency.isConsistent() ? maintenance.run() : Future.succeededFuture())
-          .onFailure(cause ->
-              LOG.warn(
-                  "Journal maintenance failed error={}", KintsugiException.from(cause).text()));
       checkConcurrentWriters()
           .onFailure(cause ->
               LOG.warn(
                   "Concurrent writer check failed error={}", KintsugiException.from(cause).text()));
     }
+  }
+
+  Future<EmptyResponse> repair(RepairJournal request) {
+    return maintenance.repair().map(new EmptyResponse());
   }
 
   Future<JournalSynced> sync(SyncJournal request) {
@@ -375,11 +405,21 @@ final class JournalCoordinator {
     var newRebuilder = new CatalogRebuilder(env, keys, request);
     rebuilder = newRebuilder;
     newRebuilder
-        .run(this::checkConsistency)
+        .run(this::activateRebuiltCatalog)
         .onFailure(cause ->
             LOG.error(
                 "Catalog rebuild failed error={}", KintsugiException.from(cause).text(), cause));
     return Future.succeededFuture(view());
+  }
+
+  private Future<?> activateRebuiltCatalog() {
+    return checkConsistency()
+        .compose(_ ->
+            consistency.isConsistent()
+                ? Future.succeededFuture()
+                : Future.failedFuture(
+                    KintsugiException.of(
+                        FailureCode.CONFLICT, "The rebuild is incomplete: " + fenceMessage())));
   }
 
   private void requireRebuildable(StartRebuild request) {

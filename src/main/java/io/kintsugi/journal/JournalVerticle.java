@@ -2,6 +2,7 @@ package io.kintsugi.journal;
 
 import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.format.KeyRing;
@@ -42,12 +43,14 @@ public final class JournalVerticle extends VerticleBase {
           journal = coordinator;
           var bus = env.bus();
           bus.handle(JournalContract.SYNC, coordinator::sync);
+          bus.handle(JournalContract.REPAIR, coordinator::repair);
           bus.handle(JournalContract.GET_JOURNAL, coordinator::view);
           bus.handle(JournalContract.START_REBUILD, coordinator::rebuild);
           bus.handle(JournalContract.STATUS, coordinator::status);
           bus.subscribe(
               CatalogJournalContract.CHANGES_AVAILABLE, _ -> coordinator.onChangesCommitted());
-          env.every(POLL_INTERVAL, coordinator::onChangesCommitted);
+          bus.subscribe(OriginContract.ORIGIN_CHANGED, _ -> coordinator.onOriginChanged());
+          env.every(POLL_INTERVAL, coordinator::poll);
           var maintenanceInterval =
               Duration.ofMillis(config().getLong("tendMillis", DEFAULT_MAINTENANCE_MILLIS));
           env.every(maintenanceInterval, coordinator::runMaintenance);

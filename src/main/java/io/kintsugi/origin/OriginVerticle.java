@@ -12,6 +12,8 @@ import static io.kintsugi.contract.origin.OriginHealthContract.GET_ORIGIN_HEALTH
 
 import io.kintsugi.common.OriginRouter;
 import io.kintsugi.contract.catalog.CatalogJournalContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract;
+import io.kintsugi.contract.catalog.CatalogOriginContract.GetCluster;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
@@ -117,10 +119,11 @@ public final class OriginVerticle extends VerticleBase {
           pool.start();
           var credentialReloader = new CredentialReloader(env, vertx, registry);
           credentialReloader.checkAll();
-          env.every(RELOAD_INTERVAL, () -> reload(registry, credentialReloader));
+          env.every(RELOAD_INTERVAL, () -> reload(env, registry, credentialReloader));
           env.bus()
               .subscribe(
-                  CatalogJournalContract.FENCE_CHANGED, _ -> reload(registry, credentialReloader));
+                  CatalogJournalContract.FENCE_CHANGED,
+                  _ -> reload(env, registry, credentialReloader));
           onStateChanged.run();
           return env.bus().registered();
         });
@@ -148,10 +151,15 @@ public final class OriginVerticle extends VerticleBase {
         });
   }
 
-  private static void reload(OriginRegistry registry, CredentialReloader credentialReloader) {
+  /// Ignores a fenced catalog: its definitions may be outdated, and a rebuild must not lose the
+  /// origins that it is reading.
+  private static void reload(
+      RuntimeEnvironment env, OriginRegistry registry, CredentialReloader credentialReloader) {
     credentialReloader.checkAll();
-    registry
-        .reload()
+    env.bus()
+        .request(CatalogOriginContract.GET_CLUSTER, new GetCluster())
+        .compose(
+            cluster -> cluster.fenceCode() == null ? registry.reload() : Future.succeededFuture())
         .onFailure(cause ->
             LOG.debug("Failed to reload origins error={}", KintsugiException.from(cause).text()));
   }

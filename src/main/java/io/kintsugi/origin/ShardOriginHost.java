@@ -187,6 +187,7 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     bus.handle(OriginJournalContract.READ_JOURNAL.at(id), journal::read);
     bus.handle(OriginJournalContract.APPEND_JOURNAL.at(id), journal::append);
     bus.handle(OriginJournalContract.REMOVE_JOURNAL.at(id), journal::remove);
+    bus.handle(OriginJournalContract.WRITE_MEMBERSHIP.at(id), journal::writeMembership);
   }
 
   private static Future<ShardFinding> verify(ShardOrigin origin, VerifyShard request) {

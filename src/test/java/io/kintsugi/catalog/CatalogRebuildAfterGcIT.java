@@ -131,11 +131,13 @@ class CatalogRebuildAfterGcIT {
   }
 
   private static Snapshot snapshot(CatalogFixture catalog) {
-    long seq = catalog.call(CREATE_SNAPSHOT, new CreateSnapshot()).seq();
+    var created = catalog.call(CREATE_SNAPSHOT, new CreateSnapshot());
+    long seq = created.seq();
     var rows = new ArrayList<SnapshotRow>();
     Long next = 0L;
     while (next != null) {
-      var page = catalog.call(READ_SNAPSHOT, new ReadSnapshot(next, 50, 1 << 20));
+      var page =
+          catalog.call(READ_SNAPSHOT, new ReadSnapshot(created.snapshotId(), next, 50, 1 << 20));
       rows.addAll(page.rows());
       next = page.nextAfter();
     }

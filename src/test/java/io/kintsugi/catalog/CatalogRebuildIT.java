@@ -514,11 +514,13 @@ class CatalogRebuildIT {
         var fromSnapshot = new CatalogFixture(FENCED_CONFIG)) {
       var workload = new RandomWorkload(original, seed);
       workload.run(CHANGES / 2);
-      long seq = original.call(CREATE_SNAPSHOT, new CreateSnapshot()).seq();
+      var created = original.call(CREATE_SNAPSHOT, new CreateSnapshot());
+      long seq = created.seq();
       var snapshot = new ArrayList<SnapshotRow>();
       Long next = 0L;
       while (next != null) {
-        var page = original.call(READ_SNAPSHOT, new ReadSnapshot(next, 50, 1 << 20));
+        var page =
+            original.call(READ_SNAPSHOT, new ReadSnapshot(created.snapshotId(), next, 50, 1 << 20));
         snapshot.addAll(page.rows());
         next = page.nextAfter();
       }

@@ -1,5 +1,11 @@
 package io.kintsugi.journal;
 
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRow;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionList;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
@@ -8,6 +14,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.Origins;
 import io.kintsugi.contract.origin.OriginContract.Packs;
 import io.kintsugi.contract.origin.OriginContract.Partitions;
+import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalAppended;
@@ -17,6 +24,8 @@ import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.InlineBytes;
@@ -35,7 +44,6 @@ import java.util.stream.IntStream;
 
 /// Fake origins that keep their journal directories in memory.
 final class JournalFakeOrigins {
-  static final String INCARNATION = "00000000000000aa";
 
   final Set<String> full = ConcurrentHashMap.newKeySet();
   final Set<String> hung = ConcurrentHashMap.newKeySet();
@@ -49,6 +57,13 @@ final class JournalFakeOrigins {
 
   final Set<String> nonAppendable = ConcurrentHashMap.newKeySet();
 
+  final Set<String> draining = ConcurrentHashMap.newKeySet();
+  final Map<String, InlineBytes> memberships = new ConcurrentHashMap<>();
+
+  /// Whether snapshots are damaged as they are written, leaving their trailer intact.
+  volatile boolean corruptsSnapshots;
+
+  private volatile boolean initialized;
   private final Map<String, Map<String, byte[]>> directories = new ConcurrentSkipListMap<>();
   private final String clusterId;
 
@@ -61,6 +76,46 @@ final class JournalFakeOrigins {
     bus.handle(
         OriginContract.CHECK_ORIGIN, request -> Future.succeededFuture(state(request.originId())));
     bus.handle(OriginContract.LIST_ORIGINS, _ -> Future.succeededFuture(new Origins(states())));
+    bus.handle(
+        CatalogRegistryContract.LIST_DRAINS, _ -> Future.succeededFuture(new DrainList(List.of())));
+    bus.handle(
+        CatalogRegistryContract.LIST_DEFINITIONS,
+        _ ->
+            Future.succeededFuture(
+                new DefinitionList(
+                    directories.keySet().stream()
+                        .map(id ->
+                            new DefinitionRow(
+                                OriginDefinition.of(id, OriginKind.LOCAL, Map.of()),
+                                "wrapped-password",
+                                1))
+                        .toList())));
+    bus.handle(
+        OriginRegistryContract.ATTACH_ORIGINS,
+        request -> {
+          request.definitions().forEach(row -> removed.remove(row.definition().id()));
+          return Future.succeededFuture(new EmptyResponse());
+        });
+  }
+
+  /// Gives every origin a marker and returns the matching catalog rows.
+  OriginRows initialize() {
+    initialized = true;
+    return new OriginRows(
+        directories.keySet().stream()
+            .map(id ->
+                new OriginRow(
+                    id,
+                    OriginKind.LOCAL,
+                    "/" + id,
+                    OriginLifecycle.READY,
+                    incarnation(id),
+                    Instant.EPOCH))
+            .toList());
+  }
+
+  private static String incarnation(String id) {
+    return "%016x".formatted(id.hashCode());
   }
 
   private void register(MessageBus bus, String id) {
@@ -69,6 +124,14 @@ final class JournalFakeOrigins {
         OriginJournalContract.READ_JOURNAL.at(id), request -> respond(id, read(id, request)));
     bus.handle(OriginJournalContract.APPEND_JOURNAL.at(id), request -> append(id, request));
     bus.handle(OriginJournalContract.REMOVE_JOURNAL.at(id), request -> remove(id, request));
+    bus.handle(
+        OriginJournalContract.WRITE_MEMBERSHIP.at(id),
+        request -> {
+          if (initialized) {
+            memberships.put(id, request.bytes());
+          }
+          return respond(id, new EmptyResponse());
+        });
     bus.handle(OriginContract.LIST_PARTITIONS.at(id), _ -> respond(id, new Partitions(List.of())));
     bus.handle(OriginContract.LIST_PACKS.at(id), _ -> respond(id, new Packs(List.of())));
   }
@@ -91,7 +154,7 @@ final class JournalFakeOrigins {
         100,
         health,
         down.contains(id) ? MarkerState.UNREADABLE : MarkerState.OURS,
-        down.contains(id) ? null : INCARNATION,
+        down.contains(id) ? null : incarnation(id),
         writable,
         1,
         1,
@@ -102,7 +165,7 @@ final class JournalFakeOrigins {
         Instant.EPOCH,
         null,
         null,
-        List.of());
+        draining.contains(id) ? List.of(OriginState.DRAINING) : List.of());
   }
 
   private <T> Future<T> respond(String id, T response) {
@@ -141,12 +204,13 @@ final class JournalFakeOrigins {
   private JournalFiles list(String id) {
     var files = files(id);
     return new JournalFiles(
-        files.isEmpty() ? null : clusterId,
+        files.isEmpty() && !initialized ? null : clusterId,
         id,
-        INCARNATION,
+        incarnation(id),
         files.entrySet().stream()
             .map(file -> new JournalFile(file.getKey(), listedBytes(id, file.getValue())))
-            .toList());
+            .toList(),
+        memberships.get(id));
   }
 
   private int listedBytes(String id, byte[] bytes) {
@@ -171,6 +235,9 @@ final class JournalFakeOrigins {
     }
     var appended = new byte[request.bytes().sizeBytes()];
     request.bytes().view().get(appended);
+    if (corruptsSnapshots && request.name().endsWith(".snapshot") && !request.last()) {
+      appended[appended.length / 2] ^= 1;
+    }
     int fits = full.contains(id) ? appended.length / 2 : appended.length;
     var after = Arrays.copyOf(before, before.length + fits);
     System.arraycopy(appended, 0, after, before.length, fits);

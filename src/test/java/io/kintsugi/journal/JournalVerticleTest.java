@@ -7,6 +7,7 @@ import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.JournalContract.GetJournal;
 import io.kintsugi.contract.JournalContract.JournalView;
 import io.kintsugi.contract.JournalContract.RebuildView;
+import io.kintsugi.contract.JournalContract.RepairJournal;
 import io.kintsugi.contract.JournalContract.StartRebuild;
 import io.kintsugi.contract.JournalContract.SyncJournal;
 import io.kintsugi.contract.catalog.FenceCode;
@@ -14,6 +15,7 @@ import io.kintsugi.contract.model.SubsystemStatus;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.core.bus.InlineBytes;
 import io.kintsugi.core.bus.MessageBus;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.journal.write.ConcurrentWriterDetector;
@@ -22,6 +24,7 @@ import io.kintsugi.testing.InMemoryCatalog;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Vertx;
 import io.vertx.core.json.JsonObject;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
@@ -41,6 +44,8 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests the journal against a fake catalog and eight fake origins (G1, F13).
 @Timeout(60)
@@ -53,10 +58,12 @@ class JournalVerticleTest {
   @TempDir private Path directory;
   private final Vertx vertx = Vertx.vertx();
   private final MessageBus bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
-  private final FakeCatalogChangeLog catalog = startCatalog(bus);
+  private final InMemoryCatalog database = new InMemoryCatalog();
+  private final FakeCatalogChangeLog catalog = startCatalog(database, bus);
   private final JournalFakeOrigins disks = new JournalFakeOrigins(bus, CLUSTER, DISKS);
   private String deployment = "";
   private long snapshotBytes = Long.MAX_VALUE;
+  private long maintenanceMillis = 50;
 
   @BeforeEach
   void writeKey() throws Exception {
@@ -73,7 +80,7 @@ class JournalVerticleTest {
         new JsonObject()
             .put("keyFile", directory.resolve("key").toString())
             .put("snapshotBytes", snapshotBytes)
-            .put("tendMillis", 50);
+            .put("tendMillis", maintenanceMillis);
     deployment =
         vertx
             .deployVerticle(new JournalVerticle(), new DeploymentOptions().setConfig(config))
@@ -808,8 +815,157 @@ class JournalVerticleTest {
     assertThat(catalog.seqs()).isEqualTo(upTo(last));
   }
 
-  private static FakeCatalogChangeLog startCatalog(MessageBus bus) {
-    var fake = new InMemoryCatalog();
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void badSnapshotsNeverReplaceHistory(boolean damagedOnDisk) {
+    disks.corruptsSnapshots = damagedOnDisk;
+    catalog.losesSnapshotRows = !damagedOnDisk;
+    snapshotBytes = 1;
+    start();
+    while (catalog.snapshotCount.get() < 4) {
+      catalog.commitChanges(1);
+      sync();
+      vertx.timer(10, TimeUnit.MILLISECONDS).await();
+    }
+    assertThat(catalog.firstKept()).isOne();
+    var expected = catalog.seqs();
+    loseCatalog();
+    start();
+    assertRebuilds(expected.size());
+  }
+
+  @Test
+  void maintenanceRunsWhenItCoincidesWithPolling() {
+    maintenanceMillis = 1000;
+    snapshotBytes = 1;
+    catalog.commitChanges(1);
+    start();
+    awaitCondition(() -> !snapshots("disk-1").isEmpty());
+  }
+
+  /// Starts with origins that the catalog knows, so that they receive membership files.
+  private void startPool(int changes) {
+    database.outages.originRows.add(disks.initialize());
+    catalog.commitChanges(changes);
+    start();
+  }
+
+  private void loseCatalog() {
+    stop();
+    catalog.reset(NEW_CLUSTER);
+  }
+
+  private void repair() {
+    bus.request(JournalContract.REPAIR, new RepairJournal()).await();
+  }
+
+  private void assertRebuilds(long lastSeq) {
+    assertThat(rebuild(new StartRebuild(false, false, false)).error()).isNull();
+    assertThat(catalog.seqs()).isEqualTo(upTo(lastSeq));
+  }
+
+  /// Leaves changes 1 to 3 on disks 1 to 3, and changes 1 to 5 on disks 4 to 6.
+  private void loseCatalogAfterJournalMoved() {
+    startPool(3);
+    disks.draining.addAll(disks.withJournal());
+    repair();
+    catalog.commitChanges(2);
+    sync();
+    loseCatalog();
+  }
+
+  @Test
+  void repairMovesSnapshotAndChangesToLastRemainingOrigin() {
+    snapshotBytes = 1;
+    start();
+    while (catalog.firstKept() == 1) {
+      catalog.commitChanges(1);
+      sync();
+      vertx.timer(10, TimeUnit.MILLISECONDS).await();
+    }
+    maintenanceMillis = 3_600_000;
+    restart();
+    long lastSeq = sync();
+    IntStream.range(1, DISKS).forEach(i -> disks.draining.add("disk-" + i));
+    repair();
+    loseCatalog();
+    disks.removed.addAll(disks.draining);
+    start();
+    assertRebuilds(lastSeq);
+  }
+
+  @Test
+  void repairFailsUntilEnoughCopiesAreWritten() {
+    startPool(3);
+    disks.draining.addAll(disks.withJournal());
+    disks.full.addAll(List.of("disk-4", "disk-5", "disk-6"));
+    assertThat(catchThrowable(this::repair)).hasMessageContaining("fewer than 3 copies");
+    long sizeBytes = disks.sizeBytes("disk-8");
+    assertThat(catchThrowable(this::repair)).isNotNull();
+    assertThat(disks.sizeBytes("disk-8")).as("a retry adds no duplicates").isEqualTo(sizeBytes);
+    disks.full.clear();
+    repair();
+  }
+
+  @Test
+  void rebuildFindsJournalFromOriginThatHoldsNone() {
+    startPool(3);
+    loseCatalog();
+    IntStream.range(1, DISKS).forEach(i -> disks.removed.add("disk-" + i));
+    start();
+    assertThat(rebuild(new StartRebuild(true, false, false)).toSeq()).isEqualTo(3);
+    assertRebuilds(3);
+    assertThat(disks.memberships.values())
+        .hasSize(DISKS)
+        .noneMatch(file ->
+            new String(file.toByteArray(), StandardCharsets.UTF_8).contains("wrapped-password"));
+  }
+
+  @Test
+  void rebuildFindsOriginsAfterCrashWhileWritingMembership() {
+    loseCatalogAfterJournalMoved();
+    disks.memberships.replaceAll(
+        (_, file) -> InlineBytes.of(Arrays.copyOf(file.toByteArray(), 100)));
+    IntStream.rangeClosed(4, DISKS).forEach(i -> disks.removed.add("disk-" + i));
+    start();
+    assertRebuilds(5);
+    assertThat(disks.memberships.values()).allMatch(file -> file.sizeBytes() > 100);
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void rebuildFailsWhileUnreadOriginsMayHoldLaterChanges(boolean hasMembershipFiles) {
+    loseCatalogAfterJournalMoved();
+    if (!hasMembershipFiles) {
+      disks.memberships.clear();
+    }
+    disks.down.addAll(List.of("disk-4", "disk-5", "disk-6"));
+    start();
+    assertThat(rebuild(new StartRebuild(false, false, false)).error())
+        .contains(disks.down)
+        .contains("--accept-gap");
+    assertThat(view().state()).isNotEqualTo(FenceCode.FREE);
+    disks.down.remove("disk-5");
+    assertRebuilds(5);
+  }
+
+  @Test
+  void membershipRevealsOutdatedCatalogWithoutAnyJournal() {
+    startPool(5);
+    stop();
+    catalog.rollBackTo(2);
+    disks.withJournal().forEach(disk -> disks.files(disk).clear());
+    start();
+    assertThat(view().state()).isEqualTo(FenceCode.BEHIND);
+    assertThat(rebuild(new StartRebuild(false, false, false)).error()).contains("change 5");
+    assertThat(rebuild(new StartRebuild(false, true, false)).refused())
+        .singleElement()
+        .asString()
+        .contains("change 5");
+    assertThat(view().state()).isEqualTo(FenceCode.FREE);
+  }
+
+  private static FakeCatalogChangeLog startCatalog(InMemoryCatalog fake, MessageBus bus) {
     fake.changeLog.reset(CLUSTER);
     fake.register(bus);
     return fake.changeLog;

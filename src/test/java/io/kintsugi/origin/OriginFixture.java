@@ -2,6 +2,7 @@ package io.kintsugi.origin;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.contract.JournalContract;
 import io.kintsugi.contract.catalog.CatalogHealContract;
 import io.kintsugi.contract.catalog.CatalogHealContract.Damage;
 import io.kintsugi.contract.catalog.CatalogHealContract.DamageReported;
@@ -107,6 +108,7 @@ public final class OriginFixture {
   final OriginFakeRegistry registry = new OriginFakeRegistry(rows);
   public volatile boolean catalogEmpty = true;
   volatile boolean refuseSaves;
+  volatile boolean journalRepairFails;
 
   volatile @Nullable String catalogFenceReason;
 
@@ -136,6 +138,13 @@ public final class OriginFixture {
       bus.handle(CatalogOriginContract.SAVE_ORIGIN_ROW, this::save);
       bus.subscribe(OriginContract.ORIGIN_CHANGED, changes::add);
       registry.registerHandlers(bus);
+      bus.handle(
+          JournalContract.REPAIR,
+          _ ->
+              journalRepairFails
+                  ? Future.failedFuture(
+                      KintsugiException.of(FailureCode.UNAVAILABLE, "Too few copies"))
+                  : Future.succeededFuture(new EmptyResponse()));
       bus.handle(
           CatalogTreeContract.GET_FILE_ROOT,
           request ->

@@ -275,6 +275,14 @@ class OriginRegistryTest {
                 OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
         "3 segments");
     fixture.registry.usages.clear();
+    fixture.journalRepairFails = true;
+    assertFails(
+        CONFLICT,
+        () ->
+            fixture.request(
+                OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false)),
+        "the journal is not yet on the remaining origins");
+    fixture.journalRepairFails = false;
     var removed =
         fixture.request(OriginRegistryContract.REMOVE_ORIGIN, new RemoveOrigin("disk-2", false));
     assertThat(removed.segments()).isZero();

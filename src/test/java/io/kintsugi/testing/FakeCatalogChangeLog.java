@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentSkipListMap;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /// The change log and fence of [InMemoryCatalog]. Tests add the changes explicitly, and a snapshot
 /// has one row per change.
@@ -34,6 +35,11 @@ public final class FakeCatalogChangeLog {
 
   /// The `afterSeq` of every read.
   public final List<Long> readPositions = new CopyOnWriteArrayList<>();
+
+  public final AtomicInteger snapshotCount = new AtomicInteger();
+
+  /// Simulates a database crash, which empties the staging table.
+  public volatile boolean losesSnapshotRows;
 
   private final Map<Long, Change> changes = new ConcurrentSkipListMap<>();
   private final List<SnapshotRow> snapshot = new CopyOnWriteArrayList<>();
@@ -190,8 +196,8 @@ public final class FakeCatalogChangeLog {
             .map(changeSeq -> new SnapshotRow("change", Long.toString(changeSeq)))
             .toList();
     snapshot.clear();
-    snapshot.addAll(rows);
-    return new SnapshotCreated(end, rows.size());
+    snapshot.addAll(losesSnapshotRows ? List.of() : rows);
+    return new SnapshotCreated(snapshotCount.incrementAndGet(), end, rows.size());
   }
 
   private EmptyResponse prune(long upTo) {

@@ -79,14 +79,15 @@ public final class SnapshotRepository {
     return db.withRepeatableRead()
         .inTransaction(tx ->
             Database.run(tx, "TRUNCATE snapshot_row")
-                .compose(_ -> Database.run(tx, "SELECT seq FROM change_sequence"))
+                .compose(_ -> Database.run(tx, "SELECT seq, txid_current() FROM change_sequence"))
                 .compose(rows -> {
                   long seq = rows.iterator().next().getLong(0);
+                  long snapshotId = rows.iterator().next().getLong(1);
                   var copied = Future.succeededFuture(0L);
                   for (var table : TABLES) {
                     copied = copied.compose(rowCount -> copyTable(tx, table, rowCount));
                   }
-                  return copied.map(count -> new SnapshotCreated(seq, count));
+                  return copied.map(count -> new SnapshotCreated(snapshotId, seq, count));
                 }));
   }
 
@@ -120,9 +121,10 @@ public final class SnapshotRepository {
     }
     return db.query(
             "SELECT number, table_name, body::text FROM snapshot_row WHERE number > $1"
-                + " ORDER BY number LIMIT $2",
+                + " AND snapshot_id = $3 ORDER BY number LIMIT $2",
             request.after(),
-            request.max() + 1L)
+            request.max() + 1L,
+            request.snapshotId())
         .map(result -> {
           var rows = new ArrayList<SnapshotRow>();
           long bytes = 0;
@@ -142,6 +144,7 @@ public final class SnapshotRepository {
   }
 
   public Future<EmptyResponse> truncateChanges(TruncateChanges request) {
+    fence.requireUnfenced();
     return db.inTransaction(tx -> Database.run(tx, "TRUNCATE snapshot_row"))
         .compose(_ -> deleteChangesUpTo(request.upToSeq()))
         .map(_ -> new EmptyResponse());

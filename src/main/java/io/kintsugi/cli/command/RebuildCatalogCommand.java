@@ -24,7 +24,9 @@ public final class RebuildCatalogCommand extends Subcommand implements Callable<
   @Option(names = "--dry-run", description = "Only shows what would be restored.")
   private boolean dryRun;
 
-  @Option(names = "--accept-gap", description = "Continues past missing journal entries.")
+  @Option(
+      names = "--accept-gap",
+      description = "Continues although changes are missing or may be on unreadable origins.")
   private boolean acceptGap;
 
   @Option(

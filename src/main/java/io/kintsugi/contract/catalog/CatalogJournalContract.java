@@ -133,9 +133,11 @@ public final class CatalogJournalContract {
 
   public record CreateSnapshot() {}
 
-  public record SnapshotCreated(long seq, long rows) {}
+  public record SnapshotCreated(long snapshotId, long seq, long rows) {}
 
-  public record ReadSnapshot(long after, int max, int maxBytes) {}
+  /// Reads staged rows. They end early if the database crashed or another snapshot replaced them,
+  /// so the caller must compare their number with [SnapshotCreated#rows].
+  public record ReadSnapshot(long snapshotId, long after, int max, int maxBytes) {}
 
   /// One page of a snapshot. `nextAfter` is null on the last page.
   public record SnapshotPage(List<SnapshotRow> rows, @Nullable Long nextAfter) {

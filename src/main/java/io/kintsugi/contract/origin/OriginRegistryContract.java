@@ -1,5 +1,7 @@
 package io.kintsugi.contract.origin;
 
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.core.bus.RpcMethod;
@@ -28,6 +30,11 @@ public final class OriginRegistryContract {
       new RpcMethod<>(
           "origin.call.remove-origin.v1", RemoveOrigin.class, OriginRemoved.class, 90_000);
 
+  /// Deploys origins that a rebuild has discovered, without storing their definitions. Idempotent.
+  public static final RpcMethod<AttachOrigins, EmptyResponse> ATTACH_ORIGINS =
+      new RpcMethod<>(
+          "origin.call.attach-origins.v1", AttachOrigins.class, EmptyResponse.class, 90_000);
+
   public static final RpcMethod<DrainOrigin, DrainView> DRAIN_ORIGIN =
       new RpcMethod<>("origin.call.drain-origin.v1", DrainOrigin.class, DrainView.class, 30_000);
   public static final RpcMethod<Rebalance, RebalanceView> REBALANCE =
@@ -47,6 +54,12 @@ public final class OriginRegistryContract {
   /// Addressed with `at(originId)`.
   public static final RpcMethod<GetIoCounters, IoCounters> GET_IO_COUNTERS =
       new RpcMethod<>("origin.call.get-io-counters.v1", GetIoCounters.class, IoCounters.class);
+
+  public record AttachOrigins(List<DefinitionRow> definitions) {
+    public AttachOrigins {
+      definitions = List.copyOf(definitions);
+    }
+  }
 
   public record CreateOrigin(OriginDefinition definition, OriginCredentials credentials) {}
 

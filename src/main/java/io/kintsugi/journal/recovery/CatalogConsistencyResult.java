@@ -67,10 +67,12 @@ public record CatalogConsistencyResult(
     if (!comparison.diverging().isEmpty()) {
       return new CatalogConsistencyResult(FenceCode.FORKED, describeFork(comparison), null);
     }
-    long lastSeq = inventory.lastSeq(catalog.clusterId());
+    long lastSeq = clusterJournals.stream().mapToLong(OriginJournal::lastKnownSeq).max().orElse(0);
     if (lastSeq > catalog.seq()) {
       var ahead =
-          clusterJournals.stream().filter(journal -> journal.lastSeq() > catalog.seq()).toList();
+          clusterJournals.stream()
+              .filter(journal -> journal.lastKnownSeq() > catalog.seq())
+              .toList();
       return new CatalogConsistencyResult(
           FenceCode.BEHIND,
           "it ends at change %d, but the journal reaches %d (%s): an older state was restored"

@@ -8,32 +8,46 @@ import io.kintsugi.contract.catalog.CatalogJournalContract.BeginRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.Change;
 import io.kintsugi.contract.catalog.CatalogJournalContract.FinishRebuild;
 import io.kintsugi.contract.catalog.CatalogJournalContract.GetJournalState;
-import io.kintsugi.contract.catalog.CatalogJournalContract.JournalState;
 import io.kintsugi.contract.catalog.CatalogJournalContract.LoadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.ReplayChanges;
 import io.kintsugi.contract.catalog.CatalogJournalContract.SnapshotRow;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
+import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.format.KeyRing;
+import io.kintsugi.journal.PoolMembership;
+import io.kintsugi.journal.PoolMembershipStore;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.vertx.core.Future;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Rebuilds the catalog from the origins: loads a snapshot if needed, replays the later changes,
 /// and adopts complete object versions that never reached the journal.
+///
+/// The configured origins are only the starting point. Their [PoolMembership] leads to the others,
+/// and the rebuild fails if those that it cannot read could hold later changes.
 ///
 /// The catalog stores the progress, so an interrupted rebuild can be run again.
 public final class CatalogRebuilder {
@@ -45,6 +59,9 @@ public final class CatalogRebuilder {
   private final KeyRing keys;
   private final StartRebuild request;
   private final JournalRecordReader reader;
+  private final PoolMembershipStore membershipStore;
+  private final Set<DefinitionRow> attached = new HashSet<>();
+  private final Set<String> acceptedRisks = new LinkedHashSet<>();
   private final Instant started;
   private final RebuildDryRunCounter dryRunCounter = new RebuildDryRunCounter();
   private final List<String> adopted = new ArrayList<>();
@@ -52,6 +69,7 @@ public final class CatalogRebuilder {
   private RebuildPhase phase = RebuildPhase.READING;
   private @Nullable JournalInventory loadedInventory;
   private @Nullable CatalogRebuildPlan chosenPlan;
+  private String clusterId = "";
   private long fromSeq;
   private long seq;
   private Map<String, Long> counts = Map.of();
@@ -63,6 +81,7 @@ public final class CatalogRebuilder {
     this.keys = keys;
     this.request = request;
     reader = new JournalRecordReader(env, keys);
+    membershipStore = new PoolMembershipStore(env, keys);
     started = env.clock().instant();
   }
 
@@ -74,13 +93,17 @@ public final class CatalogRebuilder {
   ///
   /// @param activateCatalog puts the rebuilt catalog into service; not called in a dry run
   public Future<Void> run(Supplier<Future<?>> activateCatalog) {
-    return new JournalInventoryLoader(env, keys, true)
-        .load()
-        .compose(inventory -> {
-          loadedInventory = inventory;
-          return env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
+    return checkOrigins()
+        .compose(
+            _ -> env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState()))
+        .compose(catalog -> {
+          fromSeq = catalog.seq();
+          seq = request.fromEmpty() ? 0 : catalog.seq();
+          // An empty catalog adopted the origins' cluster id when it was fenced.
+          clusterId = catalog.clusterId();
+          return loadInventory();
         })
-        .compose(this::choosePlan)
+        .compose(_ -> choosePlan())
         .compose(plan ->
             request.dryRun()
                 ? dryRun(plan)
@@ -102,14 +125,74 @@ public final class CatalogRebuilder {
         });
   }
 
-  private Future<CatalogRebuildPlan> choosePlan(JournalState catalog) {
-    var inventory = Objects.requireNonNull(loadedInventory);
-    fromSeq = catalog.seq();
-    seq = request.fromEmpty() ? 0 : catalog.seq();
-    // An empty catalog has adopted the origins' cluster id by now, except possibly in a dry run.
-    var clusterId = clusterId(catalog, inventory);
+  /// Reads the journals, and repeats that for as long as they lead to further origins.
+  private Future<Void> loadInventory() {
+    return new JournalInventoryLoader(env, keys, true)
+        .load()
+        .compose(inventory -> {
+          loadedInventory = inventory;
+          return inventory
+              .newestMembership(clusterId)
+              .map(this::discoverOrigins)
+              .orElseGet(Future::succeededFuture);
+        });
+  }
+
+  private Future<Void> discoverOrigins(PoolMembership membership) {
+    var definitions =
+        membership.members().stream()
+            .filter(member -> !inventory().isInPlace(member))
+            .map(PoolMembership.Member::definition)
+            .filter(Objects::nonNull)
+            .toList();
+    return attached.addAll(definitions)
+        ? env.bus()
+            .request(OriginRegistryContract.ATTACH_ORIGINS, new AttachOrigins(definitions))
+            .compose(_ -> loadInventory())
+        : Future.succeededFuture();
+  }
+
+  private JournalInventory inventory() {
+    return Objects.requireNonNull(loadedInventory);
+  }
+
+  /// Fails if there may be changes after `lastSeq`, unless the operator has accepted their loss.
+  private void requireLatest(PoolMembership membership, long lastSeq) {
+    var unread = membership.possiblyNewerMembers(inventory()::isInPlace);
+    if (!unread.isEmpty()) {
+      requireAccepted(
+          "later changes may be on origins that are unreadable or not at their location:  "
+              + unread.stream()
+                  .map(member -> member.id() + " (" + member.location() + ")")
+                  .collect(Collectors.joining(", ")));
+    }
+    if (membership.seq() > lastSeq) {
+      requireAccepted(
+          "the readable journal ends at change %d, but change %d was written"
+              .formatted(lastSeq, membership.seq()));
+    }
+  }
+
+  private void requireAccepted(String risk) {
+    if (!request.acceptGap()) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot rebuild: "
+              + risk
+              + ". Mount the missing origins or add them to the configuration file. If they are"
+              + " lost, use --accept-gap.",
+          FailureReason.JOURNAL_GAP);
+    }
+    acceptedRisks.add(risk);
+  }
+
+  private Future<CatalogRebuildPlan> choosePlan() {
+    var inventory = inventory();
     var plan = CatalogRebuildPlan.choose(seq, inventory, clusterId);
     chosenPlan = plan;
+    inventory
+        .newestMembership(clusterId)
+        .ifPresent(membership -> requireLatest(membership, plan.lastSeq()));
     if (plan.isEmpty() && seq == 0) {
       return Future.failedFuture(
           KintsugiException.of(
@@ -132,16 +215,6 @@ public final class CatalogRebuilder {
         .map(plan);
   }
 
-  private static String clusterId(JournalState catalog, JournalInventory inventory) {
-    return inventory.journalsOf(catalog.clusterId()).isEmpty() && catalog.seq() == 0
-        ? inventory.journals().stream()
-            .map(JournalInventory.OriginJournal::clusterId)
-            .filter(Objects::nonNull)
-            .findFirst()
-            .orElse(catalog.clusterId())
-        : catalog.clusterId();
-  }
-
   /// Reads and counts every record without changing the catalog.
   private Future<Void> dryRun(CatalogRebuildPlan plan) {
     return SequentialFutures.forEach(
@@ -160,16 +233,37 @@ public final class CatalogRebuilder {
         .onSuccess(_ -> counts = dryRunCounter.counts());
   }
 
-  private Future<Void> rebuild(CatalogRebuildPlan plan) {
-    boolean fromEmpty = request.fromEmpty() || !plan.snapshotRecords().isEmpty();
+  /// Applies the plan and returns the restored membership. That may name further origins, because
+  /// membership files lag behind the journal and older versions did not write them.
+  private Future<PoolMembership> restore(CatalogRebuildPlan plan, boolean fromEmpty) {
+    var begin = new BeginRebuild(fromEmpty || !plan.snapshotRecords().isEmpty());
     return env.bus()
-        .request(CatalogJournalContract.BEGIN_REBUILD, new BeginRebuild(fromEmpty))
+        .request(CatalogJournalContract.BEGIN_REBUILD, begin)
         .compose(_ -> loadSnapshot(plan))
         .compose(_ -> {
           phase = RebuildPhase.REPLAYING;
           return SequentialFutures.forEach(plan.replayPath(), this::replay);
         })
-        .compose(_ -> checkOrigins())
+        .compose(_ -> membershipStore.loadFromCatalog())
+        .compose(membership -> discoverOrigins(membership).map(membership))
+        .compose(membership -> {
+          if (inventory().lastSeq(clusterId) > plan.lastSeq()) {
+            return choosePlan().compose(next -> restore(next, false));
+          }
+          requireLatest(membership, seq);
+          inventory().newestMembership(clusterId).ifPresent(stored -> requireLatest(stored, seq));
+          return Future.succeededFuture(membership);
+        });
+  }
+
+  private Future<Void> rebuild(CatalogRebuildPlan plan) {
+    return restore(plan, request.fromEmpty())
+        .compose(membership -> checkOrigins().map(membership))
+        // Membership files that refer to abandoned changes would keep the catalog fenced.
+        .compose(membership ->
+            acceptedRisks.isEmpty()
+                ? Future.succeededFuture()
+                : membershipStore.publish(membership))
         .compose(_ -> {
           phase = RebuildPhase.ADOPTING;
           return new UnjournaledVersionFinder(env, keys).adopt(adopted, notAdopted);
@@ -231,15 +325,18 @@ public final class CatalogRebuilder {
         });
   }
 
-  /// The restored origin rows make the markers verifiable again, which is required to read shards.
+  /// Probes the origins, to notice disks that were just mounted and markers that restored rows have
+  /// made verifiable.
   private Future<?> checkOrigins() {
-    var inventory = Objects.requireNonNull(loadedInventory);
-    return SequentialFutures.forEach(
-        inventory.journals(),
-        journal ->
-            env.bus()
-                .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(journal.origin().id()))
-                .otherwiseEmpty());
+    return env.bus()
+        .request(OriginContract.LIST_ORIGINS, new ListOrigins())
+        .compose(list -> Future.all(list.origins().stream().map(this::checkOrigin).toList()));
+  }
+
+  private Future<OriginState> checkOrigin(OriginState origin) {
+    return env.bus()
+        .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(origin.id()))
+        .otherwise(origin);
   }
 
   public RebuildView view() {
@@ -256,7 +353,9 @@ public final class CatalogRebuilder {
         plan == null
             ? List.of()
             : plan.gaps().stream().map(JournalCoverage.Span::toString).toList(),
-        inventory == null ? List.of() : inventory.rejections(),
+        inventory == null
+            ? List.of()
+            : Stream.concat(inventory.rejections().stream(), acceptedRisks.stream()).toList(),
         adopted,
         notAdopted,
         counts,

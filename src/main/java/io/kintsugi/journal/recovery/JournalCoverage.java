@@ -57,6 +57,11 @@ public final class JournalCoverage {
 
   /// Returns the newest snapshot that is complete in at least `copies` failure domains, or 0.
   public static long durableSnapshotSeq(List<OriginJournal> journals, int copies) {
+    return durableSnapshotSeq(journals, copies, Long.MAX_VALUE);
+  }
+
+  /// Considers only the snapshots up to `maxSeq`.
+  public static long durableSnapshotSeq(List<OriginJournal> journals, int copies, long maxSeq) {
     var domains = new TreeMap<Long, Set<String>>();
     journals.forEach(journal ->
         journal
@@ -65,7 +70,7 @@ public final class JournalCoverage {
                 domains
                     .computeIfAbsent(snapshot.seq(), _ -> new HashSet<>())
                     .add(journal.origin().domain())));
-    return domains.descendingMap().entrySet().stream()
+    return domains.headMap(maxSeq, true).descendingMap().entrySet().stream()
         .filter(entry -> entry.getValue().size() >= copies)
         .map(Map.Entry::getKey)
         .findFirst()

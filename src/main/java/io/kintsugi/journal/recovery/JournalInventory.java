@@ -2,7 +2,11 @@ package io.kintsugi.journal.recovery;
 
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.format.JournalFileName;
+import io.kintsugi.journal.PoolMembership;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
@@ -19,6 +23,7 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
   /// The journal on one origin.
   ///
   /// @param clusterId the cluster id in the origin's marker, or null if it could not be verified
+  /// @param membership the content of its membership file, or null
   /// @param error why the journal could not be read, or null
   public record OriginJournal(
       OriginState origin,
@@ -27,6 +32,7 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
       List<RecordLocation> records,
       List<Snapshot> snapshots,
       List<JournalFileName> files,
+      @Nullable PoolMembership membership,
       @Nullable String error) {
     public OriginJournal {
       records = List.copyOf(records);
@@ -35,7 +41,7 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
     }
 
     static OriginJournal unreachable(OriginState origin, String reason) {
-      return new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), reason);
+      return new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), null, reason);
     }
 
     OriginJournal withoutInstance(long instanceId) {
@@ -46,11 +52,21 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
           records.stream().filter(record -> !isWrittenBy(record.file(), instanceId)).toList(),
           snapshots.stream().filter(snapshot -> !isWrittenBy(snapshot.file(), instanceId)).toList(),
           files.stream().filter(file -> file.instanceId() != instanceId).toList(),
+          membership,
           error);
     }
 
     private static boolean isWrittenBy(String file, long instanceId) {
       return JournalFileName.parse(file).map(name -> name.instanceId() == instanceId).orElse(false);
+    }
+
+    public boolean hasCompleteSnapshot(JournalFileName name) {
+      return snapshots.stream().anyMatch(snapshot -> snapshot.file().equals(name.fileName()));
+    }
+
+    /// Returns the last change that this origin holds or, if the catalog uses it, knows to exist.
+    long lastKnownSeq() {
+      return Math.max(lastSeq(), membership != null && origin.owned() ? membership.seq() : 0);
     }
 
     long lastSeq() {
@@ -112,6 +128,21 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
     return journals.stream().filter(journal -> clusterId.equals(journal.clusterId())).toList();
   }
 
+  Optional<PoolMembership> newestMembership(String clusterId) {
+    return journalsOf(clusterId).stream()
+        .map(OriginJournal::membership)
+        .filter(Objects::nonNull)
+        .max(Comparator.comparingLong(PoolMembership::seq));
+  }
+
+  /// Returns whether the member's disk was found under its own id.
+  boolean isInPlace(PoolMembership.Member member) {
+    return journals.stream()
+        .anyMatch(journal ->
+            journal.origin().id().equals(member.id())
+                && member.incarnation().equals(journal.markerIncarnation()));
+  }
+
   List<RecordLocation> records(String clusterId) {
     return journalsOf(clusterId).stream().flatMap(journal -> journal.records().stream()).toList();
   }
@@ -120,7 +151,7 @@ public record JournalInventory(List<OriginJournal> journals, List<String> reject
   List<Snapshot> snapshots(String clusterId) {
     return journalsOf(clusterId).stream()
         .flatMap(journal -> journal.snapshots().stream())
-        .sorted(java.util.Comparator.comparingLong(Snapshot::seq))
+        .sorted(Comparator.comparingLong(Snapshot::seq))
         .toList();
   }
 

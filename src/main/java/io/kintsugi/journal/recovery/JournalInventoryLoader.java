@@ -13,6 +13,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.KeyRing;
+import io.kintsugi.journal.PoolMembership;
 import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.journal.recovery.JournalInventory.RecordLocation;
 import io.kintsugi.journal.recovery.JournalInventory.Snapshot;
@@ -63,7 +64,7 @@ public final class JournalInventoryLoader {
     var clusterId = files.clusterId();
     if (clusterId == null) {
       return Future.succeededFuture(
-          new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), null));
+          new OriginJournal(origin, null, null, List.of(), List.of(), List.of(), null, null));
     }
     if (!origin.id().equals(files.markerOriginId())) {
       rejections.add(origin.id() + ": marker belongs to origin " + files.markerOriginId());
@@ -116,6 +117,7 @@ public final class JournalInventoryLoader {
         records,
         snapshots,
         scanners.stream().map(JournalFileScanner::name).toList(),
+        PoolMembership.decode(files, keys),
         null);
   }
 }

@@ -9,10 +9,14 @@ import io.kintsugi.contract.origin.OriginContract.ListOrigins;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.OriginJournalContract;
 import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KeyedSerialExecutor;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.SequentialFutures;
+import io.kintsugi.format.JournalFileName;
 import io.kintsugi.format.KeyRing;
+import io.kintsugi.journal.PoolMembershipStore;
 import io.kintsugi.journal.recovery.JournalCoverage;
 import io.kintsugi.journal.recovery.JournalInventory.OriginJournal;
 import io.kintsugi.journal.recovery.JournalInventoryLoader;
@@ -24,20 +28,23 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Restores the journal's copy count after an origin is lost, and bounds its size by writing
-/// snapshots and pruning the files they supersede.
+/// Restores the journal's copy count when an origin is lost or drained, keeps the membership files
+/// current, and bounds the journal's size by writing snapshots and pruning the files they
+/// supersede.
+///
+/// Its tasks run one at a time, concurrently with the replication of new changes.
 public final class JournalMaintenance {
   private static final Logger LOG = LoggerFactory.getLogger(JournalMaintenance.class);
 
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final JournalReplicator replicator;
+  private final PoolMembershipStore membershipStore;
+  private final KeyedSerialExecutor tasks = new KeyedSerialExecutor();
   private final long snapshotBytes;
   private long lastSnapshotBytes;
 
   private Set<OriginIncarnation> replicaOrigins = Set.of();
-
-  private boolean running;
 
   /// @param snapshotBytes the change volume that triggers a snapshot; the size of the previous
   ///   snapshot applies if it is larger
@@ -47,6 +54,7 @@ public final class JournalMaintenance {
     this.keys = keys;
     this.replicator = replicator;
     this.snapshotBytes = snapshotBytes;
+    membershipStore = new PoolMembershipStore(env, keys);
   }
 
   private record OriginIncarnation(String id, @Nullable String incarnation) {
@@ -66,15 +74,45 @@ public final class JournalMaintenance {
             .collect(Collectors.toSet());
   }
 
+  /// Does whatever maintenance is due.
   public Future<Void> run() {
-    if (running || replicator.isBusy()) {
-      return Future.succeededFuture();
-    }
-    running = true;
+    return tasks.submit(
+        () -> updateMembership().compose(_ -> listOrigins()).compose(this::runIfNeeded));
+  }
+
+  /// Completes when the usable origins hold the whole journal: with the target number of copies, or
+  /// with one in each usable failure domain if there are fewer.
+  public Future<Void> repair() {
+    return tasks.submit(() ->
+        updateMembership()
+            .compose(_ -> listOrigins())
+            .compose(origins -> {
+              int copies =
+                  Math.clamp(
+                      JournalPlacementPolicy.usableDomains(origins), 1, replicator.targetCopies());
+              return maintain(copies, false);
+            }));
+  }
+
+  public Future<Void> publishMembership() {
+    return tasks.submit(this::updateMembership);
+  }
+
+  /// Syncs first, because a rebuild requires the journal to reach the membership's sequence number.
+  private Future<Void> updateMembership() {
+    return membershipStore
+        .loadFromCatalog()
+        .compose(membership -> replicator.sync().map(membership::withSeq))
+        .compose(membershipStore::publish);
+  }
+
+  private Future<List<OriginState>> listOrigins() {
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
-        .compose(list -> runIfNeeded(list.origins()))
-        .onComplete(_ -> running = false);
+        .map(list -> {
+          replicator.updateTargetCopies(list.origins());
+          return list.origins();
+        });
   }
 
   private Future<Void> runIfNeeded(List<OriginState> origins) {
@@ -83,93 +121,157 @@ public final class JournalMaintenance {
             .filter(JournalPlacementPolicy::isUsable)
             .map(OriginIncarnation::of)
             .toList();
-    if (!usable.containsAll(replicaOrigins)) {
+    var appending =
+        replicator.appenders().stream()
+            .map(appender -> new OriginIncarnation(appender.originId(), appender.incarnation()))
+            .toList();
+    if (!usable.containsAll(replicaOrigins) || !usable.containsAll(appending)) {
       replicator.markUnderReplicated();
     }
     boolean snapshotDue = replicator.writtenBytes() >= Math.max(snapshotBytes, lastSnapshotBytes);
     // Maintenance cannot help while too few failure domains are writable.
     return (snapshotDue || replicator.isUnderReplicated())
             && JournalPlacementPolicy.usableDomains(origins) >= replicator.targetCopies()
-        ? maintain(origins, snapshotDue)
+        ? maintain(replicator.targetCopies(), snapshotDue)
         : Future.succeededFuture();
   }
 
-  private Future<Void> maintain(List<OriginState> origins, boolean snapshotDue) {
-    var state = env.bus().request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState());
-    var inventory = new JournalInventoryLoader(env, keys, false).load();
-    return Future.all(state, inventory)
-        .compose(_ -> {
-          var catalog = state.result();
-          var all = inventory.result().journalsOf(catalog.clusterId());
-          var journals =
-              all.stream()
-                  .filter(journal -> JournalPlacementPolicy.isUsable(journal.origin()))
-                  .toList();
-          trackReplicas(journals);
-          restoreReplication(catalog, journals);
-          long retainedSeq =
-              JournalCoverage.durableSnapshotSeq(journals, replicator.targetCopies());
-          boolean snapshotMissing = catalog.firstRetainedSeq() - 1 > retainedSeq;
-          // Prune unfinished snapshots first; they may have failed for lack of space.
-          return snapshotDue || snapshotMissing
-              ? prune(all, 0).compose(_ -> writeSnapshot(catalog, origins, retainedSeq))
-              : Future.succeededFuture();
+  private Future<Void> maintain(int copies, boolean snapshotDue) {
+    replicator.clearUnderReplicated();
+    // The inventory may miss later changes, which are written to usable origins anyway.
+    long upToSeq = replicator.durableSeq();
+    return env.bus()
+        .request(CatalogJournalContract.GET_JOURNAL_STATE, new GetJournalState())
+        .compose(catalog ->
+            loadJournals(catalog, false)
+                .compose(journals -> {
+                  long floor = catalog.firstRetainedSeq() - 1;
+                  boolean snapshotMissing =
+                      floor > JournalCoverage.durableSnapshotSeq(usable(journals), copies);
+                  return recopy(usable(journals), copies, floor, upToSeq)
+                      .compose(_ ->
+                          snapshotDue || snapshotMissing
+                              ? writeSnapshot(catalog, journals, copies)
+                              : Future.succeededFuture());
+                })
+                .compose(_ -> loadJournals(catalog, false)))
+        .<Void>map(journals -> {
+          trackReplicas(usable(journals));
+          requireCopies(usable(journals), copies, upToSeq);
+          return null;
+        })
+        .onComplete(result -> {
+          if (result.failed() || copies < replicator.targetCopies()) {
+            replicator.markUnderReplicated();
+          }
         });
   }
 
-  private void restoreReplication(JournalState catalog, List<OriginJournal> journals) {
-    long durableSeq =
-        JournalCoverage.durableSeq(
-            catalog.firstRetainedSeq() - 1, journals, replicator.targetCopies());
-    if (!replicator.isBusy()) {
-      if (durableSeq < replicator.durableSeq()) {
-        LOG.info(
-            "Re-replicating journal fromSeq={} toSeq={}", durableSeq + 1, replicator.durableSeq());
-      }
-      replicator.recopyAfter(durableSeq);
+  private Future<Void> recopy(List<OriginJournal> journals, int copies, long floor, long upToSeq) {
+    long afterSeq = JournalCoverage.durableSeq(floor, journals, copies);
+    var complete =
+        journals.stream()
+            .filter(journal -> JournalCoverage.durableSeq(afterSeq, List.of(journal), 1) >= upToSeq)
+            .map(journal -> journal.origin().id())
+            .collect(Collectors.toSet());
+    return replicator.recopy(afterSeq, upToSeq, complete);
+  }
+
+  private static void requireCopies(List<OriginJournal> journals, int copies, long upToSeq) {
+    long snapshotSeq = JournalCoverage.durableSnapshotSeq(journals, copies);
+    long durableSeq = JournalCoverage.durableSeq(snapshotSeq, journals, copies);
+    if (durableSeq < upToSeq) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "Change %d has fewer than %d copies".formatted(durableSeq + 1, copies));
     }
   }
 
+  private Future<List<OriginJournal>> loadJournals(JournalState catalog, boolean verifySnapshots) {
+    return new JournalInventoryLoader(env, keys, verifySnapshots)
+        .load()
+        .map(inventory -> inventory.journalsOf(catalog.clusterId()));
+  }
+
+  private static List<OriginJournal> usable(List<OriginJournal> journals) {
+    return journals.stream()
+        .filter(journal -> JournalPlacementPolicy.isUsable(journal.origin()))
+        .toList();
+  }
+
   /// Retains the previous snapshot and all later changes in case the new one becomes unreadable.
+  /// Both snapshots are read back in full before any history is deleted.
   private Future<Void> writeSnapshot(
-      JournalState catalog, List<OriginState> origins, long retainedSeq) {
-    var chosen =
-        JournalPlacementPolicy.choose(
-            origins, List.of(), Set.of(), Set.of(), replicator.targetCopies());
-    return new SnapshotWriter(
-            env, keys.current(), catalog.clusterId(), replicator.newFile(true), chosen)
-        .run()
-        .compose(written -> {
-          lastSnapshotBytes = written.sizeBytes();
-          replicator.onSnapshotWritten();
-          return env.bus()
-              .request(CatalogJournalContract.TRUNCATE_CHANGES, new TruncateChanges(retainedSeq))
-              .compose(_ -> new JournalInventoryLoader(env, keys, false).load())
-              .compose(inventory -> prune(inventory.journalsOf(catalog.clusterId()), retainedSeq));
-        });
+      JournalState catalog, List<OriginJournal> journals, int copies) {
+    long previousSeq = JournalCoverage.durableSnapshotSeq(usable(journals), copies);
+    var name = replicator.newFile(true);
+    // Prune unfinished snapshots first; they may have failed for lack of space.
+    return prune(journals, 0)
+        .compose(_ -> listOrigins())
+        .compose(origins -> {
+          var chosen =
+              JournalPlacementPolicy.choose(origins, List.of(), Set.of(), Set.of(), copies);
+          return new SnapshotWriter(env, keys.current(), catalog.clusterId(), name, chosen).run();
+        })
+        .compose(written ->
+            loadJournals(catalog, true)
+                .compose(verified -> {
+                  if (verified.stream().filter(journal -> journal.hasCompleteSnapshot(name)).count()
+                      < copies) {
+                    return discardSnapshot(verified, name);
+                  }
+                  lastSnapshotBytes = written.sizeBytes();
+                  replicator.onSnapshotWritten();
+                  return truncate(
+                      catalog,
+                      JournalCoverage.durableSnapshotSeq(
+                          usable(verified), replicator.targetCopies(), previousSeq));
+                }));
+  }
+
+  /// Fails after removing the snapshot, whose intact trailer would make it appear complete.
+  private Future<Void> discardSnapshot(List<OriginJournal> journals, JournalFileName name) {
+    return SequentialFutures.forEach(
+            journals.stream().filter(journal -> journal.files().contains(name)).toList(),
+            journal -> remove(journal, List.of(name.fileName()), "verification failed"))
+        .compose(_ ->
+            Future.failedFuture(
+                KintsugiException.of(
+                    FailureCode.CORRUPT, "Cannot read back journal snapshot " + name.fileName())));
+  }
+
+  private Future<Void> truncate(JournalState catalog, long retainedSeq) {
+    return env.bus()
+        .request(CatalogJournalContract.TRUNCATE_CHANGES, new TruncateChanges(retainedSeq))
+        .compose(_ -> loadJournals(catalog, false))
+        .compose(journals -> prune(journals, retainedSeq));
   }
 
   private Future<Void> prune(List<OriginJournal> journals, long retainedSeq) {
     return SequentialFutures.forEach(
         journals,
-        journal -> {
-          var names = JournalCoverage.obsoleteFiles(journal, retainedSeq, journals);
-          var incarnation = journal.markerIncarnation();
-          return names.isEmpty() || incarnation == null
-              ? Future.succeededFuture()
-              : env.bus()
-                  .request(
-                      OriginJournalContract.REMOVE_JOURNAL.at(journal.origin().id()),
-                      new RemoveJournal(
-                          incarnation,
-                          names,
-                          "superseded by the snapshot at change " + retainedSeq))
-                  .onFailure(cause ->
-                      LOG.warn(
-                          "Failed to prune journal files origin={} error={}",
-                          journal.origin().id(),
-                          KintsugiException.from(cause).text()))
-                  .otherwiseEmpty();
-        });
+        journal ->
+            remove(
+                journal,
+                JournalCoverage.obsoleteFiles(journal, retainedSeq, journals),
+                "superseded by the snapshot at change " + retainedSeq));
+  }
+
+  private Future<?> remove(OriginJournal journal, List<String> names, String reason) {
+    var id = journal.origin().id();
+    var incarnation = journal.markerIncarnation();
+    if (names.isEmpty() || incarnation == null) {
+      return Future.succeededFuture();
+    }
+    return env.bus()
+        .request(
+            OriginJournalContract.REMOVE_JOURNAL.at(id),
+            new RemoveJournal(incarnation, names, reason))
+        .onFailure(cause ->
+            LOG.warn(
+                "Failed to prune journal files origin={} error={}",
+                id,
+                KintsugiException.from(cause).text()))
+        .otherwiseEmpty();
   }
 }

@@ -23,10 +23,20 @@ public final class JournalPlacementPolicy {
   private JournalPlacementPolicy() {}
 
   /// Returns one more than the highest bucket parity and at least two, limited by the number of
-  /// failure domains.
+  /// failure domains. Draining origins do not count.
   public static int targetCopies(int maxParity, List<OriginState> origins) {
-    int defaultCopies = origins.size() >= MIN_ORIGINS_FOR_DOUBLE_PARITY ? 3 : 2;
-    int domains = (int) origins.stream().map(OriginState::domain).distinct().count();
+    return targetCopiesForDomains(
+        maxParity,
+        origins.stream()
+            .filter(origin -> !origin.flags().contains(OriginState.DRAINING))
+            .map(OriginState::domain)
+            .toList());
+  }
+
+  /// Like [#targetCopies], given the failure domain of each origin.
+  public static int targetCopiesForDomains(int maxParity, List<String> originDomains) {
+    int defaultCopies = originDomains.size() >= MIN_ORIGINS_FOR_DOUBLE_PARITY ? 3 : 2;
+    int domains = Set.copyOf(originDomains).size();
     return Math.max(1, Math.min(domains, Math.max(defaultCopies, maxParity + 1)));
   }
 

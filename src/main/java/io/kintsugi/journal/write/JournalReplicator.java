@@ -53,6 +53,8 @@ public final class JournalReplicator {
   private List<JournalAppender> appenders = new ArrayList<>();
   private List<Promise<Long>> nextRoundWaiters = new ArrayList<>();
   private List<Promise<Long>> currentRoundWaiters = new ArrayList<>();
+  private Promise<Void> recopy = Promise.promise();
+  private Set<String> recopySkippedOrigins = Set.of();
   private String cluster = "";
   private int maxParity;
   private int targetCopies = 1;
@@ -87,6 +89,12 @@ public final class JournalReplicator {
   /// Stops after the current round.
   public void pause() {
     open = false;
+    abortRecopy(stopped());
+  }
+
+  private static KintsugiException stopped() {
+    return KintsugiException.of(
+        FailureCode.UNAVAILABLE, "Cannot sync the journal: replication is stopped");
   }
 
   public long instanceId() {
@@ -127,21 +135,37 @@ public final class JournalReplicator {
     underReplicated = true;
   }
 
-  /// Copies all changes after `seq` to the current replicas again, one page per round so that new
-  /// changes are not delayed.
-  void recopyAfter(long seq) {
+  void clearUnderReplicated() {
     underReplicated = false;
-    recopiedSeq = seq;
-    recopyTargetSeq = durableSeq;
+  }
+
+  /// Copies a range of changes to the current replicas again, one page per round so that new
+  /// changes are not delayed. Only one call may be in progress.
+  ///
+  /// @param completeOrigins origins that already hold the range, and are skipped
+  Future<Void> recopy(long afterSeq, long upToSeq, Set<String> completeOrigins) {
+    if (!open) {
+      return Future.failedFuture(stopped());
+    }
+    if (afterSeq >= upToSeq) {
+      return Future.succeededFuture();
+    }
+    LOG.info("Re-replicating journal fromSeq={} toSeq={}", afterSeq + 1, upToSeq);
+    recopy = Promise.promise();
+    recopySkippedOrigins = completeOrigins;
+    recopiedSeq = afterSeq;
+    recopyTargetSeq = upToSeq;
     startRoundIfIdle();
+    return recopy.future();
+  }
+
+  private void abortRecopy(Throwable cause) {
+    recopyTargetSeq = 0;
+    recopy.tryFail(cause);
   }
 
   private boolean isRecopying() {
     return recopiedSeq < recopyTargetSeq;
-  }
-
-  boolean isBusy() {
-    return busy || isRecopying();
   }
 
   JournalFileName newFile(boolean snapshot) {
@@ -151,9 +175,7 @@ public final class JournalReplicator {
   /// Completes when every change committed so far is durable on the replicas.
   public Future<Long> sync() {
     if (!open) {
-      return Future.failedFuture(
-          KintsugiException.of(
-              FailureCode.UNAVAILABLE, "Cannot sync the journal: replication is stopped"));
+      return Future.failedFuture(stopped());
     }
     Promise<Long> promise = Promise.promise();
     nextRoundWaiters.add(promise);
@@ -196,13 +218,14 @@ public final class JournalReplicator {
       return Future.succeededFuture();
     }
     return readChanges(recopiedSeq)
-        .compose(changes -> writeChanges(changes.changes()))
-        .onSuccess(last -> recopiedSeq = last)
-        .onFailure(cause -> {
-          LOG.warn("Journal re-replication failed error={}", KintsugiException.from(cause).text());
-          recopyTargetSeq = 0;
-          underReplicated = true;
+        .compose(changes -> writeChanges(changes.changes(), recopySkippedOrigins))
+        .onSuccess(last -> {
+          recopiedSeq = last;
+          if (!isRecopying()) {
+            recopy.tryComplete();
+          }
         })
+        .onFailure(this::abortRecopy)
         .mapEmpty();
   }
 
@@ -232,7 +255,7 @@ public final class JournalReplicator {
         .compose(changes ->
             changes.changes().isEmpty()
                 ? Future.succeededFuture()
-                : writeChanges(changes.changes())
+                : writeChanges(changes.changes(), Set.of())
                     .compose(last -> {
                       durableSeq = last;
                       return changes.more() ? runRound() : Future.succeededFuture();
@@ -247,10 +270,10 @@ public final class JournalReplicator {
   }
 
   /// Returns the last sequence number once the changes are durable.
-  private Future<Long> writeChanges(List<Change> changes) {
+  private Future<Long> writeChanges(List<Change> changes, Set<String> skipped) {
     return refreshParity(changes)
         .compose(_ -> env.compute(() -> encodeRecord(changes)))
-        .compose(this::replicate)
+        .compose(record -> replicate(record, skipped))
         .map(_ -> changes.getLast().seq());
   }
 
@@ -277,19 +300,24 @@ public final class JournalReplicator {
         : Future.succeededFuture();
   }
 
-  private Future<?> replicate(InlineBytes record) {
+  private Future<?> replicate(InlineBytes record, Set<String> skipped) {
     CrashPoint.JOURNAL_PENDING.hit();
     return env.bus()
         .request(OriginContract.LIST_ORIGINS, new ListOrigins())
         .compose(list -> {
-          int before = targetCopies;
-          targetCopies = JournalPlacementPolicy.targetCopies(maxParity, list.origins());
-          // Additional replicas lack the earlier changes.
-          underReplicated |= targetCopies > before;
+          updateTargetCopies(list.origins());
           dropUnusableAppenders(list.origins());
           return replicate(
-              new ReplicatedWrite(record, list.origins(), new HashSet<>(), new HashSet<>()));
+              new ReplicatedWrite(
+                  record, list.origins(), skipped, new HashSet<>(), new HashSet<>()));
         });
+  }
+
+  void updateTargetCopies(List<OriginState> origins) {
+    int before = targetCopies;
+    targetCopies = JournalPlacementPolicy.targetCopies(maxParity, origins);
+    // Additional replicas lack the earlier changes.
+    underReplicated |= targetCopies > before;
   }
 
   private void dropUnusableAppenders(List<OriginState> origins) {
@@ -320,6 +348,7 @@ public final class JournalReplicator {
   private record ReplicatedWrite(
       InlineBytes record,
       List<OriginState> origins,
+      Set<String> skipped,
       Set<JournalAppender> succeeded,
       Set<String> failed) {}
 
@@ -330,6 +359,9 @@ public final class JournalReplicator {
     JournalPlacementPolicy.choose(
             write.origins(), currentOrigins, write.failed(), penalizedUntil.keySet(), missing)
         .forEach(origin -> appenders.add(new JournalAppender(env, origin, () -> newFile(false))));
+    appenders.stream()
+        .filter(appender -> write.skipped().contains(appender.originId()))
+        .forEach(write.succeeded()::add);
     var targets =
         appenders.stream().filter(appender -> !write.succeeded().contains(appender)).toList();
     if (targets.isEmpty()) {

@@ -35,7 +35,10 @@ final class SnapshotWriter {
   private final String clusterId;
   private final JournalFileName name;
   private final List<OriginState> origins;
+  private long snapshotId;
   private long seq;
+  private long expectedRows;
+  private long writtenRows;
   private long recordCount;
   private long sizeBytes;
 
@@ -57,7 +60,9 @@ final class SnapshotWriter {
     return env.bus()
         .request(CatalogJournalContract.CREATE_SNAPSHOT, new CreateSnapshot())
         .compose(snapshot -> {
+          snapshotId = snapshot.snapshotId();
           seq = snapshot.seq();
+          expectedRows = snapshot.rows();
           return writePage(0);
         })
         .onSuccess(_ ->
@@ -73,12 +78,19 @@ final class SnapshotWriter {
     return env.bus()
         .request(
             CatalogJournalContract.READ_SNAPSHOT,
-            new ReadSnapshot(after, MAX_ROWS_PER_RECORD, MAX_RECORD_BYTES))
+            new ReadSnapshot(snapshotId, after, MAX_ROWS_PER_RECORD, MAX_RECORD_BYTES))
         .compose(page -> append(toRecord(page), false).compose(_ -> writeNextPageOrTrailer(page)));
   }
 
   private Future<?> writeNextPageOrTrailer(SnapshotPage page) {
     var next = page.nextAfter();
+    writtenRows += page.rows().size();
+    if (next == null && writtenRows != expectedRows) {
+      throw KintsugiException.of(
+          FailureCode.UNAVAILABLE,
+          "Cannot complete the journal snapshot: the catalog returned %d of %d rows"
+              .formatted(writtenRows, expectedRows));
+    }
     return next == null
         ? append(SnapshotTrailer.of(clusterId, name.instanceId(), seq, recordCount), true)
         : writePage(next);
@@ -109,7 +121,7 @@ final class SnapshotWriter {
                     .request(OriginJournalContract.APPEND_JOURNAL.at(origin.id()), request)
                     .recover(cause -> writeFailure(origin, cause)));
           }
-          return Future.all(appends);
+          return Future.join(appends);
         });
   }
 

@@ -265,6 +265,22 @@ public final class OriginRegistry {
     }
   }
 
+  /// Deploys an origin that a rebuild has discovered, unless its definition is already known.
+  Future<Void> attach(DefinitionRow row) {
+    var id = row.definition().id();
+    var existing = entries.get(id);
+    if (existing != null && existing.version() >= row.version()) {
+      return Future.succeededFuture();
+    }
+    // The journal has no credentials, so keep those of an outdated catalog.
+    var entry = entries.computeIfAbsent(id, _ -> new OriginRegistryEntry(row.definition(), 0));
+    return entry
+        .update(resolvePath(row).definition(), entry.credentials(), row.version())
+        .compose(_ -> redeploy(entry))
+        .otherwiseEmpty()
+        .onComplete(_ -> onStateChanged.run());
+  }
+
   /// Applies the changes that other nodes or a rebuild made in the catalog.
   public Future<Void> reload() {
     return loadStored()

@@ -1,5 +1,7 @@
 package io.kintsugi.origin.registry;
 
+import io.kintsugi.contract.JournalContract;
+import io.kintsugi.contract.JournalContract.RepairJournal;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
@@ -8,12 +10,14 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginLifecycle;
 import io.kintsugi.contract.origin.OriginRegistryContract;
+import io.kintsugi.contract.origin.OriginRegistryContract.AttachOrigins;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangeOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.CreateOrigin;
 import io.kintsugi.contract.origin.OriginRegistryContract.DrainOrigin;
@@ -66,6 +70,12 @@ public final class RegistryRequestHandler {
     bus.handle(OriginRegistryContract.REMOVE_ORIGIN, this::remove);
     bus.handle(OriginRegistryContract.DRAIN_ORIGIN, this::drain);
     bus.handle(OriginRegistryContract.REBALANCE, this::rebalance);
+    bus.handle(OriginRegistryContract.ATTACH_ORIGINS, this::attach);
+  }
+
+  private Future<EmptyResponse> attach(AttachOrigins request) {
+    return Future.all(request.definitions().stream().map(registry::attach).toList())
+        .map(new EmptyResponse());
   }
 
   private static KintsugiException conflict(String message, String hint) {
@@ -237,15 +247,52 @@ public final class RegistryRequestHandler {
 
   private Future<OriginRemoved> removeFromCatalog(RemoveOrigin request) {
     var id = request.originId();
+    boolean holdsShards = !registry.contains(id) || !registry.require(id).definition().holdsFiles();
     return registry.runExclusive(
         id,
         () ->
-            env.bus()
-                .request(CatalogRegistryContract.DROP_ORIGIN, new DropOrigin(id, request.force()))
+            (holdsShards && !request.force() ? moveJournal(id) : Future.<Void>succeededFuture())
+                .compose(_ ->
+                    env.bus()
+                        .request(
+                            CatalogRegistryContract.DROP_ORIGIN,
+                            new DropOrigin(id, request.force())))
                 .compose(dropped -> {
                   LOG.warn("Origin removed origin={} segments={}", id, dropped.segments());
-                  return registry.remove(id).map(new OriginRemoved(id, dropped.segments()));
+                  return (holdsShards ? markRemoved(id) : Future.<Void>succeededFuture())
+                      .compose(_ -> registry.remove(id))
+                      .map(new OriginRemoved(id, dropped.segments()));
                 }));
+  }
+
+  private Future<Void> moveJournal(String id) {
+    return repairJournal()
+        .recover(cause ->
+            Future.failedFuture(
+                conflict(
+                        "Cannot remove origin %s: the journal is not yet on the remaining origins (%s)"
+                            .formatted(id, KintsugiException.from(cause).text()),
+                        "Check that the remaining origins are writable, and try again.")
+                    .withCause(cause)));
+  }
+
+  /// Records the removal on all origins, including the removed one, which must still be deployed.
+  private Future<Void> markRemoved(String id) {
+    if (registry.contains(id)) {
+      // After a forced removal, its copy of the journal must no longer count.
+      registry.require(id).setDraining(true);
+    }
+    return repairJournal()
+        .onFailure(cause ->
+            LOG.warn(
+                "Journal repair failed after a removal origin={} error={}",
+                id,
+                KintsugiException.from(cause).text()))
+        .otherwiseEmpty();
+  }
+
+  private Future<Void> repairJournal() {
+    return env.bus().request(JournalContract.REPAIR, new RepairJournal()).mapEmpty();
   }
 
   /// Removes an origin that is no longer configured but still has a catalog row.

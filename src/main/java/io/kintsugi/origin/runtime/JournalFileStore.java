@@ -8,6 +8,7 @@ import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
 import io.kintsugi.contract.origin.OriginJournalContract.ReadJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.RemoveJournal;
+import io.kintsugi.contract.origin.OriginJournalContract.WriteMembership;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.bus.InlineBytes;
@@ -38,6 +39,7 @@ public final class JournalFileStore {
       JournalRecord.HEADER_BYTES + JournalRecord.MAX_BODY_BYTES + JournalRecord.TRAILER_BYTES;
 
   private static final int PAGE_ENTRIES = 1000;
+  private static final int MAX_MEMBERSHIP_BYTES = 256 * 1024;
 
   /// Zeros written ahead of the last record, so that deletions can still be journaled on a full
   /// disk.
@@ -263,8 +265,33 @@ public final class JournalFileStore {
       after = page.next();
     }
     return marker == null
-        ? new JournalFiles(null, null, null, files)
-        : new JournalFiles(marker.clusterId(), marker.originId(), marker.incarnation(), files);
+        ? new JournalFiles(null, null, null, files, null)
+        : new JournalFiles(
+            marker.clusterId(), marker.originId(), marker.incarnation(), files, readMembership());
+  }
+
+  /// An unreadable membership file must not make the journal beside it unreadable.
+  private @Nullable InlineBytes readMembership() {
+    try {
+      return InlineBytes.of(
+          origin.driver().readSmall(JournalFileName.MEMBERSHIP_PATH, MAX_MEMBERSHIP_BYTES));
+    } catch (DriverException e) {
+      LOG.debug("Membership file not read origin={} error={}", origin.id(), e.error().describe());
+      return null;
+    }
+  }
+
+  public Future<EmptyResponse> writeMembership(WriteMembership request) {
+    origin.requireAppendable(request.incarnation());
+    var driver = origin.driver();
+    return origin
+        .runChecked(() -> {
+          driver.remove(JournalFileName.MEMBERSHIP_PATH);
+          driver.createSmall(JournalFileName.MEMBERSHIP_PATH, request.bytes().toByteArray());
+          driver.flushDirectory("");
+          return new EmptyResponse();
+        })
+        .recover(this::recordFailure);
   }
 
   private static StorageDriver.Page listPage(StorageDriver driver, String after)

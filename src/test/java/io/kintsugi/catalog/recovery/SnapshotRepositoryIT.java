@@ -5,7 +5,9 @@ import static io.kintsugi.contract.catalog.CatalogJournalContract.TRUNCATE_CHANG
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.catalog.CatalogFixture;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.contract.catalog.CatalogJournalContract.CreateSnapshot;
+import io.kintsugi.contract.catalog.CatalogJournalContract.ReadSnapshot;
 import io.kintsugi.contract.catalog.CatalogJournalContract.TruncateChanges;
 import java.sql.SQLException;
 import org.junit.jupiter.api.DisplayName;
@@ -42,6 +44,18 @@ class SnapshotRepositoryIT {
       assertThat(countCopied(catalog, "garbage_shard", "true")).isEqualTo(ROWS);
       assertThat(countCopied(catalog, "object", "body ->> 'key' = 'early'")).isOne();
       assertThat(countCopied(catalog, "object", "body ->> 'key' = 'late'")).isZero();
+    }
+  }
+
+  @Test
+  void replacedSnapshotHasNoRows() {
+    try (var catalog = new CatalogFixture()) {
+      catalog.createBucket("aaa");
+      var first = catalog.call(CREATE_SNAPSHOT, new CreateSnapshot());
+      var read = new ReadSnapshot(first.snapshotId(), 0, 100, 1 << 20);
+      assertThat(catalog.call(CatalogJournalContract.READ_SNAPSHOT, read).rows()).isNotEmpty();
+      catalog.call(CREATE_SNAPSHOT, new CreateSnapshot());
+      assertThat(catalog.call(CatalogJournalContract.READ_SNAPSHOT, read).rows()).isEmpty();
     }
   }
 

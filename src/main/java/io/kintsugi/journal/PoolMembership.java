@@ -1,0 +1,65 @@
+package io.kintsugi.journal;
+
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DefinitionRow;
+import io.kintsugi.contract.origin.OriginJournalContract.JournalFiles;
+import io.kintsugi.core.Pure;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.format.JournalRecord;
+import io.kintsugi.format.KeyRing;
+import java.util.List;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/// The shard origins of the pool at one point in the journal. Every origin stores a copy, so any
+/// one of them tells a rebuild where to look for the journal and how far it must reach.
+///
+/// @param seq a change that was journaled when this membership was current
+/// @param copies the number of failure domains that receive each change
+/// @param removed ids of removed origins; an origin whose own copy lists it has left the pool
+@Pure
+public record PoolMembership(long seq, int copies, List<Member> members, List<String> removed) {
+  public PoolMembership {
+    members = List.copyOf(members);
+    removed = List.copyOf(removed);
+  }
+
+  /// One origin of the pool.
+  ///
+  /// @param definition without credentials; null if only the configuration file defines the origin
+  public record Member(
+      String id,
+      String incarnation,
+      String location,
+      String domain,
+      boolean draining,
+      @Nullable DefinitionRow definition) {}
+
+  public PoolMembership withSeq(long newSeq) {
+    return new PoolMembership(newSeq, copies, members, removed);
+  }
+
+  /// Returns the unread members if they could hold every copy of a change, otherwise an empty list.
+  /// Draining origins receive no changes.
+  public List<Member> possiblyNewerMembers(Predicate<Member> wasRead) {
+    var unread =
+        members.stream().filter(member -> !member.draining() && !wasRead.test(member)).toList();
+    return unread.stream().map(Member::domain).distinct().count() < copies ? List.of() : unread;
+  }
+
+  public byte[] encode(String clusterId, ClusterKey key) {
+    var body = JournalBodyCodec.encode(clusterId, List.of(this));
+    return new JournalRecord(JournalRecord.Kind.MEMBERSHIP, 0, seq, seq, 1, body).encode(key);
+  }
+
+  /// Returns null if the origin's file is missing, damaged or from another cluster.
+  public static @Nullable PoolMembership decode(JournalFiles files, KeyRing keys) {
+    var stored = files.membership();
+    return stored != null
+            && JournalRecord.decode(stored.toByteArray(), 0, stored.sizeBytes(), keys)
+                instanceof JournalRecord.Decoded.Ok(var record, _)
+            && record.kind() == JournalRecord.Kind.MEMBERSHIP
+            && JournalBodyCodec.decodeClusterId(record.body()).equals(files.clusterId())
+        ? JournalBodyCodec.decodeEntries(record.body(), PoolMembership.class).getFirst()
+        : null;
+  }
+}
