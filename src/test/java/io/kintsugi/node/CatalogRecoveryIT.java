@@ -4,7 +4,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import io.kintsugi.format.JournalFileName;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -133,6 +136,87 @@ class CatalogRecoveryIT {
         assertThat(store.get("before", "kept")).isEqualTo(NodeS3Client.randomBytes(2, 300_000));
       }
       assertThat(node.rest().deepScanIssues()).isEmpty();
+    }
+  }
+
+  @Test
+  @DisplayName("G1: the catalog is rebuilt after every original origin was drained and removed")
+  void rebuildsAfterAllOriginsWereExchanged() throws Exception {
+    var expected = new ExpectedState();
+    var disks = Files.createDirectory(scratchDir.resolve("disks"));
+    var config = new StringBuilder();
+    try (var node = RunningNode.start(data, "--origins", "3")) {
+      var rest = node.rest();
+      try (var store = new NodeS3Client(node.s3Url())) {
+        store.createBucket("photos");
+        put(store, expected, "early", NodeS3Client.randomBytes(1, 300_000));
+        store.put("photos", "gone", new byte[10]);
+        for (var id : List.of("new-1", "new-2", "new-3")) {
+          var path = disks.resolve(id);
+          rest.post(
+              "/api/v1/origins",
+              "{\"id\":\"%s\",\"origin_type\":\"local\",\"path\":\"%s\"}".formatted(id, path));
+          config.append(
+              "[[origins]]\nid = '%s'\norigin_type = 'local'\npath = '%s'\n".formatted(id, path));
+        }
+        drainAndRemove(rest, List.of("disk-1", "disk-2", "disk-3"));
+        store.client().deleteObject(b -> b.bucket("photos").key("gone"));
+        put(store, expected, "late", NodeS3Client.randomBytes(2, 1000));
+      }
+      assertThat(data.resolve("origins/disk-1").resolve(JournalFileName.MEMBERSHIP_PATH))
+          .content(StandardCharsets.ISO_8859_1)
+          .contains("\"removed\":[\"disk-1\"]");
+      node.killJvmAndPostgres();
+    }
+
+    // Only the removed origins are configured, and the current ones are not mounted at first.
+    remove(data.resolve("postgres"));
+    var unmounted = Files.move(disks, scratchDir.resolve("unmounted"));
+    try (var node = RunningNode.start(data, "--origins", "3")) {
+      assertThat(rebuildOverRest(node).path("error").asText()).contains("new-1", "--accept-gap");
+      Files.move(unmounted, disks);
+      assertRebuilds(node, expected);
+      node.killJvmAndPostgres();
+    }
+
+    // Only the current origins exist.
+    remove(data.resolve("postgres"));
+    remove(data.resolve("origins"));
+    var configFile = Files.writeString(scratchDir.resolve("kintsugi.toml"), config);
+    try (var node = RunningNode.start(data, "--config", configFile.toString())) {
+      assertRebuilds(node, expected);
+    }
+  }
+
+  private static void drainAndRemove(NodeRestClient rest, List<String> ids) throws Exception {
+    for (var id : ids) {
+      rest.post("/api/v1/origins/" + id + "/drain", "{}");
+    }
+    for (var id : ids) {
+      var origin = "/api/v1/origins/" + id;
+      await(id + " drained")
+          .atMost(HEAL_TIMEOUT)
+          .until(() -> rest.get(origin + "/drain").path("state").asText().equals("drained"));
+      rest.delete(origin);
+    }
+  }
+
+  private static JsonNode rebuildOverRest(RunningNode node) throws Exception {
+    node.rest().post("/admin/catalog/rebuild", "{}");
+    return await("rebuild ended")
+        .atMost(HEAL_TIMEOUT)
+        .until(
+            () -> node.rest().get("/admin/catalog").path("rebuild"),
+            rebuild -> rebuild.hasNonNull("ended"));
+  }
+
+  private static void assertRebuilds(RunningNode node, ExpectedState expected) throws Exception {
+    var rebuild = rebuildOverRest(node);
+    assertThat(rebuild.path("phase").asText()).as("%s", rebuild).isEqualTo("done");
+    try (var store = new NodeS3Client(node.s3Url())) {
+      expected.objects.forEach(
+          (key, body) -> assertThat(store.get("photos", key)).as(key).isEqualTo(body));
+      assertThat(store.find("photos", "gone")).isNull();
     }
   }
 
