@@ -37,6 +37,7 @@ import io.kintsugi.catalog.object.ObjectListQuery;
 import io.kintsugi.catalog.object.ObjectRepository;
 import io.kintsugi.catalog.object.VersionListQuery;
 import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.catalog.origin.DrainObstacleQuery;
 import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.catalog.origin.HealthOverrideRepository;
 import io.kintsugi.catalog.origin.OriginDefinitionRepository;
@@ -256,6 +257,9 @@ public final class CatalogVerticle extends VerticleBase {
     // Cannot wait for the journal, because this may define the first origin.
     journalAsync.handle(CatalogRegistryContract.SAVE_DEFINITION, definitions::save);
     dispatcher
+        .withMode(Mode.JOURNAL_ASYNC)
+        .handle(CatalogRegistryContract.SAVE_DEFINITIONS, definitions::saveAll);
+    dispatcher
         .withMode(Mode.JOURNAL_SYNC)
         .handle(CatalogRegistryContract.DROP_ORIGIN, definitions::drop);
     var healthOverrides = new HealthOverrideRepository(db);
@@ -267,6 +271,8 @@ public final class CatalogVerticle extends VerticleBase {
     fenceChecked.handle(CatalogRegistryContract.ENQUEUE_MOVES, drains::enqueueMoves);
     var drainCounts = new DrainRepository(countDb);
     dispatcher.handle(CatalogRegistryContract.LIST_DRAINS, drainCounts::list);
+    fenceChecked.handle(
+        CatalogRegistryContract.FIND_DRAIN_OBSTACLES, new DrainObstacleQuery(countDb)::find);
     fenceChecked.handle(CatalogRegistryContract.COUNT_USAGE, drainCounts::countUsage);
   }
 
@@ -315,7 +321,16 @@ public final class CatalogVerticle extends VerticleBase {
     fenceChecked.handle(CatalogContract.LIST_BUCKETS, buckets::list);
     var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
     journalSync.handle(CatalogContract.CREATE_BUCKET, buckets::create);
-    journalSync.handle(CatalogContract.UPDATE_BUCKET, buckets::update);
+    journalSync.handle(
+        CatalogContract.UPDATE_BUCKET,
+        request ->
+            buckets
+                .update(request)
+                .onSuccess(bucket -> {
+                  if (request.layout() != null || request.strategy() != null) {
+                    dispatcher.env().bus().publish(CatalogContract.LAYOUT_CHANGED, bucket);
+                  }
+                }));
     journalSync.handle(CatalogContract.DELETE_BUCKET, buckets::delete);
   }
 

@@ -102,6 +102,12 @@ public interface StorageDriver extends AutoCloseable {
   /// Returns the root's identity. Fails with [DriverError.NotFound] if the root does not exist.
   Identity identity() throws DriverException;
 
+  /// Names the device that stores the root, or returns null if it is unknown. Roots on one device
+  /// fail together.
+  default @Nullable String device() throws DriverException {
+    return null;
+  }
+
   /// Returns whether earlier releases would have identified the current root by this key.
   default boolean matchesLegacyIdentity(String key) throws DriverException {
     return false;

@@ -94,7 +94,7 @@ public final class ObjectVerticle extends VerticleBase {
     bus.handle(ObjectContract.COPY_PART, load.instrument(copyHandler::copyPart));
     bus.handle(
         ObjectContract.RESTRIPE_SEGMENT,
-        new RestripeHandler(writers, readers, sessionManager, buckets, limiter)::restripe);
+        new RestripeHandler(writers, readers, sessionManager, limiter)::restripe);
     // Open a session ahead of the first PUT, which tries again if the catalog is not ready yet.
     sessionManager.acquire();
     return bus.registered();

@@ -6,7 +6,9 @@ import io.kintsugi.common.WriteSession;
 import io.kintsugi.common.WriteSessionManager;
 import io.kintsugi.contract.ObjectContract.RestripeResult;
 import io.kintsugi.contract.ObjectContract.RestripeSegment;
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogContract.Bucket;
+import io.kintsugi.contract.catalog.CatalogContract.GetBucket;
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
 import io.kintsugi.contract.catalog.CatalogRestripeContract;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.SegmentSwapped;
@@ -21,6 +23,7 @@ import io.kintsugi.contract.origin.OriginContract.OriginRef;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
 import io.kintsugi.contract.origin.OriginContract.VerifyDepth;
 import io.kintsugi.contract.origin.OriginContract.VerifyShard;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -34,7 +37,6 @@ import io.kintsugi.format.WriteId;
 import io.kintsugi.object.read.ManifestReader;
 import io.kintsugi.object.read.ObjectDataReader;
 import io.kintsugi.object.read.ObjectReaderFactory;
-import io.kintsugi.object.support.BucketConfigCache;
 import io.kintsugi.object.write.EtagHasher;
 import io.kintsugi.object.write.RedundancyPolicy;
 import io.kintsugi.object.write.SegmentSink;
@@ -49,7 +51,7 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Rewrites a segment that has fewer shards or replicas than its bucket requires.
+/// Rewrites a segment in its bucket's layout, or with more replicas in a Replicated bucket.
 ///
 /// The new segment has the same data and manifest, but a new layout and write id. It is read back
 /// before the catalog swaps it in. The old segment remains until the GC grace period after the swap
@@ -59,13 +61,12 @@ final class RestripeHandler {
   private static final int BUFFERED_STRIPES = 4;
   private static final int ESTIMATED_FOOTER_BYTES = 1024;
 
-  /// Restriping never degrades the layout, because the result might be no wider than the original.
+  /// Restriping never degrades the layout, because the result would have to be rewritten again.
   private static final String REFUSE = "refuse";
 
   private final SegmentWriterContext context;
   private final ObjectReaderFactory readers;
   private final WriteSessionManager sessions;
-  private final BucketConfigCache buckets;
   private final MemoryLimiter memoryLimiter;
   private final ManifestReader manifests;
 
@@ -73,12 +74,10 @@ final class RestripeHandler {
       SegmentWriterContext context,
       ObjectReaderFactory readers,
       WriteSessionManager sessions,
-      BucketConfigCache buckets,
       MemoryLimiter memoryLimiter) {
     this.context = context;
     this.readers = readers;
     this.sessions = sessions;
-    this.buckets = buckets;
     this.memoryLimiter = memoryLimiter;
     manifests = new ManifestReader(context.env(), context.clusterKey());
   }
@@ -87,12 +86,17 @@ final class RestripeHandler {
     return readers
         .origins()
         .ensureLoaded()
-        .compose(_ -> buckets.get(request.bucket()))
+        // Cached settings could undo a layout change.
+        .compose(_ ->
+            context
+                .env()
+                .bus()
+                .request(CatalogContract.GET_BUCKET, new GetBucket(request.bucket())))
         .compose(bucket -> {
           var redundancy = RedundancyPolicy.of(bucket);
           var geometry = redundancy.geometry(request.segment().sizeBytes());
           var targetLayout = new ErasureLayout(geometry.k(), geometry.m());
-          return isWideEnough(request, targetLayout)
+          return isUnneeded(request, bucket, targetLayout)
               ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
               : manifests
                   .read(request.segment())
@@ -100,11 +104,15 @@ final class RestripeHandler {
         });
   }
 
-  /// For replicated segments, counts the actual locations, because some replicas may have been
+  /// In a Replicated bucket, counts the actual locations, because some replicas may have been
   /// dropped.
-  private static boolean isWideEnough(RestripeSegment request, ErasureLayout targetLayout) {
+  private static boolean isUnneeded(
+      RestripeSegment request, Bucket bucket, ErasureLayout targetLayout) {
     var segment = request.segment();
     var layout = segment.layout();
+    if (bucket.strategy() != PlacementStrategy.REPLICATED) {
+      return layout.equals(targetLayout);
+    }
     return targetLayout.shards()
         <= (layout.k() == 1 ? segment.locations().size() : layout.shards());
   }
@@ -139,7 +147,7 @@ final class RestripeHandler {
                       KintsugiException.of(
                           FailureCode.UNAVAILABLE, reason, FailureReason.TOO_FEW_ORIGINS));
               case WriteLayoutDecision.Write write ->
-                  isWideEnough(request, write.layout())
+                  isUnneeded(request, redundancy.bucket(), write.layout())
                       ? Future.succeededFuture(new RestripeResult(RestripeResult.Outcome.UNNEEDED))
                       : rewriteAndSwap(
                           request,
@@ -151,8 +159,8 @@ final class RestripeHandler {
             });
   }
 
-  /// The swap retires the old segment, so the new one must immediately tolerate as many losses,
-  /// even if the normal write quorum is lower.
+  /// The swap retires the old segment, so the new one must immediately tolerate as many losses as
+  /// the old one, up to its own parity, even if the normal write quorum is lower.
   private static WriteLayoutDecision.Write raiseQuorum(
       RestripeSegment request, WriteLayoutDecision.Write write) {
     var old = request.segment();
@@ -211,7 +219,7 @@ final class RestripeHandler {
                   // reservation.
                   return Future.succeededFuture()
                       .compose(_ -> write(source, plan, reservation))
-                      .compose(segment -> requireWider(request, segment))
+                      .compose(segment -> requireImproved(request, plan.bucket(), segment))
                       .onFailure(_ -> reservation.release())
                       .compose(segment -> swap(request, segment, reservation));
                 })
@@ -227,8 +235,9 @@ final class RestripeHandler {
   }
 
   /// Packed segments are placed again when they are sent, which can narrow their layout.
-  private static Future<Segment> requireWider(RestripeSegment request, Segment rewritten) {
-    return isWideEnough(request, rewritten.layout())
+  private static Future<Segment> requireImproved(
+      RestripeSegment request, Bucket bucket, Segment rewritten) {
+    return isUnneeded(request, bucket, rewritten.layout())
         ? Future.failedFuture(
             KintsugiException.of(
                 FailureCode.UNAVAILABLE,

@@ -39,6 +39,7 @@ import io.kintsugi.origin.placement.PoolManager;
 import io.kintsugi.origin.registry.CredentialReloader;
 import io.kintsugi.origin.registry.OriginPreflightCheck;
 import io.kintsugi.origin.registry.OriginRegistry;
+import io.kintsugi.origin.registry.OriginRelocator;
 import io.kintsugi.origin.registry.OriginViewBuilder;
 import io.kintsugi.origin.registry.RegistryRequestHandler;
 import io.kintsugi.origin.registry.UnconfiguredOriginCheck;
@@ -117,6 +118,7 @@ public final class OriginVerticle extends VerticleBase {
           new RegistryRequestHandler(env, registry, preflightCheck, views).registerHandlers();
           views.start();
           pool.start();
+          new OriginRelocator(env, registry).start();
           var credentialReloader = new CredentialReloader(env, vertx, registry);
           credentialReloader.checkAll();
           env.every(RELOAD_INTERVAL, () -> reload(env, registry, credentialReloader));

@@ -382,14 +382,25 @@ class CatalogOutageIT {
     return segment(key);
   }
 
+  private static EnqueueRestripes restripesOn(int origins) {
+    return new EnqueueRestripes(
+        null,
+        1_000,
+        IntStream.range(0, origins)
+            .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, true))
+            .toList());
+  }
+
   @Test
   void restripeReplacesNarrowSegment() {
     var old = putNarrowSegment("k");
-    put("small");
-    assertThat(catalog.call(ENQUEUE_RESTRIPES, new EnqueueRestripes(4, null, 1_000)).enqueued())
-        .isZero();
-    assertThat(catalog.call(ENQUEUE_RESTRIPES, new EnqueueRestripes(5, null, 1_000)).enqueued())
-        .isEqualTo(1);
+    var small = catalog.segment(session, 0, 0, 9_000, new ErasureLayout(1, 1));
+    catalog.call(
+        COMMIT_OBJECT,
+        CatalogFixture.commitRequest(
+            session, bucket, "small", WritePrecondition.NONE, List.of(small)));
+    assertThat(catalog.call(ENQUEUE_RESTRIPES, restripesOn(4)).enqueued()).isZero();
+    assertThat(catalog.call(ENQUEUE_RESTRIPES, restripesOn(5)).enqueued()).isEqualTo(1);
     var task = claim();
     assertThat(task.cause()).isEqualTo(HealCause.RESTRIPE);
     var wide = catalog.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
@@ -407,7 +418,7 @@ class CatalogOutageIT {
   @Test
   void swapOfDeletedOrUnclaimedSegmentHasNoEffect() {
     var old = putNarrowSegment("k");
-    catalog.call(ENQUEUE_RESTRIPES, new EnqueueRestripes(5, null, 1_000));
+    catalog.call(ENQUEUE_RESTRIPES, restripesOn(5));
     var task = claim();
     var wide = catalog.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var unclaimed =
@@ -422,7 +433,7 @@ class CatalogOutageIT {
   @Test
   void swapIntoMarkedPackIsRejected() {
     var old = putNarrowSegment("k");
-    catalog.call(ENQUEUE_RESTRIPES, new EnqueueRestripes(5, null, 1_000));
+    catalog.call(ENQUEUE_RESTRIPES, restripesOn(5));
     var task = claim();
     var pack = "packs/" + session + "-7";
     catalog.sql(
@@ -452,7 +463,7 @@ class CatalogOutageIT {
   @ValueSource(booleans = {false, true})
   void segmentSwappedDuringDeleteIsAlsoDeleted(boolean delete) throws SQLException {
     var old = putNarrowSegment("k");
-    catalog.call(ENQUEUE_RESTRIPES, new EnqueueRestripes(5, null, 1_000));
+    catalog.call(ENQUEUE_RESTRIPES, restripesOn(5));
     var task = claim();
     var wide = catalog.segment(session, 0, 0, 200_000, new ErasureLayout(4, 1));
     var swap = new SwapSegment(session, task.taskId(), task.attempt(), old.writeId(), wide);

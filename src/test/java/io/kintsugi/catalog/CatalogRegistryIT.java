@@ -35,15 +35,20 @@ import io.kintsugi.contract.catalog.CatalogOriginContract.SaveOriginRow;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.catalog.CatalogOutageContract.ShardTrim;
 import io.kintsugi.contract.catalog.CatalogOutageContract.TrimShards;
+import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.CountUsage;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainObstacle;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainObstacles;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueMoves;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.EnqueueRemovedShards;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.FindDrainObstacles;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.GetHealthOverride;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.HealthOverrideRow;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDrains;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDrain;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
 import io.kintsugi.contract.model.ErasureLayout;
@@ -360,7 +365,7 @@ class CatalogRegistryIT {
 
   private long enqueueRestripes(List<CandidateOrigin> candidates) {
     return catalog
-        .call(ENQUEUE_RESTRIPES, new EnqueueRestripes(candidates.size(), null, 1_000, candidates))
+        .call(ENQUEUE_RESTRIPES, new EnqueueRestripes(null, 1_000, candidates))
         .enqueued();
   }
 
@@ -394,6 +399,101 @@ class CatalogRegistryIT {
             .getFirst();
     assertThat(task.cause()).isEqualTo(HealCause.RESTRIPE);
     assertThat(task.key()).isEqualTo("all");
+  }
+
+  private void setLayout(int k, int m) {
+    catalog.call(
+        UPDATE_BUCKET, new UpdateBucket("b-1", new ErasureLayout(k, m), null, null, null, null));
+  }
+
+  private Segment putSegment(long sizeBytes, int k, int m) {
+    var segment = catalog.segment(session, 0, 0, sizeBytes, new ErasureLayout(k, m));
+    catalog.call(
+        COMMIT_OBJECT,
+        CatalogFixture.commitRequest(
+            session, "b-1", "k" + sizeBytes, WritePrecondition.NONE, List.of(segment)));
+    return segment;
+  }
+
+  private long openTasks(HealCause cause) {
+    return catalog.sql(
+        "SELECT count(*) FROM heal_task WHERE state = 'open' AND due <= now() AND cause = '%s'"
+            .formatted(cause));
+  }
+
+  @Test
+  void layoutChangeRestripesInEitherDirection() {
+    putSegment(900_000, 4, 2);
+    putSegment(9_000, 1, 2);
+    for (var row : new int[][] {{4, 2, 0}, {2, 2, 1}, {5, 2, 1}, {4, 3, 2}, {4, 1, 2}, {6, 2, 0}}) {
+      setLayout(row[0], row[1]);
+      assertThat(enqueueRestripes(candidates(8)))
+          .as("%d+%d on seven origins", row[0], row[1])
+          .isEqualTo(row[2]);
+      catalog.sql("DELETE FROM heal_task");
+    }
+  }
+
+  @Test
+  void stalledMoveAndStalledRestripeGiveWayToEachOther() {
+    putSegment(900_000, 4, 2);
+    catalog.call(SAVE_DRAIN, new SaveDrain("o0", DrainState.RUNNING, null));
+    assertThat(enqueueDrain(8)).isEqualTo(1);
+    var backOff = "UPDATE heal_task SET failures = 9, due = now() + interval '1 hour'";
+    catalog.sql(backOff);
+    setLayout(2, 2);
+    enqueueRestripes(candidates(8));
+    assertThat(openTasks(HealCause.RESTRIPE)).isEqualTo(1);
+    catalog.sql(backOff);
+    enqueueRestripes(candidates(8));
+    assertThat(openTasks(HealCause.RESTRIPE)).as("a restripe keeps its backoff").isZero();
+    setLayout(6, 2);
+    enqueueRestripes(candidates(8));
+    assertThat(openTasks(HealCause.DRAIN)).isEqualTo(1);
+  }
+
+  private DrainObstacles findObstacles(int origins, long availableBytes, int minReplicas) {
+    var pool =
+        IntStream.range(0, origins)
+            .mapToObj(i -> new CandidateOrigin("o" + i, "o" + i, i > 0, availableBytes))
+            .toList();
+    return catalog.call(
+        CatalogRegistryContract.FIND_DRAIN_OBSTACLES,
+        new FindDrainObstacles(List.of("o0"), pool, minReplicas, true));
+  }
+
+  @Test
+  void drainIsObstructedUnlessSegmentCanMoveOrBeRestriped() {
+    setLayout(4, 2);
+    var segment = putSegment(900_000, 4, 2);
+    var obstacle =
+        new DrainObstacle(DrainObstacle.Kind.LAYOUT, "b-1", segment.layout(), List.of("o0"));
+    assertThat(findObstacles(7, 1 << 30, 1))
+        .isEqualTo(new DrainObstacles(List.of(), segment.shardBytes()));
+    assertThat(findObstacles(7, 1, 1).obstacles()).as("no room").containsExactly(obstacle);
+    assertThat(findObstacles(6, 1 << 30, 1).obstacles()).containsExactly(obstacle);
+    setLayout(3, 2);
+    assertThat(findObstacles(6, 1 << 30, 1).obstacles()).isEmpty();
+    putReplicated();
+    assertThat(findObstacles(3, 1 << 30, 2).obstacles())
+        .extracting(DrainObstacle::kind)
+        .containsExactly(DrainObstacle.Kind.STRATEGY);
+    assertThat(findObstacles(3, 1 << 30, 3).obstacles())
+        .extracting(DrainObstacle::kind)
+        .contains(DrainObstacle.Kind.REPLICA_COUNT);
+  }
+
+  @Test
+  void definitionsAreSavedTogetherOrNotAtAll() {
+    var valid =
+        new SaveDefinition(
+            OriginDefinition.of("o0", OriginKind.LOCAL, Map.of("path", "/o1")), null, 0);
+    var outdated =
+        new SaveDefinition(
+            OriginDefinition.of("o1", OriginKind.LOCAL, Map.of("path", "/o0")), null, 7);
+    catalog.expectFailure(
+        CatalogRegistryContract.SAVE_DEFINITIONS, new SaveDefinitions(List.of(valid, outdated)));
+    assertThat(catalog.call(LIST_DEFINITIONS, new ListDefinitions()).rows()).isEmpty();
   }
 
   private static SaveOriginRow replaceRequest(String origin) {

@@ -540,4 +540,15 @@ class HealOutageTest {
     queueTask(stored, HealCause.SCAN, HealFixture.damages(stored, ShardStatus.CORRUPT, 2));
     assertThat(awaitResult().outcome()).isEqualTo(HealOutcome.RETRY);
   }
+
+  @Test
+  void restripesFromRemainingShardsWhileOriginIsDown() throws Exception {
+    var stored = storeSegment();
+    services.origins.disk("disk-b").down = true;
+    queueTask(stored, HealCause.RESTRIPE, List.of());
+    awaitResult();
+    assertThat(Objects.requireNonNull(restripeRequests.poll()).segment().locations())
+        .hasSize(stored.segment().locations().size() - 1)
+        .noneMatch(location -> location.originId().equals("disk-b"));
+  }
 }

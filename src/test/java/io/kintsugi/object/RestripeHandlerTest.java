@@ -19,6 +19,7 @@ import io.vertx.core.buffer.Buffer;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests restriping of segments that were written with a narrow layout during an outage (T9).
@@ -125,6 +126,27 @@ class RestripeHandlerTest extends ObjectTestBase {
     assertThat(fixture.segment("k", 0).locations())
         .filteredOn(ShardLocation::durable)
         .hasSizeGreaterThanOrEqualTo(3);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    "900000,2,2,2",
+    "900000,2,3,2",
+    "900000,3,4,3",
+    "900000,1,1,1",
+    "5000,3,3,1",
+    "0,3,1,1"
+  })
+  void followsLayoutChange(int sizeBytes, int k, int m, int expectedK) {
+    var body = ObjectFixture.randomBytes(1, sizeBytes);
+    fixture.put("k", body);
+    var old = fixture.segment("k", 0);
+    var degraded = old.withLocations(old.locations().subList(1, old.locations().size()));
+    fixture.catalog.objects.layout = new ErasureLayout(k, m);
+    fixture.call(() ->
+        fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(degraded)));
+    assertThat(fixture.segment("k", 0).layout()).isEqualTo(new ErasureLayout(expectedK, m));
+    assertThat(fixture.get("k").bytes()).isEqualTo(body);
   }
 
   @Test

@@ -50,6 +50,11 @@ final class OriginFakeRegistry {
             Future.succeededFuture(
                 new DefinitionList(List.copyOf(new TreeMap<>(definitions).values()))));
     bus.handle(CatalogRegistryContract.SAVE_DEFINITION, this::save);
+    bus.handle(
+        CatalogRegistryContract.SAVE_DEFINITIONS,
+        request ->
+            Future.all(request.definitions().stream().map(this::save).toList())
+                .map(saved -> new DefinitionList(saved.list())));
     bus.handle(CatalogRegistryContract.DROP_ORIGIN, this::drop);
     bus.handle(CatalogRegistryContract.LIST_DRAINS, _ -> Future.succeededFuture(drains()));
     bus.handle(CatalogRegistryContract.SAVE_DRAIN, this::save);

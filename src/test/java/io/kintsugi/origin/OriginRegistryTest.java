@@ -36,6 +36,7 @@ import io.kintsugi.contract.origin.OriginRegistryContract.SpaceUsage;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.OriginMarker;
 import io.kintsugi.origin.config.CredentialCipher;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
@@ -46,6 +47,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.DisplayName;
@@ -493,5 +495,56 @@ class OriginRegistryTest {
     assertThat(cipher.decrypt("other", ciphertext)).isEqualTo(OriginCredentials.NONE);
     var otherCipher = new CredentialCipher(io.kintsugi.format.KeyRing.of(ShardFiles.OTHER_KEY));
     assertThat(otherCipher.decrypt("nas", ciphertext)).isEqualTo(OriginCredentials.NONE);
+  }
+
+  private void moveDisk(String from, String to) throws Exception {
+    Files.move(fixture.root(from), fixture.root(to));
+  }
+
+  private void awaitPath(String id, String directoryName, MarkerState marker) {
+    Awaitility.await()
+        .untilAsserted(() ->
+            assertThat(fixture.state(id))
+                .extracting(OriginState::path, OriginState::marker)
+                .containsExactly(fixture.root(directoryName).toString(), marker));
+  }
+
+  @Test
+  void swappedDisksAreRecognizedWhileRunning() throws Exception {
+    fixture.origin("a").origin("b").start();
+    moveDisk("a", "spare");
+    moveDisk("b", "a");
+    moveDisk("spare", "b");
+    fixture.check("a");
+    awaitPath("a", "b", MarkerState.OURS);
+    awaitPath("b", "a", MarkerState.OURS);
+  }
+
+  @Test
+  void originOfFailedDiskGetsFreedPathWhenMountsShift() throws Exception {
+    fixture.stop(fixture.origin("a").origin("b").origin("c").start());
+    moveDisk("a", "failed");
+    moveDisk("b", "a");
+    moveDisk("c", "b");
+    Files.createDirectory(fixture.root("c"));
+    fixture.start();
+    awaitPath("b", "a", MarkerState.OURS);
+    awaitPath("c", "b", MarkerState.OURS);
+    awaitPath("a", "c", MarkerState.BLANK);
+    assertThat(fixture.root("c")).isEmptyDirectory();
+  }
+
+  @Test
+  void copyOfWorkingDiskIsNotAdopted() throws Exception {
+    fixture.stop(fixture.origin("a").origin("b").origin("c").origin("d").start());
+    Files.write(
+        fixture.root("a").resolve(OriginMarker.FILE_NAME),
+        Files.readAllBytes(fixture.root("b").resolve(OriginMarker.FILE_NAME)));
+    // The move of this disk shows that the check has run.
+    moveDisk("c", "failed");
+    moveDisk("d", "c");
+    fixture.start();
+    awaitPath("d", "c", MarkerState.OURS);
+    assertThat(fixture.registry.definitions).containsOnlyKeys("c", "d");
   }
 }

@@ -85,7 +85,7 @@ public final class FakeCatalogOutages {
         CatalogRestripeContract.ENQUEUE_RESTRIPES,
         request -> {
           restripes.add(request);
-          return Future.succeededFuture(new RestripesEnqueued(0, null));
+          return Future.succeededFuture(new RestripesEnqueued(0, 0, null));
         });
   }
 

@@ -62,16 +62,29 @@ public final class BucketRepository {
   public Future<Bucket> create(CreateBucket request) {
     BucketValidator.requireName(request.name());
     SqlIds.requireText("region", request.region());
-    var layout =
-        request.layout() == null ? BucketValidator.defaultLayout(originCount) : request.layout();
     var bucketClass = request.bucketClass() == null ? "standard" : request.bucketClass();
     BucketValidator.requireClass(bucketClass);
     return db.inTransaction(tx ->
         TreeRepository.requireNameUnused(tx, request.name())
-            .compose(_ -> insert(tx, request, layout, bucketClass))
+            .compose(_ -> chooseLayout(tx, request.layout()))
+            .compose(layout -> insert(tx, request, layout, bucketClass))
             .compose(rows ->
                 logChange(tx, requireInserted(rows, request.name()), ChangeKind.BUCKET_CREATED))
             .map(BucketRepository::toBucket));
+  }
+
+  /// The default follows the current size of the pool. A configured origin counts even if it has
+  /// never been reached and therefore has no row.
+  private Future<ErasureLayout> chooseLayout(SqlConnection tx, @Nullable ErasureLayout requested) {
+    if (requested != null) {
+      return Future.succeededFuture(requested);
+    }
+    return Database.run(
+            tx,
+            "SELECT greatest(count(*), $1::int) - count(*) FILTER (WHERE state = 'removed') FROM"
+                + " origin",
+            originCount)
+        .map(rows -> BucketValidator.defaultLayout(rows.iterator().next().getInteger(0)));
   }
 
   private Future<RowSet<Row>> insert(

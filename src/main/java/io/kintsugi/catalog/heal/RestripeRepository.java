@@ -14,6 +14,7 @@ import io.kintsugi.catalog.object.CommitDecision;
 import io.kintsugi.catalog.object.MissedShardEnqueuer;
 import io.kintsugi.catalog.object.SegmentRowMapper;
 import io.kintsugi.catalog.object.WriteSessionRepository;
+import io.kintsugi.catalog.origin.DrainRepository;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.EnqueueRestripes;
 import io.kintsugi.contract.catalog.CatalogRestripeContract.RestripesEnqueued;
@@ -22,6 +23,7 @@ import io.kintsugi.contract.catalog.CatalogRestripeContract.SwapSegment;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.ErasureGeometry;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
@@ -29,15 +31,30 @@ import io.vertx.sqlclient.SqlClient;
 import io.vertx.sqlclient.SqlConnection;
 import java.time.OffsetDateTime;
 import java.util.List;
-import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 
-/// Enqueues segments whose layout is narrower than their bucket's, and replaces them with the
-/// rewritten segments.
+/// Enqueues segments whose layout differs from their bucket's, and replaces them with the rewritten
+/// segments.
 public final class RestripeRepository {
-  /// Segments up to this size are always replicated instead of erasure coded.
-  private static final long MAX_SMALL_SEGMENT_BYTES = 131_072;
+  /// SQL expression: the data shards that bucket `b` prescribes for segment `c`. Small segments are
+  /// always replicated.
+  private static final String TARGET_K =
+      "(CASE WHEN c.size_bytes > " + ErasureGeometry.SMALL_SEGMENT_BYTES + " THEN b.k ELSE 1 END)";
+
+  /// SQL condition: segment `c` does not have the layout of its erasure-coded bucket `b`.
+  public static final String LAYOUT_DIFFERS =
+      "(b.strategy <> 'Replicated' AND (c.m <> b.m OR c.k <> " + TARGET_K + "))";
+
+  /// SQL condition: enough failure domains in `target` have room for segment `c` in the layout of
+  /// bucket `b`.
+  public static final String LAYOUT_FITS =
+      """
+      %1$s + b.m <= (
+        SELECT count(DISTINCT y.domain) FROM target y
+         WHERE y.usable AND coalesce(y.available_bytes >= c.size_bytes / %1$s, true))
+      """
+          .formatted(TARGET_K);
 
   /// SQL condition: all replicas are on writable origins, and another failure domain has capacity
   /// for one. A rewrite then increases the replica count.
@@ -53,30 +70,49 @@ public final class RestripeRepository {
            WHERE x.write_id = c.write_id))
       """;
 
+  /// A segment has only one open task, so a task that cannot succeed must not exclude one that can.
+  /// Queued moves and failed repairs therefore become restripes, which also move and repair. A
+  /// failed restripe that no longer fits the pool becomes a move if a drain waits for it.
   private static final String ENQUEUE =
       """
       WITH target AS MATERIALIZED (
-        SELECT * FROM unnest($5::text[], $6::text[], $7::bool[], $8::bigint[])
+        SELECT * FROM unnest($3::text[], $4::text[], $5::bool[], $6::bigint[])
                       AS s(origin_id, domain, usable, available_bytes)
       ), page AS MATERIALIZED (
         SELECT write_id, owner_id, k, m, size_bytes, shard_bytes FROM segment
          WHERE live AND write_id > $1 ORDER BY write_id LIMIT $2
+      ), mismatched AS MATERIALIZED (
+        SELECT c.write_id, c.m, b.strategy = 'Replicated' AS replicated, %s AS fits
+          FROM page c JOIN version v ON v.version_id = c.owner_id JOIN bucket b USING (bucket_id)
+         WHERE CASE WHEN b.strategy = 'Replicated' THEN %s ELSE %s END
       ), opened AS (
         INSERT INTO heal_task (write_id, cause, priority, mode, redundancy)
-        SELECT c.write_id, 'relay', 0, 'Background', c.m
-          FROM page c JOIN version v ON v.version_id = c.owner_id JOIN bucket b USING (bucket_id)
-         WHERE CASE WHEN b.strategy = 'Replicated' THEN\
+        SELECT write_id, 'relay', 0, 'Background', m FROM mismatched WHERE replicated OR fits
+         ORDER BY write_id
+        ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
+        RETURNING write_id
+      ), converted AS (
+        UPDATE heal_task h SET cause = CASE WHEN c.fits THEN 'relay' ELSE 'drain' END, due = now()
+          FROM mismatched c CROSS JOIN LATERAL (
+               SELECT task_id FROM heal_task t
+                WHERE t.write_id = c.write_id AND t.state = 'open' AND t.owner IS NULL
+                  AND NOT t.unrecoverable AND NOT c.replicated
+                  AND CASE WHEN c.fits
+                           THEN t.cause IN ('drain', 'rebalance')
+                                OR (t.cause <> 'relay' AND t.failures > 0)
+                           ELSE t.cause = 'relay' AND t.failures > 0 AND EXISTS (
+                                SELECT FROM location l JOIN origin_drain d USING (origin_id)
+                                 WHERE l.write_id = c.write_id AND d.state = 'running') END
+                  FOR UPDATE SKIP LOCKED) waiting
+         WHERE h.task_id = waiting.task_id
+        RETURNING c.fits
+      )
+      SELECT (SELECT count(*) FROM opened) + (SELECT count(*) FROM converted WHERE fits),
+             count(*), max(write_id::text)::uuid,
+             (SELECT count(*) FROM mismatched WHERE fits AND NOT replicated)
+        FROM page
       """
-          + " "
-          + LACKS_COPIES
-          + """
-                   ELSE c.size_bytes > $3 AND c.k < b.k AND c.m <= b.m AND b.k + b.m <= $4 END
-             ORDER BY c.write_id
-            ON CONFLICT (write_id) WHERE state = 'open' DO NOTHING
-            RETURNING write_id
-          )
-          SELECT (SELECT count(*) FROM opened), count(*), max(write_id::text)::uuid FROM page
-          """;
+          .formatted(LAYOUT_FITS, LACKS_COPIES, LAYOUT_DIFFERS);
 
   private static final String LOCK_OLD =
       """
@@ -93,24 +129,24 @@ public final class RestripeRepository {
 
   public Future<RestripesEnqueued> enqueue(EnqueueRestripes request) {
     var after = BackfillEnqueuer.parseCursor(request.after(), request.max());
-    var candidates = new UnnestParameters(TEXT, TEXT, BOOL, LONG);
-    for (var candidate :
-        Objects.requireNonNullElse(request.candidates(), List.<CandidateOrigin>of())) {
-      candidates.add(
-          candidate.originId(),
-          candidate.domain(),
-          candidate.writable(),
-          candidate.availableBytes());
-    }
-    var values =
-        candidates.values(after, request.max(), MAX_SMALL_SEGMENT_BYTES, request.writableDomains());
+    var values = toParameters(request.candidates()).values(after, request.max());
     return db.inTransaction(tx -> Database.run(tx, ENQUEUE, values))
         .map(rows -> {
           var row = rows.iterator().next();
           boolean lastPage = row.getLong(1) < request.max();
           return new RestripesEnqueued(
-              row.getLong(0), lastPage ? null : SqlIds.hex(row.getUUID(2)));
+              row.getLong(0), row.getLong(3), lastPage ? null : SqlIds.hex(row.getUUID(2)));
         });
+  }
+
+  /// Returns the columns of the `target` relation.
+  public static UnnestParameters toParameters(List<CandidateOrigin> origins) {
+    var parameters = new UnnestParameters(TEXT, TEXT, BOOL, LONG);
+    for (var origin : origins) {
+      parameters.add(
+          origin.originId(), origin.domain(), origin.writable(), origin.availableBytes());
+    }
+    return parameters;
   }
 
   /// The change log payload for a replaced segment.
@@ -187,6 +223,7 @@ public final class RestripeRepository {
     sequencer.markDataWritten();
     return replace(tx, request.oldWriteId(), owner, segment, null)
         .compose(_ -> missed.insert(tx))
+        .compose(_ -> DrainRepository.recordRestripe(tx, SqlIds.uuid(request.oldWriteId())))
         .compose(_ -> sequencer.append(tx))
         .map(_ -> new SegmentSwapped(true));
   }

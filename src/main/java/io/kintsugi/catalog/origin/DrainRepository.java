@@ -44,7 +44,7 @@ public final class DrainRepository {
 
   /// SQL condition: location `l` is on one of the origins `$1`, and no other origin that is not out
   /// has an undamaged copy.
-  private static final String IS_SOLE_COPY =
+  static final String IS_SOLE_COPY =
       "l.origin_id = ANY($1::text[]) AND s.live AND "
           + OriginOutageRepository.IS_VALID_LOCATION
           + """
@@ -98,7 +98,7 @@ public final class DrainRepository {
 
   /// SQL condition: segment `c` is in a Replicated bucket and has at least `$7` usable replicas
   /// elsewhere.
-  private static final String HAS_ENOUGH_REPLICAS =
+  static final String HAS_ENOUGH_REPLICAS =
       """
       c.k = 1 AND $7::int <= (
         SELECT count(DISTINCT x.origin_id) FROM location x JOIN origin q USING (origin_id)
@@ -154,6 +154,26 @@ public final class DrainRepository {
             WHERE l.write_id = t.write_id AND r.state = 'running'))
       """;
 
+  /// Adds the relation `totals` to the counters. Locks in a fixed order, because one segment can
+  /// leave several origins.
+  private static final String ADD_TOTALS =
+      """
+      UPDATE origin_drain d SET moved_segments = d.moved_segments + t.shards,
+             moved_bytes = d.moved_bytes + t.bytes
+        FROM (SELECT n.* FROM totals n JOIN origin_drain x USING (origin_id) WHERE n.shards > 0
+               ORDER BY x.origin_id FOR NO KEY UPDATE OF x) t
+       WHERE t.origin_id = d.origin_id
+      """;
+
+  private static final String ADD_RESTRIPE_PROGRESS =
+      """
+      WITH totals AS (
+        SELECT origin_id, count(*) AS shards, sum(length) AS bytes FROM location
+         WHERE write_id = $1 AND state = 'landed' GROUP BY origin_id
+      )
+      """
+          + ADD_TOTALS;
+
   private static final String ADD_PROGRESS =
       """
       WITH removed AS (
@@ -165,10 +185,8 @@ public final class DrainRepository {
         SELECT '*', sum(shards), sum(bytes) FROM removed
          WHERE EXISTS (SELECT FROM heal_task WHERE task_id = $3 AND cause = 'rebalance')
       )
-      UPDATE origin_drain d SET moved_segments = d.moved_segments + t.shards,
-             moved_bytes = d.moved_bytes + t.bytes
-        FROM totals t WHERE t.origin_id = d.origin_id AND t.shards > 0
-      """;
+      """
+          + ADD_TOTALS;
 
   private static final String USAGE =
       """
@@ -253,7 +271,7 @@ public final class DrainRepository {
 
   public Future<DrainList> save(SaveDrain request) {
     var state = request.state();
-    if (state == DrainState.NONE || state == DrainState.DRAINED) {
+    if (state == DrainState.NONE || state == DrainState.DRAINED || state == DrainState.BLOCKED) {
       throw CatalogErrors.invalid("The drain state must be running, paused or done");
     }
     var cause =
@@ -356,6 +374,11 @@ public final class DrainRepository {
     return oldAttemptIds.isEmpty()
         ? Future.succeededFuture()
         : Database.run(tx, ADD_PROGRESS, writeId, oldAttemptIds.toArray(UUID[]::new), taskId);
+  }
+
+  /// Counts the shards of a segment that a restripe replaced as moved.
+  public static Future<?> recordRestripe(SqlConnection tx, UUID oldWriteId) {
+    return Database.run(tx, ADD_RESTRIPE_PROGRESS, oldWriteId);
   }
 
   public Future<UsageList> countUsage(CountUsage request) {

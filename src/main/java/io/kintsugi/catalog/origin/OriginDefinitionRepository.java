@@ -12,6 +12,7 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DropOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.ListDefinitions;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.OriginDropped;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
+import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinitions;
 import io.kintsugi.contract.catalog.ChangeKind;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginLifecycle;
@@ -23,6 +24,8 @@ import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import io.vertx.sqlclient.RowSet;
 import io.vertx.sqlclient.SqlConnection;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
 
 /// Stores the origins defined at run time. Credentials are in a separate table that is never
@@ -68,30 +71,44 @@ public final class OriginDefinitionRepository {
   }
 
   public Future<DefinitionRow> save(SaveDefinition request) {
+    return saveAll(new SaveDefinitions(List.of(request))).map(saved -> saved.rows().getFirst());
+  }
+
+  public Future<DefinitionList> saveAll(SaveDefinitions request) {
+    return db.inTransaction(tx -> {
+      var sequencer = new ChangeSequencer();
+      var saved = new ArrayList<DefinitionRow>();
+      Future<?> done = Future.succeededFuture();
+      for (var definition : request.definitions()) {
+        done = done.compose(_ -> saveOne(tx, sequencer, definition)).map(saved::add);
+      }
+      return done.compose(_ -> sequencer.append(tx)).map(_ -> new DefinitionList(saved));
+    });
+  }
+
+  private static Future<DefinitionRow> saveOne(
+      SqlConnection tx, ChangeSequencer sequencer, SaveDefinition request) {
     var id = request.definition().id();
     var json = JsonCodec.encodeToString(request.definition());
     SqlIds.requireStorableJson("definition", json);
-    return db.inTransaction(tx ->
-        Database.run(tx, "SELECT state FROM origin WHERE origin_id = $1 FOR SHARE", id)
-            .compose(rows -> {
-              if (rows.size() > 0
-                  && rows.iterator().next().getString(0).equals(OriginLifecycle.REMOVED.label())) {
-                throw CatalogErrors.conflict(
-                    FailureReason.ORIGIN,
-                    "Origin "
-                        + id
-                        + " was removed and its id cannot be reused. Choose another id.");
-              }
-              return compareAndSet(tx, id, json, request.expectedVersion());
-            })
-            .compose(rows -> {
-              if (rows.size() == 0) {
-                return findAlreadySaved(tx, request);
-              }
-              var saved = new DefinitionRow(request.definition(), null, version(rows));
-              return saveSecrets(tx, request)
-                  .compose(_ -> ChangeSequencer.appendOne(tx, ChangeKind.ORIGIN_DEFINED, saved));
-            }));
+    return Database.run(tx, "SELECT state FROM origin WHERE origin_id = $1 FOR SHARE", id)
+        .compose(rows -> {
+          if (rows.size() > 0
+              && rows.iterator().next().getString(0).equals(OriginLifecycle.REMOVED.label())) {
+            throw CatalogErrors.conflict(
+                FailureReason.ORIGIN,
+                "Origin " + id + " was removed and its id cannot be reused. Choose another id.");
+          }
+          return compareAndSet(tx, id, json, request.expectedVersion());
+        })
+        .compose(rows -> {
+          if (rows.size() == 0) {
+            return findAlreadySaved(tx, request);
+          }
+          var saved = new DefinitionRow(request.definition(), null, version(rows));
+          sequencer.addChange(ChangeKind.ORIGIN_DEFINED, saved);
+          return saveSecrets(tx, request).map(_ -> saved);
+        });
   }
 
   private static long version(RowSet<Row> rows) {

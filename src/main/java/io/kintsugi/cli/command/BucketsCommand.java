@@ -24,7 +24,7 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
   @Option(
       names = "--layout",
       paramLabel = "K+M",
-      description = "Data and parity shards for new objects.")
+      description = "Data and parity shards. Existing objects are re-encoded.")
   private @Nullable String layout;
 
   @Option(names = "--class", description = "critical, important or standard.")

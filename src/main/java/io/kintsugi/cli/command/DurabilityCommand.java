@@ -17,7 +17,15 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
   @Override
   public Integer call() {
     var data = api().get("/api/v1/durability");
-    return root().print(data, () -> print(out(), data, ""));
+    return root()
+        .print(
+            data,
+            () -> {
+              print(out(), data, "");
+              for (var device : data.path("shared_devices")) {
+                out().println("WARNING: " + device.path("warning").asText());
+              }
+            });
   }
 
   public static void print(PrintStream out, JsonNode durability, String indent) {

@@ -152,7 +152,8 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
                 .post(
                     path, AdminApiClient.object().put("action", action == null ? "start" : action));
     if (!watch) {
-      return printFields(data);
+      printFields(data);
+      return data.hasNonNull("blocked_reason") ? KintsugiCli.EXIT_FAILED : KintsugiCli.EXIT_OK;
     }
     var end = awaitDrain(path);
     printFields(end);
@@ -213,7 +214,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
     return printTable(data, table(List.of(data)));
   }
 
-  /// Returns the drain's state once it is finished, paused or cancelled.
+  /// Returns the drain's state once it is finished, blocked, paused or cancelled.
   private JsonNode awaitDrain(String path) {
     var bar = new ProgressBar(root().json() ? err() : out(), "drain");
     while (true) {

@@ -9,6 +9,7 @@ import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.WritePrecondition;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
@@ -21,6 +22,10 @@ import org.jspecify.annotations.Nullable;
 /// fenced) or TIMEOUT (the outcome is unknown). Other failures are documented on the request
 /// records.
 public final class CatalogContract {
+  /// Published after a bucket's layout or placement strategy was set.
+  public static final Topic<Bucket> LAYOUT_CHANGED =
+      new Topic<>("catalog.event.layout-changed.v1", Bucket.class);
+
   public static final RpcMethod<CreateBucket, Bucket> CREATE_BUCKET =
       new RpcMethod<>("catalog.call.create-bucket.v1", CreateBucket.class, Bucket.class);
   public static final RpcMethod<GetBucket, Bucket> GET_BUCKET =

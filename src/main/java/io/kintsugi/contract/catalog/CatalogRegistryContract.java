@@ -2,6 +2,7 @@ package io.kintsugi.contract.catalog;
 
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.HealthStatus;
@@ -19,11 +20,20 @@ public final class CatalogRegistryContract {
           "catalog.call.list-definitions.v1", ListDefinitions.class, DefinitionList.class);
   public static final RpcMethod<SaveDefinition, DefinitionRow> SAVE_DEFINITION =
       new RpcMethod<>("catalog.call.save-definition.v1", SaveDefinition.class, DefinitionRow.class);
+  public static final RpcMethod<SaveDefinitions, DefinitionList> SAVE_DEFINITIONS =
+      new RpcMethod<>(
+          "catalog.call.save-definitions.v1", SaveDefinitions.class, DefinitionList.class);
   public static final RpcMethod<DropOrigin, OriginDropped> DROP_ORIGIN =
       new RpcMethod<>(
           "catalog.call.drop-origin.v1", DropOrigin.class, OriginDropped.class, 120_000);
   public static final RpcMethod<ListDrains, DrainList> LIST_DRAINS =
       new RpcMethod<>("catalog.call.list-drains.v1", ListDrains.class, DrainList.class, 60_000);
+  public static final RpcMethod<FindDrainObstacles, DrainObstacles> FIND_DRAIN_OBSTACLES =
+      new RpcMethod<>(
+          "catalog.call.find-drain-obstacles.v1",
+          FindDrainObstacles.class,
+          DrainObstacles.class,
+          780_000);
   public static final RpcMethod<SaveDrain, DrainList> SAVE_DRAIN =
       new RpcMethod<>("catalog.call.save-drain.v1", SaveDrain.class, DrainList.class, 60_000);
   public static final RpcMethod<EnqueueMoves, MovesEnqueued> ENQUEUE_MOVES =
@@ -71,6 +81,14 @@ public final class CatalogRegistryContract {
   public record SaveDefinition(
       OriginDefinition definition, @Nullable String wrappedSecrets, long expectedVersion) {}
 
+  /// Saves all definitions or none. Does not wait for the journal, whose origins may be unusable
+  /// until the definitions apply.
+  public record SaveDefinitions(List<SaveDefinition> definitions) {
+    public SaveDefinitions {
+      definitions = List.copyOf(definitions);
+    }
+  }
+
   /// Permanently marks an origin as removed and deletes its definition, credentials and drain.
   /// Unless forced, fails with CONFLICT if a tree uses the origin or live segments depend on it
   /// (the detail `segments` has their number).
@@ -104,6 +122,58 @@ public final class CatalogRegistryContract {
       long bytesLeft,
       long movedSegments,
       long movedBytes) {}
+
+  /// Finds the data on the source origins that can be neither moved nor restriped.
+  ///
+  /// @param minReplicas the replicas that a Replicated bucket must keep
+  /// @param countBytes also computes the required space, which is slow on large origins
+  public record FindDrainObstacles(
+      List<String> sourceOriginIds,
+      List<CandidateOrigin> candidates,
+      int minReplicas,
+      boolean countBytes) {
+    public FindDrainObstacles {
+      sourceOriginIds = List.copyOf(sourceOriginIds);
+      candidates = List.copyOf(candidates);
+    }
+
+    public int writableDomains() {
+      return (int)
+          candidates.stream()
+              .filter(CandidateOrigin::writable)
+              .map(CandidateOrigin::domain)
+              .distinct()
+              .count();
+    }
+  }
+
+  /// The result of [FindDrainObstacles].
+  ///
+  /// @param requiredBytes a lower bound of the space that the drains need; 0 if not counted
+  public record DrainObstacles(List<DrainObstacle> obstacles, long requiredBytes) {
+    public DrainObstacles {
+      obstacles = List.copyOf(obstacles);
+    }
+  }
+
+  /// Data of one bucket that cannot leave the listed origins.
+  public record DrainObstacle(
+      Kind kind, String bucket, ErasureLayout layout, List<String> originIds) {
+    public enum Kind {
+      /// Too few failure domains have room for the bucket's layout.
+      LAYOUT,
+      /// The data belongs to a multipart upload, which is restriped only after its completion.
+      OPEN_UPLOAD,
+      /// Too few replicas would remain.
+      REPLICA_COUNT,
+      /// The data was erasure coded before its bucket became Replicated.
+      STRATEGY
+    }
+
+    public DrainObstacle {
+      originIds = List.copyOf(originIds);
+    }
+  }
 
   /// Sets the state of a drain, or deletes it if `state` is null. Any state other than running
   /// dequeues its unclaimed tasks. The change is journaled.

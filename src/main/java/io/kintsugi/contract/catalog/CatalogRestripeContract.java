@@ -6,8 +6,8 @@ import io.kintsugi.core.bus.RpcMethod;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/// Catalog RPCs for restriping. A segment that was written with a narrower layout because too few
-/// origins were available is rewritten once there are enough.
+/// Catalog RPCs for restriping. A segment whose layout differs from its bucket's is rewritten once
+/// enough origins are available.
 public final class CatalogRestripeContract {
   public static final RpcMethod<EnqueueRestripes, RestripesEnqueued> ENQUEUE_RESTRIPES =
       new RpcMethod<>(
@@ -23,23 +23,18 @@ public final class CatalogRestripeContract {
   /// some writable failure domain.
   ///
   /// @param max the number of segments to scan, 1 to 10,000
-  /// @param candidates the reachable origins; null skips the check for missing replicas
+  /// @param candidates the origins of the pool
   public record EnqueueRestripes(
-      int writableDomains,
-      @Nullable String after,
-      int max,
-      @Nullable List<CandidateOrigin> candidates) {
+      @Nullable String after, int max, List<CandidateOrigin> candidates) {
     public EnqueueRestripes {
-      candidates = candidates == null ? null : List.copyOf(candidates);
-    }
-
-    public EnqueueRestripes(int writableDomains, @Nullable String after, int max) {
-      this(writableDomains, after, max, null);
+      candidates = List.copyOf(candidates);
     }
   }
 
   /// The number of tasks enqueued from one page. `nextAfter` is null on the last page.
-  public record RestripesEnqueued(long enqueued, @Nullable String nextAfter) {}
+  ///
+  /// @param pending segments that can have their bucket's layout but do not have it yet
+  public record RestripesEnqueued(long enqueued, long pending, @Nullable String nextAfter) {}
 
   /// Replaces a live segment by one with the same content, under the claim on the old segment's
   /// task. Idempotent by the new write id. Fails with CONFLICT (`what` is `session` or `claim`).

@@ -15,7 +15,7 @@ public enum HealCause implements LabeledEnum {
   BACKFILL("absent"),
   /// A shard has an excess copy.
   TRIM("surplus"),
-  /// The segment has fewer shards than its bucket requires.
+  /// The segment does not have its bucket's layout.
   RESTRIPE("relay"),
   DRAIN("drain"),
   REBALANCE("rebalance");

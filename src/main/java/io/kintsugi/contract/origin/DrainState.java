@@ -8,6 +8,8 @@ public enum DrainState implements LabeledEnum {
   NONE,
   RUNNING,
   PAUSED,
+  /// The drain is running but cannot finish without an operator. Derived, never stored.
+  BLOCKED,
   /// The draining origin has no live shards left. Derived, never stored.
   DRAINED,
   /// The rebalance has finished.

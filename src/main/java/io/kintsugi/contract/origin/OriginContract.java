@@ -128,6 +128,7 @@ public final class OriginContract {
   /// @param reason a human-readable explanation if the origin is not healthy
   /// @param safeModeReason why shard writes and deletions are blocked, or null if they are not
   /// @param flags any of `hung`, `full`, `read-only`, `misconfigured` and `draining`
+  /// @param device the device that stores a shard origin, or null if unknown
   public record OriginState(
       String id,
       OriginKind kind,
@@ -147,7 +148,8 @@ public final class OriginContract {
       Instant lastCheck,
       @Nullable String reason,
       @Nullable String safeModeReason,
-      List<String> flags) {
+      List<String> flags,
+      @Nullable String device) {
     public static final String HUNG = "hung";
     public static final String FULL = "full";
     public static final String READ_ONLY = "read-only";
@@ -157,6 +159,49 @@ public final class OriginContract {
     public OriginState {
       // Older nodes send no flags.
       flags = flags == null ? List.of() : List.copyOf(flags);
+    }
+
+    public OriginState(
+        String id,
+        OriginKind kind,
+        String path,
+        String domain,
+        int priority,
+        HealthStatus health,
+        MarkerState marker,
+        @Nullable String incarnation,
+        boolean writable,
+        long totalBytes,
+        long freeBytes,
+        long freeInodes,
+        double latencyP50Millis,
+        double latencyP99Millis,
+        int consecutiveFailures,
+        Instant lastCheck,
+        @Nullable String reason,
+        @Nullable String safeModeReason,
+        List<String> flags) {
+      this(
+          id,
+          kind,
+          path,
+          domain,
+          priority,
+          health,
+          marker,
+          incarnation,
+          writable,
+          totalBytes,
+          freeBytes,
+          freeInodes,
+          latencyP50Millis,
+          latencyP99Millis,
+          consecutiveFailures,
+          lastCheck,
+          reason,
+          safeModeReason,
+          flags,
+          null);
     }
 
     /// Returns whether the origin passed its ownership check.

@@ -115,8 +115,9 @@ public final class OriginRegistryContract {
 
   /// The progress of a drain.
   ///
-  /// @param state none, running, paused or drained
+  /// @param state none, running, blocked, paused or drained
   /// @param movedSegments shards moved since the drain started
+  /// @param blockedReason why the drain cannot finish and how to resolve that; null unless blocked
   public record DrainView(
       String originId,
       DrainState state,
@@ -124,7 +125,34 @@ public final class OriginRegistryContract {
       long segmentsLeft,
       long bytesLeft,
       long movedSegments,
-      long movedBytes) {}
+      long movedBytes,
+      @Nullable String blockedReason) {
+    public DrainView(
+        String originId,
+        DrainState state,
+        @Nullable Instant startedAt,
+        long segmentsLeft,
+        long bytesLeft,
+        long movedSegments,
+        long movedBytes) {
+      this(originId, state, startedAt, segmentsLeft, bytesLeft, movedSegments, movedBytes, null);
+    }
+
+    /// Returns this drain as blocked, or unchanged if it is not running or the reason is null.
+    public DrainView withBlockedReason(@Nullable String reason) {
+      return reason == null || state != DrainState.RUNNING
+          ? this
+          : new DrainView(
+              originId,
+              DrainState.BLOCKED,
+              startedAt,
+              segmentsLeft,
+              bytesLeft,
+              movedSegments,
+              movedBytes,
+              reason);
+    }
+  }
 
   /// Controls a rebalance.
   ///

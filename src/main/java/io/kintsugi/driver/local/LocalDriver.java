@@ -54,6 +54,11 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     return callIo("", () -> new Identity(identityKey(FileSystemIdentity.of(resolve(""), statVfs))));
   }
 
+  @Override
+  public String device() throws DriverException {
+    return callIo("", () -> BlockDevices.nameOf(resolve("")));
+  }
+
   String identityKey(FileSystemIdentity identity) throws IOException {
     return identity.key();
   }

@@ -22,7 +22,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Pages through all segments and queues heal tasks for those with a shard on an out origin, an
-/// excess copy of a shard, or too narrow a layout.
+/// excess copy of a shard, or a layout other than their bucket's.
 final class BackfillScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(BackfillScheduler.class);
   private static final int PAGE_SEGMENTS = 2_000;
@@ -102,10 +102,10 @@ final class BackfillScheduler {
         });
   }
 
-  /// Queues segments that have fewer shards than their bucket requires and can now get more.
+  /// Queues segments that can now get their bucket's layout. Returns how many still lack it.
   ///
   /// @param usable matches origins that accept new shards
-  Future<Void> queueRestripes(List<OriginState> origins, Predicate<OriginState> usable) {
+  Future<Long> queueRestripes(List<OriginState> origins, Predicate<OriginState> usable) {
     var candidates =
         origins.stream()
             .map(origin ->
@@ -115,33 +115,23 @@ final class BackfillScheduler {
                     usable.test(origin),
                     origin.freeBytes() - OriginDefinition.DEFAULT_RESERVE_BYTES))
             .toList();
-    int domains =
-        (int)
-            candidates.stream()
-                .filter(CandidateOrigin::writable)
-                .map(CandidateOrigin::domain)
-                .distinct()
-                .count();
-    return queueRestripes(domains, candidates, null, 0)
-        .map(queued -> {
-          if (queued > 0) {
-            LOG.info("Queued restripes segments={}", queued);
-          }
-          return null;
-        });
+    return queueRestripes(candidates, null, 0);
   }
 
   private Future<Long> queueRestripes(
-      int domains, List<CandidateOrigin> candidates, @Nullable String after, long total) {
+      List<CandidateOrigin> candidates, @Nullable String after, long total) {
     return env.bus()
         .request(
             CatalogRestripeContract.ENQUEUE_RESTRIPES,
-            new EnqueueRestripes(domains, after, RESTRIPE_PAGE_SEGMENTS, candidates))
+            new EnqueueRestripes(after, RESTRIPE_PAGE_SEGMENTS, candidates))
         .compose(page -> {
-          long queued = total + page.enqueued();
+          if (page.enqueued() > 0) {
+            LOG.info("Queued restripes segments={}", page.enqueued());
+          }
+          long pending = total + page.pending();
           return page.nextAfter() == null || cancelled.getAsBoolean()
-              ? Future.succeededFuture(queued)
-              : queueRestripes(domains, candidates, page.nextAfter(), queued);
+              ? Future.succeededFuture(pending)
+              : queueRestripes(candidates, page.nextAfter(), pending);
         });
   }
 }

@@ -6,6 +6,7 @@ import io.kintsugi.contract.OutageContract.OriginOutage;
 import io.kintsugi.contract.OutageContract.OutageReport;
 import io.kintsugi.contract.OutageContract.SetLost;
 import io.kintsugi.contract.PolicyContract.HealPolicy;
+import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOutageContract;
@@ -59,6 +60,12 @@ public final class OutageMonitor {
   /// Applies unless the set of out origins has changed.
   private static final Duration MIN_SWEEP_INTERVAL = Duration.ofSeconds(10);
 
+  /// Writers cache a bucket's settings for this long.
+  private static final Duration BUCKET_UPDATE_DELAY = Duration.ofSeconds(1);
+
+  /// A repeated restripe sweep first pauses for this multiple of the previous one's duration.
+  private static final int SWEEP_PAUSE_FACTOR = 10;
+
   private final RuntimeEnvironment env;
   private final Runnable onTasksQueued;
   private final Predicate<String> removed;
@@ -76,6 +83,8 @@ public final class OutageMonitor {
 
   /// The first trim runs shortly after startup, to finish the work of the previous process.
   private Instant nextTrimAt = Instant.MAX;
+
+  private Instant nextRestripeAt = Instant.MAX;
 
   /// Whether the needed-origin count in `blockReason` matches the current set of out origins.
   private boolean neededCountValid;
@@ -98,6 +107,8 @@ public final class OutageMonitor {
 
   public void start() {
     nextTrimAt = env.clock().instant().plus(INITIAL_TRIM_DELAY);
+    env.bus()
+        .subscribe(CatalogContract.LAYOUT_CHANGED, _ -> scheduleRestripes(BUCKET_UPDATE_DELAY));
     env.every(CHECK_INTERVAL, this::checkOrigins);
     checkOrigins();
   }
@@ -326,6 +337,13 @@ public final class OutageMonitor {
           .onFailure(cause ->
               LOG.info("Backfill sweep failed error={}", KintsugiException.from(cause).text()))
           .onComplete(_ -> sweeping = false);
+    } else if (!now.isBefore(nextRestripeAt)) {
+      sweeping = true;
+      queueRestripes()
+          .onSuccess(_ -> onTasksQueued.run())
+          .onFailure(cause ->
+              LOG.info("Restripe sweep failed error={}", KintsugiException.from(cause).text()))
+          .onComplete(_ -> sweeping = false);
     }
   }
 
@@ -345,7 +363,32 @@ public final class OutageMonitor {
     boolean trimDue = isTrimDue(env.clock().instant(), inputs.outOrigins());
     return queueRebuilds(inputs)
         .compose(_ -> trimDue ? queueTrims() : Future.succeededFuture())
-        .compose(_ -> backfillScheduler.queueRestripes(origins, this::isUsable));
+        .compose(_ -> queueRestripes());
+  }
+
+  /// Repeats while segments are pending or an origin is draining, because a sweep misses segments
+  /// that are being written or have another task.
+  private Future<Void> queueRestripes() {
+    nextRestripeAt = Instant.MAX;
+    long startNanos = env.nanos();
+    return backfillScheduler
+        .queueRestripes(origins, this::isUsable)
+        .andThen(pending -> {
+          boolean draining =
+              origins.stream().anyMatch(origin -> origin.flags().contains(OriginState.DRAINING));
+          if (pending.failed() || pending.result() > 0 || draining) {
+            scheduleRestripes(
+                MIN_SWEEP_INTERVAL.plusNanos((env.nanos() - startNanos) * SWEEP_PAUSE_FACTOR));
+          }
+        })
+        .mapEmpty();
+  }
+
+  private void scheduleRestripes(Duration delay) {
+    var at = env.clock().instant().plus(delay);
+    if (at.isBefore(nextRestripeAt)) {
+      nextRestripeAt = at;
+    }
   }
 
   private Future<Void> queueRebuilds(SweepInputs inputs) {

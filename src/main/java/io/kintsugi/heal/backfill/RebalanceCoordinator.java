@@ -112,7 +112,8 @@ public final class RebalanceCoordinator {
   public @Nullable String problem(@Nullable String otherProblem) {
     return otherProblem != null || blockedSegments == 0
         ? otherProblem
-        : "%s: %d segments cannot be drained from %s; add an origin in another failure domain"
+        : ("%s: %d segments cannot be drained from %s; see"
+                + " 'kintsugi origins drain ORIGIN --action show'")
             .formatted(BackfillBlockReason.NO_SPARE_DOMAIN, blockedSegments, draining);
   }
 

@@ -1,22 +1,24 @@
 package io.kintsugi.heal.repair;
 
 import io.kintsugi.contract.ObjectContract;
-import io.kintsugi.contract.ObjectContract.RestripeResult;
 import io.kintsugi.contract.ObjectContract.RestripeSegment;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTask;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ShardLocation;
+import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.heal.throttle.HealThrottle;
 import io.vertx.core.Future;
 
-/// The restripe step of a [SegmentRepair]: requests that the object service rewrite an intact
-/// segment with its bucket's full erasure layout.
+/// The restripe step of a [SegmentRepair]: requests that the object service rewrite a segment in
+/// its bucket's layout, reading only shards that match their manifest hashes.
 final class RestripeTask {
   private final RuntimeEnvironment env;
   private final HealThrottle throttle;
   private final HealTask task;
   private final SegmentShardSet shards;
   private boolean hashesVerified;
+  private boolean unneeded;
 
   RestripeTask(
       RuntimeEnvironment env, HealThrottle throttle, HealTask task, SegmentShardSet shards) {
@@ -26,7 +28,19 @@ final class RestripeTask {
     this.shards = shards;
   }
 
+  /// Returns whether to restripe now. Missing shards are no obstacle, because a smaller pool may
+  /// have no place for them. A Replicated segment must be intact, or it would lose replicas.
+  boolean isDue() {
+    return task.cause() == HealCause.RESTRIPE
+        && !unneeded
+        && (task.strategy() != PlacementStrategy.REPLICATED || shards.isHealthy());
+  }
+
   Future<RepairStep> next() {
+    if (shards.healthyCount() < task.segment().layout().k()) {
+      return Future.succeededFuture(
+          new RepairStep.Retry("too few shards can be read now to restripe the segment"));
+    }
     if (!hashesVerified) {
       // Restriping computes new checksums, which would hide existing corruption permanently.
       hashesVerified = true;
@@ -35,7 +49,7 @@ final class RestripeTask {
     }
     var version = task.versionId();
     if (version == null) {
-      return Future.succeededFuture(new RepairStep.Succeed(null));
+      return Future.succeededFuture(skip());
     }
     var sources =
         shards.allCopies().stream()
@@ -55,8 +69,16 @@ final class RestripeTask {
     return Future.all(permits)
         .compose(_ -> env.bus().request(ObjectContract.RESTRIPE_SEGMENT, request))
         .map(response ->
-            response.outcome() == RestripeResult.Outcome.GONE
-                ? new RepairStep.SegmentDeleted()
-                : new RepairStep.Succeed(null));
+            switch (response.outcome()) {
+              case RESTRIPED -> new RepairStep.Succeed(null);
+              case GONE -> new RepairStep.SegmentDeleted();
+              case UNNEEDED -> skip();
+            });
+  }
+
+  /// The segment stays, so any damage to it still has to be handled.
+  private RepairStep skip() {
+    unneeded = true;
+    return new RepairStep.Replan();
   }
 }

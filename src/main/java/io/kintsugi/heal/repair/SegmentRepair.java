@@ -122,7 +122,10 @@ public final class SegmentRepair {
           shards.verifyFully(indexes).compose(_ -> planAndExecute());
       case RepairPlan.Healthy() -> trimmer.trimThen(this::onHealthy).compose(this::execute);
       case RepairPlan.Deferred(var reason) ->
-          trimmer.trimThen(() -> Future.succeededFuture(onDeferred(reason))).compose(this::execute);
+          trimmer
+              .trimThen(() ->
+                  restripe.isDue() ? restripe.next() : Future.succeededFuture(onDeferred(reason)))
+              .compose(this::execute);
       case RepairPlan.Unrecoverable(var reason) ->
           requeue(HealOutcome.UNRECOVERABLE, reason, HealBackoff.UNRECOVERABLE_DELAY);
     };
@@ -294,7 +297,7 @@ public final class SegmentRepair {
   }
 
   private Future<RepairStep> onHealthy() {
-    if (claim.isRestripe()) {
+    if (restripe.isDue()) {
       return restripe.next();
     }
     return Future.succeededFuture(
@@ -344,6 +347,9 @@ public final class SegmentRepair {
   }
 
   private Future<RepairOutcome> onNoDestination(List<Integer> targets) {
+    if (restripe.isDue()) {
+      return restripe.next().compose(this::execute);
+    }
     if (mover.hasDepartingReplica()) {
       return mover.dropDepartingReplicas().compose(this::execute);
     }

@@ -65,7 +65,7 @@ public final class OriginDefinitionMerger {
         : stored;
   }
 
-  private static OriginDefinition withPath(OriginDefinition definition, String path) {
+  public static OriginDefinition withPath(OriginDefinition definition, String path) {
     var settings = mergeEntries(definition.settings(), Map.of("path", path));
     return definition.toBuilder().settings(settings).build();
   }

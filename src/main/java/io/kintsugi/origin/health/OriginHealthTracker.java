@@ -155,7 +155,11 @@ public final class OriginHealthTracker {
   }
 
   public OriginState state(
-      MarkerState marker, @Nullable String incarnation, boolean writable, List<String> extraFlags) {
+      MarkerState marker,
+      @Nullable String incarnation,
+      boolean writable,
+      List<String> extraFlags,
+      @Nullable String device) {
     var freeSpace = capabilities.freeSpace();
     var flags = capabilities.flags();
     flags.addAll(extraFlags);
@@ -178,7 +182,8 @@ public final class OriginHealthTracker {
         lastCheck,
         reason(),
         capabilities.safeModeReason(),
-        flags);
+        flags,
+        device);
   }
 
   public OriginHealth report(OriginState state) {

@@ -18,12 +18,14 @@ import org.jspecify.annotations.Nullable;
 /// @param identity the identity of the root directory, or null if unknown
 /// @param space null if unknown
 /// @param hasObjects whether the `objects` directory exists
+/// @param device the device that stores the root, or null if unknown
 public record ShardOriginProbeResult(
     StorageDriver.@Nullable Identity identity,
     Observation observation,
     StorageDriver.@Nullable Space space,
     boolean writable,
-    boolean hasObjects) {
+    boolean hasObjects,
+    @Nullable String device) {
   private static final Set<String> DATA_DIRECTORIES =
       Set.of(StoragePaths.OBJECTS, PackName.DIRECTORY, "journal");
 
@@ -35,7 +37,7 @@ public record ShardOriginProbeResult(
   }
 
   private static ShardOriginProbeResult withoutRoot(Observation observation) {
-    return new ShardOriginProbeResult(null, observation, null, false, false);
+    return new ShardOriginProbeResult(null, observation, null, false, false, null);
   }
 
   /// Returns the error if the probe ran out of file descriptors, and otherwise null.
@@ -53,7 +55,7 @@ public record ShardOriginProbeResult(
       boolean hasObjects = hasMarker && exists(driver, StoragePaths.OBJECTS);
       boolean writable = driver.isWritable(hasObjects ? StoragePaths.OBJECTS : "");
       return new ShardOriginProbeResult(
-          identity, observation, driver.space(), writable, hasObjects);
+          identity, observation, driver.space(), writable, hasObjects, driver.device());
     } catch (DriverException e) {
       return switch (e.error()) {
         case DriverError.NotFound _ -> withoutRoot(new Observation.RootMissing());

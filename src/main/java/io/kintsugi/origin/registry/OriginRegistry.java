@@ -222,13 +222,18 @@ public final class OriginRegistry {
   /// Stores a runtime definition by compare-and-set and returns its new version.
   Future<Long> save(
       OriginDefinition definition, OriginCredentials credentials, long expectedVersion) {
-    var relative = OriginDefinitionMerger.relativize(definition, config.getString("dataFolder"));
-    var ciphertext = cipher.encrypt(definition.id(), credentials);
     return env.bus()
         .request(
             CatalogRegistryContract.SAVE_DEFINITION,
-            new SaveDefinition(relative, ciphertext, expectedVersion))
+            toSaveRequest(definition, credentials, expectedVersion))
         .map(row -> row.version());
+  }
+
+  SaveDefinition toSaveRequest(
+      OriginDefinition definition, OriginCredentials credentials, long expectedVersion) {
+    var relative = OriginDefinitionMerger.relativize(definition, config.getString("dataFolder"));
+    return new SaveDefinition(
+        relative, cipher.encrypt(definition.id(), credentials), expectedVersion);
   }
 
   private static Set<String> ids(OriginRows rows, boolean removed) {
@@ -402,17 +407,24 @@ public final class OriginRegistry {
 
   /// Runs a change to an origin, or fails with CONFLICT if another is in progress.
   <T> Future<T> runExclusive(String id, Supplier<Future<T>> task) {
-    if (!lockedIds.add(id)) {
-      return Future.failedFuture(
-          conflict("Origin " + id + " is being changed by another request; retry later"));
+    return runExclusive(Set.of(id), task);
+  }
+
+  <T> Future<T> runExclusive(Set<String> ids, Supplier<Future<T>> task) {
+    for (var id : ids) {
+      if (lockedIds.contains(id)) {
+        return Future.failedFuture(
+            conflict("Origin " + id + " is being changed by another request; retry later"));
+      }
     }
+    lockedIds.addAll(ids);
     Future<T> result;
     try {
       result = task.get();
     } catch (RuntimeException e) {
       result = Future.failedFuture(e);
     }
-    return result.onComplete(_ -> lockedIds.remove(id));
+    return result.onComplete(_ -> lockedIds.removeAll(ids));
   }
 
   static String describe(OriginDefinition definition) {

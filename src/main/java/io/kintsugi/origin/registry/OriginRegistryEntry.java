@@ -177,7 +177,8 @@ final class OriginRegistryEntry {
         reported.lastCheck(),
         reason,
         reported.safeModeReason(),
-        flags);
+        flags,
+        reported.device());
   }
 
   private OriginState undeployedState() {

@@ -51,6 +51,7 @@ public final class OriginViewBuilder {
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
   private final Runnable onStateChanged;
+  private final DrainFeasibilityCheck drainCheck;
   private Instant usageExpiry = Instant.MIN;
   private @Nullable Future<Void> pendingRefresh;
 
@@ -59,6 +60,7 @@ public final class OriginViewBuilder {
     this.env = env;
     this.registry = registry;
     this.onStateChanged = onStateChanged;
+    drainCheck = new DrainFeasibilityCheck(env, registry);
   }
 
   /// Registers the list handler and starts the periodic usage refresh.
@@ -129,8 +131,24 @@ public final class OriginViewBuilder {
         .recover(_ -> bus.request(CatalogRegistryContract.LIST_DRAINS, new ListDrains(false)));
   }
 
+  /// Returns the drains by origin id.
+  Future<Map<String, DrainView>> buildDrainViews() {
+    return loadDrains()
+        .compose(drains ->
+            drainCheck
+                .findBlocked(drains)
+                .map(reasons -> {
+                  var views = new HashMap<String, DrainView>();
+                  for (var drain : drains.drains()) {
+                    var id = drain.originId();
+                    views.put(id, toDrainView(id, drain).withBlockedReason(reasons.get(id)));
+                  }
+                  return views;
+                }));
+  }
+
   Future<List<OriginView>> buildAll() {
-    var drains = loadDrains();
+    var drains = buildDrainViews();
     var counters = new ArrayList<Future<IoCounters>>();
     var entries = List.copyOf(registry.entries());
     entries.forEach(entry -> counters.add(fetchIoCounters(entry)));
@@ -152,7 +170,7 @@ public final class OriginViewBuilder {
 
   Future<OriginView> build(String id) {
     var entry = registry.require(id);
-    var drains = loadDrains();
+    var drains = buildDrainViews();
     var counters = fetchIoCounters(entry);
     return Future.all(awaitUsage(), drains, counters)
         .map(_ -> toView(entry, counters.result(), drains.result()));
@@ -170,9 +188,8 @@ public final class OriginViewBuilder {
   }
 
   private static OriginView toView(
-      OriginRegistryEntry entry, IoCounters counters, DrainList drains) {
+      OriginRegistryEntry entry, IoCounters counters, Map<String, DrainView> drains) {
     var definition = entry.definition();
-    var drain = RegistryRequestHandler.findDrain(drains, definition.id());
     return new OriginView(
         definition,
         entry.effectiveState(),
@@ -180,7 +197,7 @@ public final class OriginViewBuilder {
         List.copyOf(new TreeSet<>(entry.credentials().values().keySet())),
         counters,
         entry.usage(),
-        drain == null ? null : toDrainView(definition.id(), drain));
+        drains.get(definition.id()));
   }
 
   static DrainView toDrainView(String id, @Nullable Drain drain) {

@@ -330,8 +330,8 @@ public final class RegistryRequestHandler {
           LOG.info("Drain updated origin={} action={}", id, request.action());
           return registry.reload();
         })
-        .compose(_ -> views.loadDrains())
-        .map(drains -> OriginViewBuilder.toDrainView(id, findDrain(drains, id)));
+        .compose(_ -> views.buildDrainViews())
+        .map(drains -> drains.getOrDefault(id, OriginViewBuilder.toDrainView(id, null)));
   }
 
   private static void requireShardOrigin(OriginRegistryEntry entry) {

@@ -194,8 +194,13 @@ public final class ShardOrigin extends AbstractOrigin {
 
   @Override
   public OriginState state() {
+    var probe = ownership.probe();
     return healthTracker.state(
-        ownership.markerState(), ownership.incarnation(), isWritable(), List.of());
+        ownership.markerState(),
+        ownership.incarnation(),
+        isWritable(),
+        List.of(),
+        probe == null ? null : probe.device());
   }
 
   private boolean isWritable() {

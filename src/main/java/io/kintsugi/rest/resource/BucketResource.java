@@ -10,6 +10,9 @@ import io.kintsugi.contract.catalog.CatalogContract.GetDurability;
 import io.kintsugi.contract.catalog.CatalogContract.ListBuckets;
 import io.kintsugi.contract.catalog.CatalogContract.UpdateBucket;
 import io.kintsugi.contract.model.ErasureLayout;
+import io.kintsugi.contract.origin.OriginContract;
+import io.kintsugi.contract.origin.OriginContract.ListOrigins;
+import io.kintsugi.contract.origin.OriginContract.OriginState;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -23,6 +26,7 @@ import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
 import java.util.TreeMap;
@@ -136,17 +140,43 @@ public final class BucketResource {
 
   private Future<RestResponse> durability(RestRequest httpRequest) {
     httpRequest.requireNoInput();
-    return env.bus()
-        .request(CatalogContract.GET_DURABILITY, new GetDurability())
-        .map(durability -> {
+    var report = env.bus().request(CatalogContract.GET_DURABILITY, new GetDurability());
+    var origins = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
+    return Future.all(report, origins)
+        .map(_ -> {
+          var durability = report.result();
           var buckets = durability.buckets().stream().map(BucketResource::toJson).toList();
           return RestResponse.data(
               new JsonObject()
                   .put("objects", durability.objects())
                   .put("bytes", durability.bytes())
                   .put("at", ResponseEnvelope.time(durability.computedAt()))
+                  .put("shared_devices", findSharedDevices(origins.result().origins()))
                   .put("buckets", buckets));
         });
+  }
+
+  /// Lists the devices that span several failure domains, which placement treats as independent.
+  private static List<JsonObject> findSharedDevices(List<OriginState> origins) {
+    var byDevice = new TreeMap<String, List<OriginState>>();
+    for (var origin : origins) {
+      if (origin.owned() && origin.device() != null) {
+        byDevice.computeIfAbsent(origin.device(), _ -> new ArrayList<>()).add(origin);
+      }
+    }
+    var shared = new ArrayList<JsonObject>();
+    byDevice.forEach((device, members) -> {
+      if (members.stream().map(OriginState::domain).distinct().count() > 1) {
+        var ids = members.stream().map(OriginState::id).sorted().toList();
+        var warning =
+            ("Origins %s share device %s; if it fails, all their shards are lost at once. Move them"
+                    + " to separate disks, or give them the same domain.")
+                .formatted(String.join(", ", ids), device);
+        shared.add(
+            new JsonObject().put("device", device).put("origins", ids).put("warning", warning));
+      }
+    });
+    return shared;
   }
 
   private static JsonObject toJson(BucketDurability durability) {

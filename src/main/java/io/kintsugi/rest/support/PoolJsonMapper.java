@@ -84,6 +84,7 @@ public final class PoolJsonMapper {
     return new JsonObject()
         .put("id", drain.originId())
         .put("state", drain.state().label())
+        .put("blocked_reason", drain.blockedReason())
         .put("started_at", startedAt == null ? null : ResponseEnvelope.time(startedAt))
         .put("segments_left", drain.segmentsLeft())
         .put("bytes_left", drain.bytesLeft())
