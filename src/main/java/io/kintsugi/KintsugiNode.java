@@ -249,6 +249,7 @@ final class KintsugiNode {
           json.put("postgresFile", postgresFile(config).toString())
               .put("journal", journalEnabled)
               .put("graceMillis", config.gcGraceMillis())
+              .put("orphanGraceMillis", config.gcOrphanGraceMillis())
               .put("originCount", config.shardOrigins().size())
               .put("poolStrategy", config.pool().strategy().label());
       case "gc" -> json.put("compactPercent", config.compactBelowPercent());

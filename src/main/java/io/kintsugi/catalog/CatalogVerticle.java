@@ -90,7 +90,8 @@ import org.slf4j.LoggerFactory;
 /// - `postgres` (a URI) or `postgresFile` (a file containing it)
 /// - `poolSize`: connections in the general pool (8)
 /// - `originCount`: determines the default bucket layout
-/// - `graceMillis`: how long deleted data is retained (one day)
+/// - `graceMillis`: how long deleted data is retained (five minutes)
+/// - `orphanGraceMillis`: how long orphans are retained (one day)
 /// - `leaseMillis`: the lease of write sessions and garbage collection (one minute)
 /// - `silenceMillis`: how long commits and lookups wait for an unresponsive database (one minute)
 /// - `journal`: whether the journal is deployed. If so, the catalog starts fenced, and changes that
@@ -126,7 +127,8 @@ public final class CatalogVerticle extends VerticleBase {
 
   private static final Duration COUNT_IDLE_TIMEOUT = Duration.ofHours(6);
 
-  private static final long DEFAULT_GRACE_MILLIS = 86_400_000;
+  private static final long DEFAULT_GRACE_MILLIS = 300_000;
+  private static final long DEFAULT_ORPHAN_GRACE_MILLIS = 86_400_000;
   private static final long DEFAULT_LEASE_MILLIS = 60_000;
   private static final long DEFAULT_IDLE_TIMEOUT_MILLIS = 60_000;
 
@@ -447,24 +449,26 @@ public final class CatalogVerticle extends VerticleBase {
     fenceChecked.handle(CatalogPackContract.LIST_RECORDS, packs::listRecords);
     fenceChecked.handle(CatalogPackContract.RECORD_PACKS_VERIFIED, packs::recordVerified);
     var orphans =
-        new OrphanCandidateRepository(db, config.getLong("graceMillis", DEFAULT_GRACE_MILLIS));
+        new OrphanCandidateRepository(
+            db, config.getLong("orphanGraceMillis", DEFAULT_ORPHAN_GRACE_MILLIS));
     fenceChecked.handle(CatalogScanContract.RECORD_ORPHAN_CANDIDATES, orphans::record);
   }
 
   private static void registerGc(
       CatalogDispatcher dispatcher, Database db, Database countDb, JsonObject config) {
     long graceMillis = config.getLong("graceMillis", DEFAULT_GRACE_MILLIS);
+    long orphanGraceMillis = config.getLong("orphanGraceMillis", DEFAULT_ORPHAN_GRACE_MILLIS);
     var fenceChecked = dispatcher.withMode(Mode.CHECK_FENCE);
     // Data may be removed from an origin only after its deletion has been journaled.
     var journalSync = dispatcher.withMode(Mode.JOURNAL_SYNC);
     var lease = new GcLeaseRepository(db, config.getLong("leaseMillis", DEFAULT_LEASE_MILLIS));
     fenceChecked.handle(CatalogGcContract.ACQUIRE_GC_LEASE, lease::acquire);
-    var garbage = new GarbageShardRepository(db, graceMillis);
+    var garbage = new GarbageShardRepository(db, graceMillis, orphanGraceMillis);
     fenceChecked.handle(CatalogGcContract.RETIRE_SEGMENTS, garbage::retire);
     journalSync.handle(CatalogGcContract.LIST_GARBAGE_SHARDS, garbage::list);
     fenceChecked.handle(CatalogGcContract.CONFIRM_DELETED, garbage::confirmDeleted);
     var orphans =
-        new OrphanLifecycleRepository(db, graceMillis, config.getBoolean("journal", false));
+        new OrphanLifecycleRepository(db, orphanGraceMillis, config.getBoolean("journal", false));
     fenceChecked.handle(CatalogGcContract.RECORD_PACKS, orphans::recordPacks);
     fenceChecked.handle(CatalogGcContract.RECORD_QUARANTINE, orphans::recordQuarantine);
     journalSync.handle(CatalogGcContract.CLASSIFY_ORPHANS, orphans::classify);
@@ -474,10 +478,10 @@ public final class CatalogVerticle extends VerticleBase {
     dispatcher
         .withMode(Mode.JOURNAL_ASYNC)
         .handle(CatalogGcContract.MOVE_RECORDS, compaction::move);
-    var safeMode = new SafeModeRepository(db, graceMillis);
+    var safeMode = new SafeModeRepository(db, graceMillis, orphanGraceMillis);
     fenceChecked.handle(
         CatalogGcContract.GET_GARBAGE_STATS,
-        new SafeModeRepository(countDb, graceMillis)::getGarbageStats);
+        new SafeModeRepository(countDb, graceMillis, orphanGraceMillis)::getGarbageStats);
     fenceChecked.handle(CatalogGcContract.RECORD_VERIFY_STATS, safeMode::recordVerifyStats);
     fenceChecked.handle(CatalogGcContract.GET_VERIFY_STATS, safeMode::getVerifyStats);
     fenceChecked.handle(CatalogGcContract.SET_SAFE_MODE, safeMode::setSafeMode);

@@ -22,7 +22,8 @@ import org.jspecify.annotations.Nullable;
 /// @param checkTimeoutMillis health probe timeout, or null for the default
 /// @param unhealthyThresholds consecutive failures that mark an origin unhealthy, by origin kind;
 ///   missing kinds use the default
-/// @param gcGraceMillis how long garbage is retained before deletion
+/// @param gcGraceMillis how long the shards of deleted objects are retained
+/// @param gcOrphanGraceMillis how long orphans are retained, before quarantine and again in it
 /// @param compactBelowPercent packs with a smaller share of live data are compacted; 0 disables
 ///   compaction
 /// @param cacheMode which objects are cached when read: off, remote or all
@@ -44,6 +45,7 @@ public record NodeConfig(
     @Nullable Long checkTimeoutMillis,
     Map<String, Integer> unhealthyThresholds,
     long gcGraceMillis,
+    long gcOrphanGraceMillis,
     int compactBelowPercent,
     String cacheMode,
     long cacheBytes,

@@ -128,6 +128,7 @@ public final class NodeOptions {
         OriginConfigParser.checkTimeoutMillis(file),
         OriginConfigParser.unhealthyThresholds(file),
         resolveGcGraceMillis(env, file),
+        resolveGcOrphanGraceMillis(env, file),
         resolveCompactPercent(env, file),
         resolveString(
             cache,
@@ -180,12 +181,24 @@ public final class NodeOptions {
   private static long resolveGcGraceMillis(Map<String, String> env, TomlConfig file) {
     var fromFile = getOrNull(Optional.ofNullable(file.gc()), TomlConfig.Gc::grace);
     // KINTSUGI_COLLECT_GRACE is a deprecated alias.
-    var fallback = resolveString(null, env, "COLLECT_GRACE", fromFile, "24h");
+    var fallback = resolveString(null, env, "COLLECT_GRACE", fromFile, "5m");
     var text = resolveString(null, env, "GC_GRACE", null, fallback);
+    return parsePositiveMillis("[gc] grace (KINTSUGI_GC_GRACE)", text);
+  }
+
+  /// Orphans are never deleted sooner than data that is known to be garbage.
+  private static long resolveGcOrphanGraceMillis(Map<String, String> env, TomlConfig file) {
+    var fromFile = getOrNull(Optional.ofNullable(file.gc()), TomlConfig.Gc::orphanGrace);
+    var text = resolveString(null, env, "GC_ORPHAN_GRACE", fromFile, "24h");
+    return Math.max(
+        parsePositiveMillis("[gc] orphan_grace (KINTSUGI_GC_ORPHAN_GRACE)", text),
+        resolveGcGraceMillis(env, file));
+  }
+
+  private static long parsePositiveMillis(String setting, String text) {
     var millis = DurationFormat.parseMillis(text).orElse(0);
     if (millis < 1) {
-      throw new StartupException(
-          "[gc] grace (KINTSUGI_GC_GRACE) " + DurationFormat.HINT + ", not '" + text + "'");
+      throw new StartupException(setting + " " + DurationFormat.HINT + ", not '" + text + "'");
     }
     return millis;
   }

@@ -55,6 +55,7 @@ record TomlConfig(
 
   record Gc(
       @Nullable String grace,
+      @JsonProperty("orphan_grace") @Nullable String orphanGrace,
       @JsonProperty("compact_below_percent") @Nullable Integer compactBelowPercent) {}
 
   /// Placement and failover settings for all origins.

@@ -11,10 +11,13 @@ import java.util.Map;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// Runs a [PackCompactor] per origin during GC passes. Compaction has a longer interval than GC
-/// because measuring the live data of all packs is expensive for the catalog.
+/// Runs a [PackCompactor] per origin during GC passes. Most passes examine only the packs that have
+/// lost records, because measuring the live data of all packs is expensive for the catalog.
 final class CompactionScheduler {
   private static final Logger LOG = LoggerFactory.getLogger(CompactionScheduler.class);
+
+  /// The threshold under pressure. The live data of such a pack fits into the default reserve.
+  private static final int PRESSURE_LIVE_PERCENT = 80;
 
   private final RuntimeEnvironment env;
   private final GcThrottle throttle;
@@ -24,7 +27,8 @@ final class CompactionScheduler {
   private final Map<String, PackCompactor> compactors = new HashMap<>();
   private long lastRunNanos;
   private boolean hasRun;
-  private boolean due;
+  private boolean examineAll;
+  private boolean underPressure;
 
   /// @param livePercent packs with less live data than this are compacted; 0 disables compaction
   CompactionScheduler(
@@ -36,24 +40,36 @@ final class CompactionScheduler {
     sessions = new WriteSessionManager(env, "collect");
   }
 
-  void onPassStarted(boolean manual) {
+  void onPassStarted(boolean manual, boolean pressure) {
     long now = env.nanos();
-    due = livePercent > 0 && (manual || !hasRun || now - lastRunNanos >= period.toNanos());
-    if (due) {
+    boolean pressureBegan = pressure && !underPressure;
+    underPressure = pressure;
+    examineAll = manual || pressureBegan || !hasRun || now - lastRunNanos >= period.toNanos();
+    if (examineAll) {
       lastRunNanos = now;
       hasRun = true;
     }
   }
 
+  void onRecordReleased(String originId, String pack) {
+    if (livePercent > 0) {
+      compactor(originId).addCandidate(pack);
+    }
+  }
+
+  private PackCompactor compactor(String originId) {
+    return compactors.computeIfAbsent(
+        originId, id -> new PackCompactor(env, throttle, sessions, id));
+  }
+
   /// Never fails, so that a compaction error does not fail the GC pass.
-  Future<Void> runIfDue(String originId, GcTaskContext context) {
-    if (!due) {
+  Future<Void> run(String originId, GcTaskContext context) {
+    if (livePercent == 0) {
       return Future.succeededFuture();
     }
-    return compactors
-        .computeIfAbsent(
-            originId, id -> new PackCompactor(env, throttle, sessions, id, livePercent))
-        .run(context)
+    int threshold = underPressure ? Math.max(livePercent, PRESSURE_LIVE_PERCENT) : livePercent;
+    return compactor(originId)
+        .run(context, threshold, examineAll)
         .recover(cause -> {
           LOG.info(
               "Pack compaction failed origin={} error={}",

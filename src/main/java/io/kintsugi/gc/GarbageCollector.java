@@ -35,6 +35,9 @@ import org.slf4j.LoggerFactory;
 /// A pass acquires the [GcLease], retires segments whose grace period has ended, and runs an
 /// [OriginGcTask] and pack compaction on each eligible origin. All pending work is stored in the
 /// catalog, so a crash loses nothing.
+///
+/// After a write has found too little space, the pool is *under pressure* for a fixed time. Passes
+/// then follow each other closely, unthrottled and with a short grace period.
 final class GarbageCollector {
   private static final Logger LOG = LoggerFactory.getLogger(GarbageCollector.class);
   private static final int SEGMENTS_PER_PAGE = 500;
@@ -47,6 +50,12 @@ final class GarbageCollector {
 
   /// Coalesces a burst of damage reports into one safe-mode check.
   private static final Duration SAFE_MODE_CHECK_DELAY = Duration.ofSeconds(1);
+
+  private static final Duration PRESSURE_DURATION = Duration.ofMinutes(5);
+  private static final Duration PRESSURE_PERIOD = Duration.ofSeconds(5);
+
+  /// Listing all packs and quarantined files only finds orphans, which are never urgent.
+  private static final int PERIODS_PER_INVENTORY = 10;
 
   private final RuntimeEnvironment env;
   private final GcThrottle throttle;
@@ -63,6 +72,9 @@ final class GarbageCollector {
   private RuntimeEnvironment.@Nullable Timer nextPassTimer;
   private @Nullable Instant lastPass;
   private @Nullable String lastError;
+  private long pressureEndNanos;
+  private long nextInventoryNanos;
+  private boolean inventoryDue;
   private boolean running;
   private boolean safeModeCheckScheduled;
   private boolean stopped;
@@ -80,11 +92,14 @@ final class GarbageCollector {
     this.compaction = compaction;
     safeMode = new SafeModeCoordinator(env);
     lease = new GcLease(env);
+    pressureEndNanos = env.nanos();
+    nextInventoryNanos = env.nanos();
   }
 
   /// Completes after the stored safe-mode states have been sent to the origins.
   Future<Void> start(Duration initialDelay) {
     env.bus().subscribe(HealContract.DAMAGE_REPORTED, _ -> scheduleSafeModeCheck());
+    env.bus().subscribe(OriginContract.SPACE_EXHAUSTED, _ -> onSpaceExhausted());
     nextPassTimer = env.after(initialDelay, () -> runPass(null, false));
     return safeMode
         .syncOrigins()
@@ -98,6 +113,23 @@ final class GarbageCollector {
   Future<?> stop() {
     stopped = true;
     return Future.all(lease.release(), compaction.close());
+  }
+
+  private void onSpaceExhausted() {
+    boolean wasUnderPressure = isUnderPressure();
+    pressureEndNanos = env.nanos() + PRESSURE_DURATION.toNanos();
+    if (!wasUnderPressure) {
+      LOG.info("Pool is short of space, collecting garbage early");
+      startPass(null, false);
+    }
+  }
+
+  private boolean isUnderPressure() {
+    return env.nanos() - pressureEndNanos < 0;
+  }
+
+  private Duration nextPassDelay() {
+    return isUnderPressure() && PRESSURE_PERIOD.compareTo(period) < 0 ? PRESSURE_PERIOD : period;
   }
 
   private void scheduleSafeModeCheck() {
@@ -119,16 +151,20 @@ final class GarbageCollector {
 
   /// @param confirmedOriginId the origin whose orphans an operator has confirmed, or null
   void startManualPass(@Nullable String confirmedOriginId) {
+    startPass(confirmedOriginId, true);
+  }
+
+  private void startPass(@Nullable String confirmedOriginId, boolean manual) {
     if (!running && !stopped) {
       var timer = nextPassTimer;
       if (timer != null) {
         timer.cancel();
       }
-      runPass(confirmedOriginId, true);
+      runPass(confirmedOriginId, manual);
     }
   }
 
-  /// @param manual whether an operator started the pass, which also forces compaction
+  /// @param manual whether an operator started the pass, which then examines all packs
   private void runPass(@Nullable String confirmedOriginId, boolean manual) {
     running = true;
     safeMode
@@ -145,13 +181,17 @@ final class GarbageCollector {
             LOG.warn("GC pass failed error={}", lastError);
           }
           if (!stopped) {
-            nextPassTimer = env.after(period, () -> runPass(null, false));
+            nextPassTimer = env.after(nextPassDelay(), () -> runPass(null, false));
           }
         });
   }
 
   private Future<Void> collect(long epoch, @Nullable String confirmedOriginId, boolean manual) {
-    compaction.onPassStarted(manual);
+    compaction.onPassStarted(manual, isUnderPressure());
+    inventoryDue = manual || env.nanos() - nextInventoryNanos >= 0;
+    if (inventoryDue) {
+      nextInventoryNanos = env.nanos() + PERIODS_PER_INVENTORY * period.toNanos();
+    }
     return retireSegments(epoch, MAX_RETIRE_PAGES)
         .compose(_ -> loadSnapshot())
         .compose(snapshot -> collectOrigins(snapshot, epoch, confirmedOriginId));
@@ -168,7 +208,9 @@ final class GarbageCollector {
 
   private Future<Void> retireSegments(long epoch, int pagesLeft) {
     return env.bus()
-        .request(CatalogGcContract.RETIRE_SEGMENTS, new RetireSegments(epoch, SEGMENTS_PER_PAGE))
+        .request(
+            CatalogGcContract.RETIRE_SEGMENTS,
+            new RetireSegments(epoch, SEGMENTS_PER_PAGE, isUnderPressure()))
         .compose(response ->
             response.more() && pagesLeft > 1 && shouldContinue()
                 ? retireSegments(epoch, pagesLeft - 1)
@@ -203,7 +245,10 @@ final class GarbageCollector {
         case GcEligibility.Eligible(var incarnation) -> {
           overOrphanLimit.remove(id);
           tasks.add(
-              collectOrigin(id, new GcTaskContext(env, incarnation, epoch, this::shouldContinue)));
+              collectOrigin(
+                  id,
+                  new GcTaskContext(
+                      env, incarnation, epoch, this::shouldContinue, this::isUnderPressure)));
         }
       }
     }
@@ -224,9 +269,10 @@ final class GarbageCollector {
   /// Never fails, so that one origin does not affect the others.
   private Future<Void> collectOrigin(String id, GcTaskContext context) {
     states.put(id, "running");
-    var task = new OriginGcTask(env, throttle, id, context);
-    return task.run()
-        .compose(_ -> compaction.runIfDue(id, context))
+    var task =
+        new OriginGcTask(env, throttle, id, context, pack -> compaction.onRecordReleased(id, pack));
+    return task.run(inventoryDue)
+        .compose(_ -> compaction.run(id, context))
         .transform(result -> {
           if (task.freedFiles() > 0) {
             LOG.info(

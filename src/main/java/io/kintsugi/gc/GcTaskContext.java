@@ -13,8 +13,13 @@ import java.util.function.BooleanSupplier;
 /// @param incarnation the origin's incarnation when the pass started
 /// @param epoch the epoch of the GC lease
 /// @param shouldContinue once false, further requests fail with CANCELLED
+/// @param underPressure whether the pool is out of space, which can change during the pass
 record GcTaskContext(
-    RuntimeEnvironment env, String incarnation, long epoch, BooleanSupplier shouldContinue) {
+    RuntimeEnvironment env,
+    String incarnation,
+    long epoch,
+    BooleanSupplier shouldContinue,
+    BooleanSupplier underPressure) {
   <Q extends Record, A extends Record> Future<A> request(RpcMethod<Q, A> call, Q request) {
     return shouldContinue.getAsBoolean()
         ? env.bus().request(call, request)
@@ -23,6 +28,9 @@ record GcTaskContext(
 
   /// Waits as long as the throttle requires after processing `items` since `startNanos`.
   Future<Void> pause(GcThrottle throttle, int items, long startNanos) {
+    if (underPressure.getAsBoolean()) {
+      return Future.succeededFuture();
+    }
     Promise<Void> elapsed = Promise.promise();
     env.after(throttle.pauseAfter(items, env.nanos() - startNanos), elapsed::complete);
     return elapsed.future();

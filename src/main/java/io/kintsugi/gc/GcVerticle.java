@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
 /// - `firstMillis`: delay before the first pass
 /// - `namesPerSecond`: file deletions per origin
 /// - `compactPercent`: live share below which a pack is compacted; 0 disables compaction
-/// - `compactPeriodMillis`: time between compactions
+/// - `compactPeriodMillis`: time between checks of all packs for compaction
 /// - `recordsPerSecond`: records copied per origin during compaction
 public final class GcVerticle extends VerticleBase {
-  private static final long DEFAULT_PERIOD_MILLIS = 600_000;
+  private static final long DEFAULT_PERIOD_MILLIS = 60_000;
   private static final long DEFAULT_INITIAL_DELAY_MILLIS = 60_000;
   private static final int DEFAULT_FILES_PER_SECOND = 100;
   private static final int DEFAULT_COMPACT_PERCENT = 50;

@@ -14,6 +14,7 @@ import io.kintsugi.contract.catalog.CatalogGcContract.SealedPack;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
 import io.kintsugi.contract.origin.OriginGcContract;
+import io.kintsugi.contract.origin.OriginGcContract.EnsureBallast;
 import io.kintsugi.contract.origin.OriginGcContract.ListQuarantine;
 import io.kintsugi.contract.origin.OriginGcContract.PathBatch;
 import io.kintsugi.contract.origin.OriginGcContract.PathResult;
@@ -27,6 +28,8 @@ import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// Deletes garbage shards and quarantines, restores or deletes orphans on one origin.
@@ -41,15 +44,22 @@ final class OriginGcTask {
   private final GcThrottle throttle;
   private final String originId;
   private final GcTaskContext context;
+  private final Consumer<String> onRecordReleased;
   private long freedFiles;
   private long freedBytes;
 
+  /// @param onRecordReleased receives the pack of each packed garbage shard
   OriginGcTask(
-      RuntimeEnvironment env, GcThrottle throttle, String originId, GcTaskContext context) {
+      RuntimeEnvironment env,
+      GcThrottle throttle,
+      String originId,
+      GcTaskContext context,
+      Consumer<String> onRecordReleased) {
     this.env = env;
     this.throttle = throttle;
     this.originId = originId;
     this.context = context;
+    this.onRecordReleased = onRecordReleased;
   }
 
   long freedFiles() {
@@ -60,11 +70,23 @@ final class OriginGcTask {
     return freedBytes;
   }
 
-  Future<Void> run() {
+  /// @param inventory whether to search the origin for unknown packs and quarantined files
+  Future<Void> run(boolean inventory) {
     return deleteGarbage(0)
-        .compose(_ -> recordPacks())
-        .compose(_ -> recordQuarantine(null))
-        .compose(_ -> processOrphans(null));
+        .compose(_ -> inventory ? recordInventory() : Future.succeededFuture())
+        .compose(_ -> processOrphans(null))
+        .compose(_ -> inventory || freedFiles > 0 ? ensureBallast() : Future.succeededFuture());
+  }
+
+  private Future<Void> recordInventory() {
+    return recordPacks().compose(_ -> recordQuarantine(null));
+  }
+
+  private Future<Void> ensureBallast() {
+    return context
+        .request(
+            OriginGcContract.ENSURE_BALLAST.at(originId), new EnsureBallast(context.incarnation()))
+        .mapEmpty();
   }
 
   /// @param failed the number of leading entries to skip because their deletion failed in this pass
@@ -73,13 +95,22 @@ final class OriginGcTask {
         .request(
             CatalogGcContract.LIST_GARBAGE_SHARDS,
             new ListGarbageShards(
-                context.epoch(), originId, context.incarnation(), failed, FILES_PER_PAGE))
+                context.epoch(),
+                originId,
+                context.incarnation(),
+                failed,
+                FILES_PER_PAGE,
+                context.underPressure().getAsBoolean()))
         .compose(page -> {
           var garbage = page.shards();
           if (garbage.isEmpty()) {
             return Future.succeededFuture();
           }
           CrashPoint.GC_LISTED.hit();
+          garbage.stream()
+              .map(GarbageShard::pack)
+              .filter(Objects::nonNull)
+              .forEach(onRecordReleased);
           long startNanos = env.nanos();
           return deletePage(garbage)
               .compose(deleted ->

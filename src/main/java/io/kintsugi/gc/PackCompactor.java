@@ -25,20 +25,26 @@ import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
+import io.kintsugi.contract.origin.OriginContract.Pack;
 import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginGcContract.CopyRecords;
 import io.kintsugi.contract.origin.OriginGcContract.RecordCopied;
 import io.kintsugi.contract.origin.OriginGcContract.RecordCopy;
 import io.kintsugi.contract.origin.OriginGcContract.RecordsCopied;
+import io.kintsugi.contract.origin.OriginGcContract.SealPack;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.core.SequentialFutures;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.format.WriteId;
 import io.vertx.core.Future;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -62,25 +68,23 @@ final class PackCompactor {
   private final GcThrottle throttle;
   private final WriteSessionManager sessions;
   private final String originId;
-  private final int livePercent;
+
+  /// Packs that have lost records or are known to be sparse. The first pass after a restart
+  /// examines all packs, so the set is not stored.
+  private final Set<String> candidates = new HashSet<>();
+
   private long sparsePacks;
   private long reclaimableBytes;
   private @Nullable String currentPack;
   private long movedRecords;
   private long movedBytes;
 
-  /// @param livePercent packs with less live data than this are compacted
   PackCompactor(
-      RuntimeEnvironment env,
-      GcThrottle throttle,
-      WriteSessionManager sessions,
-      String originId,
-      int livePercent) {
+      RuntimeEnvironment env, GcThrottle throttle, WriteSessionManager sessions, String originId) {
     this.env = env;
     this.throttle = throttle;
     this.sessions = sessions;
     this.originId = originId;
-    this.livePercent = livePercent;
   }
 
   CompactionStats stats() {
@@ -88,18 +92,20 @@ final class PackCompactor {
         sparsePacks, reclaimableBytes, currentPack, movedRecords, movedBytes);
   }
 
-  Future<Void> run(GcTaskContext context) {
+  void addCandidate(String pack) {
+    candidates.add(pack);
+  }
+
+  /// @param livePercent packs with less live data than this are compacted
+  /// @param examineAll whether to examine all sealed packs in addition to the candidates
+  Future<Void> run(GcTaskContext context, int livePercent, boolean examineAll) {
+    if (!examineAll && candidates.isEmpty()) {
+      return Future.succeededFuture();
+    }
     long before = movedRecords;
     return context
         .request(OriginContract.LIST_PACKS.at(originId), new ListPacks(context.incarnation()))
-        .compose(packs ->
-            findSparsePacks(
-                context,
-                packs.packs().stream()
-                    .filter(pack -> !pack.open())
-                    .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
-                    .toList(),
-                new ArrayList<>()))
+        .compose(listing -> selectPacks(context, listing.packs(), livePercent, examineAll))
         .compose(sparse -> {
           sparsePacks = sparse.size();
           reclaimableBytes = sparse.stream().mapToLong(PackCompactor::deadBytes).sum();
@@ -113,12 +119,41 @@ final class PackCompactor {
         });
   }
 
+  /// Returns the packs to compact, and seals the open pack if it is sparse. Those with the least
+  /// live data come first, because they need the least free space.
+  private Future<List<SparsePack>> selectPacks(
+      GcTaskContext context, List<Pack> packs, int livePercent, boolean examineAll) {
+    var open = packs.stream().filter(Pack::open).map(Pack::name).toList();
+    var examined =
+        packs.stream()
+            .filter(pack -> candidates.contains(pack.name()) || (examineAll && !pack.open()))
+            .map(pack -> new SealedPack(pack.name(), pack.sizeBytes()))
+            .toList();
+    return findSparsePacks(context, examined, livePercent, new ArrayList<>())
+        .compose(sparse -> {
+          var selected =
+              sparse.stream()
+                  .filter(pack -> pack.liveRecords() > 0)
+                  .sorted(Comparator.comparingLong(SparsePack::liveBytes))
+                  .toList();
+          candidates.retainAll(open);
+          selected.forEach(pack -> candidates.add(pack.name()));
+          var toSeal = sparse.stream().map(SparsePack::name).filter(open::contains).toList();
+          return SequentialFutures.forEach(toSeal, pack -> seal(context, pack)).map(selected);
+        });
+  }
+
+  private Future<?> seal(GcTaskContext context, String pack) {
+    return context.request(
+        OriginGcContract.SEAL_PACK.at(originId), new SealPack(context.incarnation(), pack));
+  }
+
   private static long deadBytes(SparsePack sparse) {
     return sparse.sizeBytes() - sparse.liveBytes();
   }
 
   private Future<List<SparsePack>> findSparsePacks(
-      GcTaskContext context, List<SealedPack> packs, List<SparsePack> sparse) {
+      GcTaskContext context, List<SealedPack> packs, int livePercent, List<SparsePack> sparse) {
     if (packs.isEmpty()) {
       return Future.succeededFuture(sparse);
     }
@@ -130,7 +165,8 @@ final class PackCompactor {
         .request(CatalogGcContract.FIND_SPARSE_PACKS, request)
         .compose(result -> {
           sparse.addAll(result.packs());
-          return findSparsePacks(context, packs.subList(batchSize, packs.size()), sparse);
+          return findSparsePacks(
+              context, packs.subList(batchSize, packs.size()), livePercent, sparse);
         });
   }
 
@@ -144,6 +180,9 @@ final class PackCompactor {
     long movedBefore = movedRecords;
     return compactPack(context, next.name(), -1)
         .compose(_ -> {
+          // Damaged records stay behind. Reading them in every pass would count them again each
+          // time.
+          candidates.remove(next.name());
           if (movedRecords - movedBefore >= next.liveRecords()) {
             CrashPoint.COMPACT_EMPTIED.hit();
             sparsePacks--;

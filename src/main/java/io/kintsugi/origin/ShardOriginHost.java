@@ -34,6 +34,7 @@ import io.kintsugi.origin.pack.PackBatchReader;
 import io.kintsugi.origin.pack.PackRecordCopier;
 import io.kintsugi.origin.pack.PackRecordLister;
 import io.kintsugi.origin.pack.PackStore;
+import io.kintsugi.origin.runtime.BallastFile;
 import io.kintsugi.origin.runtime.IoTask;
 import io.kintsugi.origin.runtime.JournalFileStore;
 import io.kintsugi.origin.runtime.ShardOrigin;
@@ -119,25 +120,33 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
     var id = liveConfig().id();
     bus.handle(
         WRITE_SHARD.at(id),
-        request -> {
-          origin.requireWritable(request.incarnation());
-          return selfWrites.trackWrite(
-              request.name(),
-              () ->
-                  ioStats()
-                      .trackWrite(
-                          request.sizeBytes(),
-                          origin.withCircuitBreaker(
-                              IoOperationType.WRITE, () -> ShardWriter.start(origin, request))));
-        });
+        request ->
+            origin.withClaimedSpace(
+                request.incarnation(),
+                request.sizeBytes(),
+                () ->
+                    selfWrites.trackWrite(
+                        request.name(),
+                        () ->
+                            ioStats()
+                                .trackWrite(
+                                    request.sizeBytes(),
+                                    origin.withCircuitBreaker(
+                                        IoOperationType.WRITE,
+                                        () -> ShardWriter.start(origin, request))))));
     bus.handle(
         WRITE_RECORDS.at(id),
         request -> {
-          origin.requireWritable(request.incarnation());
-          return ioStats()
-              .trackWrite(
-                  PackStore.totalBytes(request),
-                  origin.withCircuitBreaker(IoOperationType.WRITE, () -> packs.write(request)));
+          long bytes = PackStore.totalBytes(request);
+          return origin.withClaimedSpace(
+              request.incarnation(),
+              bytes,
+              () ->
+                  ioStats()
+                      .trackWrite(
+                          bytes,
+                          origin.withCircuitBreaker(
+                              IoOperationType.WRITE, () -> packs.write(request))));
         });
     bus.handle(
         READ_SHARD.at(id),
@@ -176,6 +185,9 @@ final class ShardOriginHost extends AbstractOriginHost<ShardOrigin> {
         OriginGcContract.RESTORE_PATHS.at(id),
         request -> selfWrites.trackRemoval(request.names(), () -> remover.restore(request)));
     bus.handle(OriginGcContract.LIST_QUARANTINE.at(id), remover::list);
+    bus.handle(OriginGcContract.SEAL_PACK.at(id), packs::seal);
+    bus.handle(
+        OriginGcContract.ENSURE_BALLAST.at(id), request -> BallastFile.ensure(origin, request));
     bus.handle(
         OriginGcContract.COPY_RECORDS.at(id),
         request -> PackRecordCopier.copy(origin, packs, request));

@@ -73,7 +73,9 @@ class CatalogCompactionIT {
 
   @BeforeAll
   static void setUp() {
-    catalog = new CatalogFixture(new JsonObject().put("graceMillis", 3_600_000));
+    catalog =
+        new CatalogFixture(
+            new JsonObject().put("graceMillis", 3_600_000).put("orphanGraceMillis", 3_600_000));
   }
 
   @AfterAll
@@ -160,7 +162,7 @@ class CatalogCompactionIT {
     return catalog
         .call(
             LIST_GARBAGE_SHARDS,
-            new ListGarbageShards(acquireLease(), origin, INCARNATION, 0, 1000))
+            new ListGarbageShards(acquireLease(), origin, INCARNATION, 0, 1000, false))
         .shards();
   }
 
@@ -185,8 +187,7 @@ class CatalogCompactionIT {
       CatalogFixture.await(delete(bucket, "k" + i));
     }
     assertThat(catalog.call(FIND_SPARSE_PACKS, request).packs())
-        .as("an empty pack needs no compaction")
-        .isEmpty();
+        .containsExactly(new SparsePack(oldPack, 10 * 1024, 0, 0));
   }
 
   @Test
@@ -255,7 +256,7 @@ class CatalogCompactionIT {
     assertThat(moved.succeeded() && deleted.succeeded()).isTrue();
     catalog.call(CLOSE_SESSION, new CloseSession(session));
     advancePastGrace();
-    catalog.call(RETIRE_SEGMENTS, new RetireSegments(acquireLease(), 100));
+    catalog.call(RETIRE_SEGMENTS, new RetireSegments(acquireLease(), 100, false));
     assertThat(countRows("garbage_shard", oldPack)).isEqualTo(1);
     assertThat(countRows("garbage_shard", newPack)).isEqualTo(moved.result().moved());
     for (var origin : List.of("o0", "o1", "o2")) {

@@ -202,10 +202,13 @@ abstract class CatalogConformance {
   @Test
   void garbageIsListedOnlyUnderCurrentLease() {
     long epoch = call(ACQUIRE_GC_LEASE, new AcquireGcLease("node", false)).epoch();
-    assertThat(call(LIST_GARBAGE_SHARDS, new ListGarbageShards(epoch, "a", "i", 0, 1)).shards())
+    assertThat(
+            call(LIST_GARBAGE_SHARDS, new ListGarbageShards(epoch, "a", "i", 0, 1, false)).shards())
         .isEmpty();
     assertFails(
-        LIST_GARBAGE_SHARDS, new ListGarbageShards(epoch + 1, "a", "i", 0, 1), "CONFLICT lease");
+        LIST_GARBAGE_SHARDS,
+        new ListGarbageShards(epoch + 1, "a", "i", 0, 1, false),
+        "CONFLICT lease");
   }
 
   @Test

@@ -105,7 +105,9 @@ class CatalogGcIT {
 
   @BeforeAll
   static void setUp() {
-    catalog = new CatalogFixture(new JsonObject().put("graceMillis", 3_600_000));
+    catalog =
+        new CatalogFixture(
+            new JsonObject().put("graceMillis", 3_600_000).put("orphanGraceMillis", 3_600_000));
   }
 
   @AfterAll
@@ -142,13 +144,14 @@ class CatalogGcIT {
   }
 
   private static long retire() {
-    return catalog.call(RETIRE_SEGMENTS, new RetireSegments(acquireLease(), 500)).segments();
+    return catalog.call(RETIRE_SEGMENTS, new RetireSegments(acquireLease(), 500, false)).segments();
   }
 
   private static List<GarbageShard> garbageShards(String origin) {
     return catalog
         .call(
-            LIST_GARBAGE_SHARDS, new ListGarbageShards(acquireLease(), origin, INCARNATION, 0, 100))
+            LIST_GARBAGE_SHARDS,
+            new ListGarbageShards(acquireLease(), origin, INCARNATION, 0, 100, false))
         .shards();
   }
 
@@ -197,6 +200,28 @@ class CatalogGcIT {
         .containsExactly(dead.writeId());
     assertThat(count("location", alive.writeId())).isEqualTo(3);
     assertThat(count("location", dead.writeId())).isZero();
+  }
+
+  @Test
+  void pressureShortensGraceOfDeletedDataButNotOfOrphans() {
+    put("k");
+    put("k");
+    recordCandidate(
+        "o0", shardPath(catalog.segment(session, 0, 0, 10, new ErasureLayout(2, 1)), 0));
+    catalog.call(
+        RECORD_PACKS,
+        new RecordPacks("o0", List.of(new SealedPack("packs/" + session + "-7", 4096))));
+    endSession();
+    catalog.sql("UPDATE segment SET deleted_at = deleted_at - interval '1 minute' WHERE NOT live");
+    catalog.sql("UPDATE orphan_candidate SET first_seen = first_seen - interval '1 minute'");
+
+    assertThat(retire()).isZero();
+    assertThat(
+            catalog.call(RETIRE_SEGMENTS, new RetireSegments(acquireLease(), 9, true)).segments())
+        .isEqualTo(1);
+    var urgent = new ListGarbageShards(acquireLease(), "o0", INCARNATION, 0, 9, true);
+    assertThat(catalog.call(LIST_GARBAGE_SHARDS, urgent).shards()).hasSize(1);
+    assertThat(classify("o0").quarantine()).isEmpty();
   }
 
   @Test
@@ -469,12 +494,11 @@ class CatalogGcIT {
     confirm("o0");
     catalog.call(RECORD_PACKS, recordPacks);
     assertThat(classify("o0").quarantine())
-        .as("the grace period started with the last deletion")
+        .as("an emptied pack skips the orphan grace period")
         .containsExactly(pack);
     catalog.call(
         RECORD_ORPHAN_RESULTS,
         new RecordOrphanResults("o0", List.of(new QuarantinedFile(pack, 4096)), List.of(), 0, 0));
-    advancePastGrace();
     assertThat(classify("o0").remove()).containsExactly(pack);
   }
 
@@ -639,7 +663,11 @@ class CatalogGcIT {
     assertThat(classify("o0").quarantine()).containsExactly(early);
     try (var withJournal =
         CatalogFixture.onSameDatabase(
-            catalog, new JsonObject().put("journal", true).put("graceMillis", 3_600_000))) {
+            catalog,
+            new JsonObject()
+                .put("journal", true)
+                .put("graceMillis", 3_600_000)
+                .put("orphanGraceMillis", 3_600_000))) {
       var request = new ClassifyOrphans(acquireLease(), "o0", null, 1000);
       assertThat(withJournal.expectFailure(CLASSIFY_ORPHANS, request).code())
           .as("the catalog is fenced")
@@ -719,7 +747,9 @@ class CatalogGcIT {
         .isFalse();
     catalog.sql("UPDATE lease SET lease_until = now() - interval '1 second'");
     assertThat(
-            catalog.expectFailure(RETIRE_SEGMENTS, new RetireSegments(oldEpoch, 1)).detail("what"))
+            catalog
+                .expectFailure(RETIRE_SEGMENTS, new RetireSegments(oldEpoch, 1, false))
+                .detail("what"))
         .isEqualTo("lease");
     var newLease = catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("you", false));
     assertThat(newLease.acquired()).isTrue();
@@ -729,7 +759,7 @@ class CatalogGcIT {
                 .expectFailure(CLASSIFY_ORPHANS, new ClassifyOrphans(oldEpoch, "o0", null, 1))
                 .detail("what"))
         .isEqualTo("lease");
-    var request = new ListGarbageShards(oldEpoch, "o0", INCARNATION, 0, 1);
+    var request = new ListGarbageShards(oldEpoch, "o0", INCARNATION, 0, 1, false);
     assertThat(catalog.expectFailure(LIST_GARBAGE_SHARDS, request).detail("what"))
         .isEqualTo("lease");
     assertThat(catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("me", false)).holder())

@@ -77,7 +77,8 @@ import org.junit.jupiter.api.Test;
 class CatalogRebuildAfterGcIT {
   private static final String INCARNATION = CatalogFixture.ORIGIN_INCARNATION;
   private static final List<String> ORIGINS = List.of("o0", "o1", "o2");
-  private static final JsonObject ORIGINAL_CONFIG = new JsonObject().put("graceMillis", 3_600_000);
+  private static final JsonObject ORIGINAL_CONFIG =
+      new JsonObject().put("graceMillis", 3_600_000).put("orphanGraceMillis", 3_600_000);
   private static final JsonObject FENCED_CONFIG = ORIGINAL_CONFIG.copy().put("journal", true);
   private static final String PACK = "packs/" + "a".repeat(16) + "-";
 
@@ -112,12 +113,12 @@ class CatalogRebuildAfterGcIT {
 
   private static void collect(CatalogFixture catalog, List<String> origins) {
     advancePastGrace(catalog);
-    catalog.call(RETIRE_SEGMENTS, new RetireSegments(acquireLease(catalog), 1000));
+    catalog.call(RETIRE_SEGMENTS, new RetireSegments(acquireLease(catalog), 1000, false));
     for (var origin : origins) {
       var due =
           catalog.call(
               LIST_GARBAGE_SHARDS,
-              new ListGarbageShards(acquireLease(catalog), origin, INCARNATION, 0, 1000));
+              new ListGarbageShards(acquireLease(catalog), origin, INCARNATION, 0, 1000, false));
       if (!due.shards().isEmpty()) {
         catalog.call(CONFIRM_DELETED, new ConfirmDeleted(origin, INCARNATION, due.shards(), 1));
       }

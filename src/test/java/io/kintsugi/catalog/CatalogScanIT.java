@@ -74,7 +74,7 @@ import org.junit.jupiter.api.Test;
 /// A7, A8, G5).
 class CatalogScanIT {
   private CatalogFixture catalog =
-      new CatalogFixture(new JsonObject().put("graceMillis", 3_600_000));
+      new CatalogFixture(new JsonObject().put("orphanGraceMillis", 3_600_000));
   private String session = "";
 
   @BeforeEach

@@ -84,7 +84,8 @@ class NodeOptionsTest {
     assertThat(config.s3AccessKey()).isEqualTo(NodeConfig.DEV_ACCESS_KEY);
     assertThat(config.s3SecretFile()).isNull();
     assertThat(config.postgresUri()).isNull();
-    assertThat(config.gcGraceMillis()).isEqualTo(86_400_000);
+    assertThat(config.gcGraceMillis()).isEqualTo(300_000);
+    assertThat(config.gcOrphanGraceMillis()).isEqualTo(86_400_000);
     assertThat(config.compactBelowPercent()).isEqualTo(50);
     assertThat(config.metadataCacheBytes()).isEqualTo(100_000_000);
     assertThat(config.logFormat()).isEqualTo("text");
@@ -98,6 +99,13 @@ class NodeOptionsTest {
                 "disk-1",
                 OriginKind.LOCAL,
                 Map.of("path", config.dataDir().resolve("origins/disk-1").toString())));
+  }
+
+  @Test
+  void orphanGraceIsAtLeastTheGrace() throws IOException {
+    assertThat(resolve(env("[gc]\norphan_grace = \"1h\"\n")).gcOrphanGraceMillis())
+        .isEqualTo(3_600_000);
+    assertThat(resolve(env("[gc]\ngrace = \"2d\"\n")).gcOrphanGraceMillis()).isEqualTo(172_800_000);
   }
 
   @Test

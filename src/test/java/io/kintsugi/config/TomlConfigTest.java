@@ -74,7 +74,7 @@ class TomlConfigTest {
     assertThat(file.s3()).isEqualTo(new TomlConfig.S3("a", "/run/secret"));
     assertThat(file.postgres()).isEqualTo(new TomlConfig.Postgres("/run/uri"));
     assertThat(file.log()).isEqualTo(new TomlConfig.Log("json", Map.of("scan", "debug")));
-    assertThat(file.gc()).isEqualTo(new TomlConfig.Gc("36h", 40));
+    assertThat(file.gc()).isEqualTo(new TomlConfig.Gc("36h", null, 40));
     assertThat(file.cache()).isEqualTo(new TomlConfig.Cache("all", null, 3));
     var origins = OriginConfigParser.parseOrigins(Objects.requireNonNull(file.origins()));
     assertThat(origins)

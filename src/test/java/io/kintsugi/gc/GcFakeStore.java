@@ -2,6 +2,7 @@ package io.kintsugi.gc;
 
 import static io.kintsugi.testing.InMemoryCatalog.handle;
 
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract;
@@ -110,6 +111,7 @@ final class GcFakeStore {
         bus,
         OriginGcContract.LIST_QUARANTINE.at(id),
         _ -> new QuarantinePage(List.of("packs/0000000000000001-0"), null));
+    handle(bus, OriginGcContract.ENSURE_BALLAST.at(id), _ -> new EmptyResponse());
     registerFileOperation(OriginGcContract.REMOVE_PATHS, id, "remove");
     registerFileOperation(OriginGcContract.QUARANTINE_PATHS, id, "quarantine");
     registerFileOperation(OriginGcContract.RESTORE_PATHS, id, "restore");

@@ -22,6 +22,7 @@ import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.model.SubsystemStatus;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
@@ -98,7 +99,7 @@ class GcVerticleTest {
   }
 
   private static GarbageShard garbageShard(int number, boolean packed) {
-    return new GarbageShard(id(number), 0, id(1000 + number), packed, 70);
+    return new GarbageShard(id(number), 0, id(1000 + number), packed ? OLD_PACK : null, 70);
   }
 
   private static String id(int counter) {
@@ -135,6 +136,15 @@ class GcVerticleTest {
             "a confirmed 22, 2200 bytes");
     assertThat(store.catalog.garbage.get("a")).isEmpty();
     assertThat(state(report, 0)).isEqualTo("done");
+  }
+
+  @Test
+  void exhaustedSpaceStartsUnthrottledPass() {
+    addGarbage("a", 150);
+    deploy(1);
+    bus.publish(OriginContract.SPACE_EXHAUSTED, new OriginContract.SpaceExhausted());
+    awaitCondition(() -> store.log.contains("a sparse? 80"));
+    assertThat(store.catalog.garbage.get("a")).isEmpty();
   }
 
   @Test

@@ -41,8 +41,9 @@ class ClockSkewIT {
   private RunningNode node;
 
   @BeforeEach
-  void start() {
-    node = RunningNode.start(data);
+  void start() throws Exception {
+    var config = Files.writeString(data.resolve("kintsugi.toml"), "[gc]\ngrace = \"24h\"\n");
+    node = RunningNode.start(data, "--config", config.toString());
   }
 
   @AfterEach

@@ -184,7 +184,12 @@ class CrashPointsIT {
       var verticles = config.getJsonObject("verticles");
       verticles
           .getJsonObject("catalog")
-          .put("config", new JsonObject().put("graceMillis", 1_000).put("leaseMillis", 5_000));
+          .put(
+              "config",
+              new JsonObject()
+                  .put("graceMillis", 1_000)
+                  .put("orphanGraceMillis", 1_000)
+                  .put("leaseMillis", 5_000));
       verticles
           .getJsonObject("gc")
           .put(

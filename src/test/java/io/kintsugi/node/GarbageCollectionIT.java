@@ -70,7 +70,12 @@ class GarbageCollectionIT {
     var verticles = config.getJsonObject("verticles");
     verticles
         .getJsonObject("catalog")
-        .put("config", new JsonObject().put("graceMillis", 1_200).put("leaseMillis", 3_000));
+        .put(
+            "config",
+            new JsonObject()
+                .put("graceMillis", 1_200)
+                .put("orphanGraceMillis", 1_200)
+                .put("leaseMillis", 3_000));
     verticles
         .getJsonObject("gc")
         .put(

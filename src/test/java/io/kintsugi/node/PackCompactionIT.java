@@ -88,7 +88,12 @@ class PackCompactionIT {
     var verticles = config.getJsonObject("verticles");
     verticles
         .getJsonObject("catalog")
-        .put("config", new JsonObject().put("graceMillis", 1_500).put("leaseMillis", 3_000));
+        .put(
+            "config",
+            new JsonObject()
+                .put("graceMillis", 1_500)
+                .put("orphanGraceMillis", 1_500)
+                .put("leaseMillis", 3_000));
     verticles
         .getJsonObject("gc")
         .put(

@@ -85,7 +85,8 @@ public final class SmallDisks implements AutoCloseable {
   }
 
   /// Starts a node with the first `count` disks as its origins.
-  RunningNode startNode(Path data, int count, long reserveBytes) throws IOException {
+  RunningNode startNode(Path data, int count, long reserveBytes, String... flags)
+      throws IOException {
     var toml = new StringBuilder();
     for (int disk = 1; disk <= count; disk++) {
       toml.append(
@@ -93,7 +94,7 @@ public final class SmallDisks implements AutoCloseable {
               .formatted(disk, mountPoint(disk), reserveBytes));
     }
     Files.writeString(data.resolve("kintsugi.toml"), toml);
-    return RunningNode.start(data, commandPrefix(data));
+    return RunningNode.start(data, commandPrefix(data), flags);
   }
 
   /// Returns a disk's path inside the namespace.

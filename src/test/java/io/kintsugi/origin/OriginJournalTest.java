@@ -9,6 +9,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.kintsugi.contract.origin.MarkerState;
+import io.kintsugi.contract.origin.OriginGcContract;
 import io.kintsugi.contract.origin.OriginJournalContract.AppendJournal;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalAppended;
 import io.kintsugi.contract.origin.OriginJournalContract.JournalFile;
@@ -164,6 +165,18 @@ class OriginJournalTest {
     assertFails(FailureCode.CONFLICT, () -> append(FIRST, 6, "after"));
     assertThatThrownBy(() -> append(FIRST, 0, "after")).isInstanceOf(KintsugiException.class);
     assertThat(readText(FIRST)).isEqualTo("before");
+  }
+
+  @Test
+  void ballastLeftIncompleteByCrashIsRewritten() throws Exception {
+    var ballast =
+        Files.createDirectories(fixture.root(DISK).resolve(JournalFileName.DIRECTORY))
+            .resolve("ballast");
+    Files.writeString(ballast, "torn");
+    fixture.request(
+        OriginGcContract.ENSURE_BALLAST.at(DISK),
+        new OriginGcContract.EnsureBallast(fixture.incarnation(DISK)));
+    assertThat(ballast).hasSize(4 << 20);
   }
 
   @Test

@@ -190,6 +190,18 @@ class OriginPackCopyTest {
   }
 
   @Test
+  void fullOriginCompactsIntoReserveButLeavesSpaceForJournal() throws Exception {
+    driver.freeBytes = 32 << 20;
+    assertThat(fixture.check(ID).writable()).isFalse();
+    assertThat(copy()).allMatch(record -> record.packLocation() != null);
+
+    driver.freeBytes = 4 << 20;
+    fixture.check(ID);
+    assertThat(KintsugiException.from(catchThrowable(this::copy)).code())
+        .isEqualTo(FailureCode.STORAGE_ERROR);
+  }
+
+  @Test
   void activePackIsNotCopied() throws Exception {
     var open = Objects.requireNonNull(copy().getFirst().packLocation()).pack();
     var failure =

@@ -3,7 +3,6 @@ package io.kintsugi.catalog.gc;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.ID;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.INT;
 import static io.kintsugi.catalog.db.UnnestParameters.Type.TEXT;
-import static io.kintsugi.catalog.db.UnnestParameters.Type.TIME;
 
 import io.kintsugi.catalog.db.CatalogErrors;
 import io.kintsugi.catalog.db.Database;
@@ -31,6 +30,9 @@ import java.util.UUID;
 /// exist, so that data on a returning origin is recognized as deleted.
 public final class GarbageShardRepository {
   private static final int MAX_PAGE_SIZE = 1000;
+
+  /// Long enough for a read that has just looked up an object to open its shards.
+  private static final long URGENT_GRACE_MILLIS = 5_000;
 
   /// A segment is retired only once its session can no longer retry the commit. A retry would
   /// otherwise look like a new write.
@@ -95,7 +97,7 @@ public final class GarbageShardRepository {
 
   private static final String LIST =
       """
-      SELECT write_id, shard_index, attempt_id, container IS NOT NULL, length FROM garbage_shard
+      SELECT write_id, shard_index, attempt_id, container, length FROM garbage_shard
        WHERE origin_id = $1 AND origin_incarnation = $2 AND since <= now() - $3 * interval '1 ms'
        ORDER BY since, write_id, shard_index, attempt_id OFFSET $4 LIMIT $5
       """;
@@ -109,20 +111,20 @@ public final class GarbageShardRepository {
        USING unnest($3::uuid[], $4::int[], $5::uuid[]) AS u(write_id, shard_index, attempt_id)
        WHERE r.write_id = u.write_id AND r.shard_index = u.shard_index
          AND r.attempt_id = u.attempt_id AND r.origin_id = $1 AND r.origin_incarnation = $2
-      RETURNING r.container, r.since
+      RETURNING r.container
       """;
 
-  /// Makes packs without references orphan candidates, dated from the deletion of their last shard.
+  /// Records the packs that have lost their last shard. They take the same steps as orphans,
+  /// because a commit may still add a reference, but without the grace periods.
   private static final String RECORD_EMPTY_PACKS =
       """
-      INSERT INTO orphan_candidate (origin_id, name, first_seen)
-      SELECT $1, u.name, max(u.since)
-        FROM unnest($2::text[], $3::timestamptz[]) AS u(name, since)
+      INSERT INTO orphan_candidate (origin_id, name, emptied)
+      SELECT $1, u.name, true FROM unnest($2::text[]) AS u(name)
        WHERE NOT EXISTS (SELECT FROM location l WHERE l.origin_id = $1 AND l.container = u.name)
          AND NOT EXISTS (SELECT FROM garbage_shard r WHERE r.origin_id = $1
            AND r.container = u.name)
        GROUP BY u.name ORDER BY u.name
-      ON CONFLICT DO NOTHING
+      ON CONFLICT (origin_id, name) DO UPDATE SET emptied = true
       """;
 
   static final String ADD_GC_STATS =
@@ -134,18 +136,24 @@ public final class GarbageShardRepository {
 
   private final Database db;
   private final long graceMillis;
+  private final long orphanGraceMillis;
 
-  public GarbageShardRepository(Database db, long graceMillis) {
+  public GarbageShardRepository(Database db, long graceMillis, long orphanGraceMillis) {
     this.db = db;
     this.graceMillis = graceMillis;
+    this.orphanGraceMillis = orphanGraceMillis;
+  }
+
+  private double effectiveGraceMillis(boolean urgent) {
+    return (double) (urgent ? Math.min(graceMillis, URGENT_GRACE_MILLIS) : graceMillis);
   }
 
   public Future<SegmentsRetired> retire(RetireSegments request) {
     requireMax(request.max());
     return db.inTransaction(WriteSessionRepository::closeAndLogExpired)
         .compose(_ -> db.inTransaction(tx -> purgeObsoleteOrigins(tx)))
-        .compose(
-            _ -> db.inTransaction(tx -> TombstonePurger.purgeMarkersAndUploads(tx, graceMillis)))
+        .compose(_ ->
+            db.inTransaction(tx -> TombstonePurger.purgeMarkersAndUploads(tx, orphanGraceMillis)))
         .compose(moreTombstones ->
             db.inTransaction(TaskHistoryPurger::purge)
                 .map(moreHistory -> moreTombstones || moreHistory))
@@ -153,7 +161,11 @@ public final class GarbageShardRepository {
             db.inTransaction(tx ->
                     GcLeaseRepository.requireEpoch(tx, request.epoch())
                         .compose(_ ->
-                            Database.run(tx, LOCK_RETIRABLE, (double) graceMillis, request.max()))
+                            Database.run(
+                                tx,
+                                LOCK_RETIRABLE,
+                                effectiveGraceMillis(request.urgent()),
+                                request.max()))
                         .compose(rows -> retire(tx, TombstonePurger.ids(rows))))
                 .onSuccess(count -> {
                   if (count > 0) {
@@ -194,7 +206,7 @@ public final class GarbageShardRepository {
                         LIST,
                         request.originId(),
                         request.incarnation(),
-                        (double) graceMillis,
+                        effectiveGraceMillis(request.urgent()),
                         request.skip(),
                         request.max())))
         .map(rows -> {
@@ -206,7 +218,7 @@ public final class GarbageShardRepository {
                           SqlIds.hex(row.getUUID(0)),
                           row.getInteger(1),
                           SqlIds.hex(row.getUUID(2)),
-                          row.getBoolean(3),
+                          row.getString(3),
                           row.getLong(4)));
           return new GarbageShardPage(shards);
         });
@@ -248,10 +260,10 @@ public final class GarbageShardRepository {
 
   private static Future<?> recordEmptyPacks(
       SqlConnection tx, String originId, RowSet<Row> confirmed) {
-    var params = new UnnestParameters(TEXT, TIME);
+    var params = new UnnestParameters(TEXT);
     for (var row : confirmed) {
       if (row.getString(0) != null) {
-        params.add(row.getString(0), row.getOffsetDateTime(1));
+        params.add(row.getString(0));
       }
     }
     return params.isEmpty()

@@ -3,7 +3,7 @@ package io.kintsugi.catalog.gc;
 import io.kintsugi.core.Pure;
 
 /// The next step for an orphan candidate. An orphan is marked for deletion after a grace period,
-/// then quarantined, and deleted after a second grace period.
+/// then quarantined, and deleted after a second grace period. An emptied pack skips both periods.
 @Pure
 enum OrphanAction {
   /// The file is referenced and was never marked, so it is not an orphan.

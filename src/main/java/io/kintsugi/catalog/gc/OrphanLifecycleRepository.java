@@ -88,8 +88,9 @@ public final class OrphanLifecycleRepository {
                         AND ($3 OR r.state <> 'seen'
                              OR w.closed <= w.lease_until + interval '2 minutes'))
                       OR (u.counter >= 0 AND u.counter < w.low_watermark), false) AS uncommittable,
-             r.first_seen <= now() - $2 * interval '1 ms' AS grace_elapsed,
-             coalesce(r.marked_at <= now() - $2 * interval '1 ms', false) AS quarantine_elapsed,
+             r.emptied OR r.first_seen <= now() - $2 * interval '1 ms' AS grace_elapsed,
+             r.emptied OR coalesce(r.marked_at <= now() - $2 * interval '1 ms', false)
+               AS quarantine_elapsed,
              coalesce(r.horizon <= pg_snapshot_xmin(pg_current_snapshot()), false) AS mark_visible
         FROM unnest($4::text[], $5::uuid[], $6::int[], $7::uuid[], $8::text[], $9::bigint[],
                     $10::text[])

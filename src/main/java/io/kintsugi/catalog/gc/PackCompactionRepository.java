@@ -53,13 +53,13 @@ public final class PackCompactionRepository {
            AND l.state = 'landed' AND s.live
          GROUP BY l.container
       )
-      SELECT u.name, u.size, v.bytes, v.records
+      SELECT u.name, u.size, coalesce(v.bytes, 0), coalesce(v.records, 0)
         FROM unnest($3::text[], $4::bigint[]) AS u(name, size)
-        JOIN live v ON v.container = u.name
-       WHERE v.bytes * 100 < u.size * $5
+        LEFT JOIN live v ON v.container = u.name
+       WHERE coalesce(v.bytes, 0) * 100 < u.size * $5
          AND NOT EXISTS (SELECT FROM orphan_candidate r WHERE r.origin_id = $1 AND r.name = u.name
                             AND r.state <> 'seen')
-       ORDER BY v.bytes, u.name
+       ORDER BY v.bytes NULLS FIRST, u.name
       """;
 
   /// Blocks deletion of the segments, and skips those being deleted or healed.

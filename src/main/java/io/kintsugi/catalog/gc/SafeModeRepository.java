@@ -59,7 +59,7 @@ public final class SafeModeRepository {
                count(*) FILTER (WHERE state = 'quarantined') AS quarantined,
                coalesce(sum(size_bytes) FILTER (WHERE state = 'quarantined'), 0)::bigint
                  AS quarantined_bytes
-          FROM orphan_candidate GROUP BY origin_id
+          FROM orphan_candidate WHERE NOT emptied GROUP BY origin_id
       )
       SELECT o.origin_id, coalesce(d.files, 0), coalesce(d.bytes, 0), coalesce(s.seen, 0),
              coalesce(s.orphans, 0), coalesce(s.quarantined, 0), coalesce(s.quarantined_bytes, 0),
@@ -79,11 +79,13 @@ public final class SafeModeRepository {
 
   private final Database db;
   private final long graceMillis;
+  private final long orphanGraceMillis;
   private @Nullable Future<GarbageStats> statsQuery;
 
-  public SafeModeRepository(Database db, long graceMillis) {
+  public SafeModeRepository(Database db, long graceMillis, long orphanGraceMillis) {
     this.db = db;
     this.graceMillis = graceMillis;
+    this.orphanGraceMillis = orphanGraceMillis;
   }
 
   public Future<EmptyResponse> recordVerifyStats(RecordVerifyStats request) {
@@ -164,7 +166,7 @@ public final class SafeModeRepository {
 
   private Future<GarbageStats> queryGarbageStats() {
     var deadSegments = db.query("SELECT count(*) FROM segment WHERE NOT live AND NOT retired");
-    var rows = db.query(GARBAGE_STATS, (double) graceMillis, MANY_ORPHANS);
+    var rows = db.query(GARBAGE_STATS, (double) orphanGraceMillis, MANY_ORPHANS);
     return Future.all(deadSegments, rows)
         .map(_ -> {
           var origins =

@@ -67,7 +67,8 @@ public final class CatalogGcContract {
   /// origins.
   ///
   /// @param max the number of segments, 1 to 1000
-  public record RetireSegments(long epoch, int max) {}
+  /// @param urgent shortens the grace period to a few seconds because the pool is out of space
+  public record RetireSegments(long epoch, int max, boolean urgent) {}
 
   /// The number of retired segments. If `more` is set, the caller should repeat the request.
   public record SegmentsRetired(long segments, boolean more) {}
@@ -76,8 +77,9 @@ public final class CatalogGcContract {
   ///
   /// @param skip the number of leading shards to skip because their deletion failed
   /// @param max 1 to 1000
+  /// @param urgent shortens the grace period to a few seconds because the pool is out of space
   public record ListGarbageShards(
-      long epoch, String originId, String incarnation, int skip, int max) {}
+      long epoch, String originId, String incarnation, int skip, int max, boolean urgent) {}
 
   public record GarbageShardPage(List<GarbageShard> shards) {
     public GarbageShardPage {
@@ -87,9 +89,13 @@ public final class CatalogGcContract {
 
   /// A shard that is still stored on an origin but no longer referenced.
   ///
-  /// @param packed whether it is in a pack, which can only be deleted as a unit
+  /// @param pack the pack that holds it, or null if it is a file of its own
   public record GarbageShard(
-      String writeId, int shardIndex, String attemptId, boolean packed, long sizeBytes) {}
+      String writeId, int shardIndex, String attemptId, @Nullable String pack, long sizeBytes) {
+    public boolean packed() {
+      return pack != null;
+    }
+  }
 
   /// Confirms that 1 to 1000 garbage shards were deleted from an origin. Idempotent.
   public record ConfirmDeleted(
@@ -157,7 +163,7 @@ public final class CatalogGcContract {
 
   public record QuarantinedFile(String name, long sizeBytes) {}
 
-  /// Finds the packs that are worth compacting among up to 64 sealed packs of an origin.
+  /// Finds the packs that are worth compacting among up to 64 packs of an origin.
   ///
   /// @param livePercent a pack is sparse if its live data is below this percentage of its size
   public record FindSparsePacks(
@@ -173,7 +179,7 @@ public final class CatalogGcContract {
     }
   }
 
-  /// A pack that is mostly garbage but has at least one live record.
+  /// A pack that is mostly or entirely garbage.
   public record SparsePack(String name, long sizeBytes, long liveBytes, long liveRecords) {}
 
   /// Updates shard locations from an old pack to verified copies on the same origin. Only locations

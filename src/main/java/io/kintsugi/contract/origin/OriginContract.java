@@ -23,6 +23,10 @@ public final class OriginContract {
   public static final Topic<OriginState> ORIGIN_CHANGED =
       new Topic<>("origin.event.origin-changed.v1", OriginState.class);
 
+  /// Published, at most once a second, when a placement gets too few origins for lack of space.
+  public static final Topic<SpaceExhausted> SPACE_EXHAUSTED =
+      new Topic<>("origin.event.space-exhausted.v1", SpaceExhausted.class);
+
   /// Published by watched origins. Events are hints: they can be stale or lost.
   public static final Topic<FilesChanged> FILES_CHANGED =
       new Topic<>("origin.event.files-changed.v1", FilesChanged.class);
@@ -214,6 +218,8 @@ public final class OriginContract {
       return owned() && health.isUp();
     }
   }
+
+  public record SpaceExhausted() {}
 
   public record CheckOrigin(String originId) {}
 

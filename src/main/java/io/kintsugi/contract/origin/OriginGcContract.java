@@ -1,5 +1,6 @@
 package io.kintsugi.contract.origin;
 
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.model.PackLocation;
 import io.kintsugi.contract.model.ShardStatus;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -35,9 +36,22 @@ public final class OriginGcContract {
   public static final RpcMethod<ListQuarantine, QuarantinePage> LIST_QUARANTINE =
       new RpcMethod<>("origin.call.list-quarantine.v1", ListQuarantine.class, QuarantinePage.class);
 
+  /// Stops appending to a pack, so that it can be compacted or deleted. Idempotent.
+  public static final RpcMethod<SealPack, EmptyResponse> SEAL_PACK =
+      new RpcMethod<>("origin.call.seal-pack.v1", SealPack.class, EmptyResponse.class);
+
+  /// Writes the origin's ballast file if it is missing and there is space for it.
+  public static final RpcMethod<EnsureBallast, EmptyResponse> ENSURE_BALLAST =
+      new RpcMethod<>(
+          "origin.call.ensure-ballast.v1", EnsureBallast.class, EmptyResponse.class, 60_000);
+
   /// Enters or leaves safe mode, which blocks shard writes and deletions.
   public static final RpcMethod<SetSafeMode, OriginState> SET_SAFE_MODE =
       new RpcMethod<>("origin.call.set-safe-mode.v1", SetSafeMode.class, OriginState.class);
+
+  public record SealPack(String incarnation, String pack) {}
+
+  public record EnsureBallast(String incarnation) {}
 
   /// At most 256 files to remove, quarantine or restore.
   ///

@@ -59,6 +59,10 @@ public final class OriginCapabilities {
     inconclusiveReason = reason;
   }
 
+  public void updateFreeSpace(StorageDriver.Space space, long reserveBytes) {
+    freeSpace = FreeSpace.of(space, reserveBytes);
+  }
+
   public FreeSpace freeSpace() {
     return freeSpace;
   }
@@ -98,8 +102,9 @@ public final class OriginCapabilities {
         || (probeExecutor.stuckThreads() > 0 && lastSuccessNanos < probeExecutor.stuckSinceNanos());
   }
 
+  /// Returns whether shards may be written, given enough space.
   public boolean acceptsShards() {
-    return !freeSpace.full() && !readOnly && !misconfigured && safeModeReason == null && !isHung();
+    return !readOnly && !misconfigured && safeModeReason == null && !isHung();
   }
 
   List<String> flags() {

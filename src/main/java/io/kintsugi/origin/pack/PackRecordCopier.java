@@ -107,7 +107,7 @@ public final class PackRecordCopier {
           FailureCode.INVALID_REQUEST,
           "Cannot compact " + request.pack() + ": the pack is being written");
     }
-    origin.requireWritable(request.incarnation());
+    origin.requireWritableInReserve(request.incarnation(), bytes);
     var copier =
         new PackRecordCopier(
             origin, request, write -> packs.write(write).map(written -> written.records()));

@@ -1,6 +1,7 @@
 package io.kintsugi.origin.pack;
 
 import io.kintsugi.common.WriteSessionManager;
+import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.ListPacks;
 import io.kintsugi.contract.origin.OriginContract.Pack;
@@ -8,6 +9,7 @@ import io.kintsugi.contract.origin.OriginContract.RecordWritten;
 import io.kintsugi.contract.origin.OriginContract.RecordsWritten;
 import io.kintsugi.contract.origin.OriginContract.ShardRecord;
 import io.kintsugi.contract.origin.OriginContract.WriteRecords;
+import io.kintsugi.contract.origin.OriginGcContract.SealPack;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -72,6 +74,14 @@ public final class PackStore {
     return writer.isOpen(name);
   }
 
+  public Future<EmptyResponse> seal(SealPack request) {
+    origin.requireOwned(request.incarnation());
+    if (writer.isOpen(request.pack())) {
+      writer.sealAfterFlush();
+    }
+    return Future.succeededFuture(new EmptyResponse());
+  }
+
   /// Writes records to a pack, or to standalone files if the backend cannot append. Completes when
   /// each is durable or has failed.
   public Future<RecordsWritten> write(WriteRecords request) {
@@ -80,7 +90,7 @@ public final class PackStore {
       throw KintsugiException.of(
           FailureCode.INVALID_REQUEST, "Cannot write more than 4 MiB of records in one request");
     }
-    origin.requireWritable(request.incarnation());
+    origin.requireWritableInReserve(request.incarnation(), bytes);
     if (pendingBytes + bytes > MAX_PENDING_BYTES) {
       throw KintsugiException.of(
           FailureCode.UNAVAILABLE,

@@ -112,7 +112,7 @@ final class PackWriter {
       return origin.unavailable("is shutting down");
     }
     try {
-      origin.requireWritable(record.incarnation());
+      origin.requireWritableInReserve(record.incarnation(), record.sizeBytes());
       return null;
     } catch (KintsugiException rejection) {
       return rejection;
@@ -301,6 +301,11 @@ final class PackWriter {
   /// Forces a new pack after the root or incarnation has changed.
   void onBackendChanged() {
     generation++;
+    sealAfterFlush();
+  }
+
+  /// Sends all further records to a new pack.
+  void sealAfterFlush() {
     if (flushing) {
       // The running flush closes the pack when it ends.
       activePack = null;

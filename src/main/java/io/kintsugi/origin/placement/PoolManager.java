@@ -5,8 +5,10 @@ import io.kintsugi.contract.catalog.CatalogPolicyContract;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.ListPolicyRows;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.PolicyRow;
 import io.kintsugi.contract.catalog.CatalogPolicyContract.SavePolicyRow;
+import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.Placement;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
+import io.kintsugi.contract.origin.OriginContract.SpaceExhausted;
 import io.kintsugi.contract.origin.OriginRegistryContract;
 import io.kintsugi.contract.origin.OriginRegistryContract.CandidateExplanation;
 import io.kintsugi.contract.origin.OriginRegistryContract.ChangePool;
@@ -35,12 +37,14 @@ public final class PoolManager {
   private static final Logger LOG = LoggerFactory.getLogger(PoolManager.class);
   private static final String POLICY_NAME = "pool";
   private static final Duration RELOAD_INTERVAL = Duration.ofSeconds(10);
+  private static final Duration EXHAUSTION_EVENT_INTERVAL = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;
   private final OriginRegistry registry;
   private final OriginViewBuilder views;
   private PoolConfig config;
   private long version;
+  private boolean exhaustionPublished;
 
   public PoolManager(
       RuntimeEnvironment env,
@@ -147,12 +151,23 @@ public final class PoolManager {
           "Too few origins for placement requested={} candidates={}",
           request.count(),
           decision.candidates());
+      if (decision.fullDomains() > 0) {
+        publishSpaceExhausted();
+      }
     }
     return new Placement(
         decision.chosen(),
         states.size(),
         decision.fullDomains(),
         strategy == PlacementStrategy.REPLICATED ? PoolConstraints.requiredAcks(config) : null);
+  }
+
+  private void publishSpaceExhausted() {
+    if (!exhaustionPublished) {
+      exhaustionPublished = true;
+      env.after(EXHAUSTION_EVENT_INTERVAL, () -> exhaustionPublished = false);
+      env.bus().publish(OriginContract.SPACE_EXHAUSTED, new SpaceExhausted());
+    }
   }
 
   private PlacementExplanation explain(PlacementRequest request) {

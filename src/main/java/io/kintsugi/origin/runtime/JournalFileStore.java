@@ -133,9 +133,10 @@ public final class JournalFileStore {
     var written =
         existing == null
             ? origin.runChecked(
-                () -> create(name.path(), bytes, mode, syncEpoch),
+                withBallast(name, () -> create(name.path(), bytes, mode, syncEpoch)),
                 lateResult -> origin.closeAsync(lateResult.file()))
-            : origin.runChecked(() -> appendToFile(name.path(), existing, bytes, mode));
+            : origin.runChecked(
+                withBallast(name, () -> appendToFile(name.path(), existing, bytes, mode)));
     return written.transform(result -> {
       if (result.failed()) {
         if (existing != null) {
@@ -145,6 +146,11 @@ public final class JournalFileStore {
       }
       return acknowledge(request, result.result(), mode);
     });
+  }
+
+  /// Only change records may use the ballast, because deletes do not wait for snapshots.
+  private IoTask<OpenFile> withBallast(JournalFileName name, IoTask<OpenFile> write) {
+    return name.snapshot() ? write : () -> BallastFile.releaseIfFull(origin.driver(), write);
   }
 
   /// Discards a file from an earlier sync epoch. It would accept writes although its name may be
@@ -223,6 +229,10 @@ public final class JournalFileStore {
       return openFile;
     } catch (DriverException e) {
       file.close();
+      if (e.error() instanceof DriverError.NoSpace) {
+        // Nothing in it was acknowledged, and a retry needs the name.
+        driver.remove(path);
+      }
       throw e;
     }
   }

@@ -23,6 +23,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,6 +32,13 @@ import org.slf4j.LoggerFactory;
 /// for any incarnation but the current one.
 public final class ShardOrigin extends AbstractOrigin {
   private static final Logger LOG = LoggerFactory.getLogger(ShardOrigin.class);
+
+  /// The part of the reserve that shard writes must leave free. Placement keeps all of it free, but
+  /// works from a state that is up to a second old.
+  private static final double WRITE_FLOOR = 7.0 / 8;
+
+  /// The part of the reserve that compaction must leave free, for the journal.
+  private static final double COMPACTION_FLOOR = 1.0 / 16;
 
   private final KeyRing keys;
   private final OriginInitializer initializer;
@@ -45,6 +53,9 @@ public final class ShardOrigin extends AbstractOrigin {
 
   private Runnable backendChangeListener = () -> {};
   private Ownership ownership = Ownership.UNKNOWN;
+
+  /// The declared size of the writes in progress.
+  private long claimedBytes;
 
   public ShardOrigin(
       Context context,
@@ -204,6 +215,10 @@ public final class ShardOrigin extends AbstractOrigin {
   }
 
   private boolean isWritable() {
+    return acceptsShards() && !capabilities.freeSpace().full();
+  }
+
+  private boolean acceptsShards() {
     return ownership.isOwned()
         && liveConfig.writeEnabled()
         && capabilities.acceptsShards()
@@ -229,14 +244,54 @@ public final class ShardOrigin extends AbstractOrigin {
   }
 
   public void requireWritable(String incarnation) {
+    requireWritable(incarnation, !capabilities.freeSpace().full());
+  }
+
+  private void requireWritable(String incarnation, boolean hasSpace) {
     requireAppendable(incarnation);
-    if (capabilities.freeSpace().full()) {
+    if (!hasSpace) {
       throw KintsugiException.of(
           FailureCode.STORAGE_ERROR, "Origin " + id() + " is full", FailureReason.ORIGIN);
     }
-    if (!isWritable()) {
+    if (!acceptsShards()) {
       throw unavailable("cannot be written: " + healthTracker.reason());
     }
+  }
+
+  /// Permits a write into the reserve, which compaction needs to free space on a full origin.
+  public void requireWritableInReserve(String incarnation, long bytes) {
+    requireWritable(incarnation, hasSpace(bytes, COMPACTION_FLOOR));
+  }
+
+  /// Runs a write if it fits beside those in progress, and fails with STORAGE_ERROR otherwise.
+  /// Concurrent writes therefore cannot use up the reserve.
+  public <T> Future<T> withClaimedSpace(String incarnation, long bytes, Supplier<Future<T>> write) {
+    requireWritable(
+        incarnation,
+        !capabilities.freeSpace().full() && hasSpace(claimedBytes + bytes, WRITE_FLOOR));
+    var written = write.get();
+    claimedBytes += bytes;
+    return written.andThen(_ -> claimedBytes -= bytes);
+  }
+
+  boolean hasSpaceAboveReserve(long bytes) {
+    return hasSpace(bytes, 1);
+  }
+
+  private boolean hasSpace(long bytes, double reserveFraction) {
+    long floorBytes = (long) (liveConfig.reserveBytes() * reserveFraction);
+    return capabilities.freeSpace().freeBytes() - bytes >= floorBytes;
+  }
+
+  /// Measures the free space without waiting for the next probe. Never fails.
+  public Future<Void> refreshFreeSpace() {
+    return runChecked(driver::space)
+        .onSuccess(space -> {
+          capabilities.updateFreeSpace(space, liveConfig.reserveBytes());
+          healthTracker.publishState();
+        })
+        .<Void>mapEmpty()
+        .otherwiseEmpty();
   }
 
   /// Permits journal writes even on a full origin, because freeing space must be journaled.
@@ -352,5 +407,9 @@ public final class ShardOrigin extends AbstractOrigin {
 
   public void recordBytesWritten(long bytes) {
     healthTracker.recordBytesWritten(bytes);
+    if (!hasSpaceAboveReserve(bytes)) {
+      // Another write of this size would not fit, so placement must know at once.
+      healthTracker.publishState();
+    }
   }
 }

@@ -14,6 +14,7 @@ import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.format.PackName;
 import io.kintsugi.format.StoragePaths;
 import io.kintsugi.origin.health.IoOperationType;
+import io.kintsugi.origin.runtime.BallastFile;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.IoTask;
 import io.kintsugi.origin.runtime.ShardOrigin;
@@ -66,21 +67,22 @@ public final class ShardRemover {
     var directories = new TreeSet<String>();
     request.names().forEach(name -> directories.add(quarantined ? QUARANTINE : parent(name)));
     return applyToAll(
-        request,
-        directories,
-        (driver, name) -> {
-          var path = quarantined ? quarantinePath(name) : name;
-          long size = sizeOf(driver, path);
-          boolean found = size >= 0;
-          if (found) {
-            CrashPoint.CLEANUP_DELETING.hit();
-          }
-          driver.remove(path);
-          if (found) {
-            passRemovalCrashPoints(name);
-          }
-          return new PathResult(name, true, found, Math.max(0, size), null);
-        });
+            request,
+            directories,
+            (driver, name) -> {
+              var path = quarantined ? quarantinePath(name) : name;
+              long size = sizeOf(driver, path);
+              boolean found = size >= 0;
+              if (found) {
+                CrashPoint.CLEANUP_DELETING.hit();
+              }
+              driver.remove(path);
+              if (found) {
+                passRemovalCrashPoints(name);
+              }
+              return new PathResult(name, true, found, Math.max(0, size), null);
+            })
+        .compose(results -> origin.refreshFreeSpace().map(results));
   }
 
   private static void passRemovalCrashPoints(String name) {
@@ -147,7 +149,9 @@ public final class ShardRemover {
   private static PathResult moveToQuarantine(StorageDriver driver, String name)
       throws DriverException {
     CrashPoint.CLEANUP_QUARANTINING.hit();
-    var moved = move(driver, name, name, quarantinePath(name));
+    // Even a rename can need a new directory block.
+    var moved =
+        BallastFile.releaseIfFull(driver, () -> move(driver, name, name, quarantinePath(name)));
     if (moved.found()) {
       CrashPoint.CLEANUP_QUARANTINED.hit();
       if (PackName.parse(name).isPresent()) {

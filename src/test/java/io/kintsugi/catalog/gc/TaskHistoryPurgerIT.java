@@ -42,7 +42,7 @@ class TaskHistoryPurgerIT {
               + " SELECT scan_id, 'x', 1, 'b', 'o', '', '', 'd', now() FROM scan");
       var epoch = catalog.call(ACQUIRE_GC_LEASE, new AcquireGcLease("me", false)).epoch();
       int requests = 1;
-      while (catalog.call(RETIRE_SEGMENTS, new RetireSegments(epoch, 100)).more()) {
+      while (catalog.call(RETIRE_SEGMENTS, new RetireSegments(epoch, 100, false)).more()) {
         requests++;
       }
       assertThat(requests).isEqualTo(3);
