@@ -102,7 +102,9 @@ final class OriginFileAudit {
   private boolean isAccountedFor(Path file) {
     var origin = file.getName(0).toString();
     var name = file.subpath(1, file.getNameCount()).toString();
-    if (name.equals(OriginMarker.FILE_NAME) || name.equals(JournalFileName.MEMBERSHIP_PATH) || name.equals("journal/ballast")) {
+    if (name.equals(OriginMarker.FILE_NAME)
+        || name.equals(JournalFileName.MEMBERSHIP_PATH)
+        || name.equals("journal/ballast")) {
       return true;
     }
     if (file.getName(1).toString().equals(QUARANTINE)) {
