@@ -113,7 +113,7 @@ public final class OriginVerticle extends VerticleBase {
           var views = new OriginViewBuilder(env, registry, onStateChanged);
           var pool = new PoolManager(env, originConfig.pool(), registry, views);
           var preflightCheck =
-              new OriginPreflightCheck(env, context, originConfig.checkTimeout(), keys);
+              new OriginPreflightCheck(env, context, originConfig.operationTimeout(), keys);
           registerHandlers(env, registry, pool);
           new RegistryRequestHandler(env, registry, preflightCheck, views).registerHandlers();
           views.start();
