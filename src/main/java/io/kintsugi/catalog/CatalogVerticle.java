@@ -288,6 +288,7 @@ public final class CatalogVerticle extends VerticleBase {
     var files = new FileMetadataRepository(db);
     fenceChecked.handle(CatalogTreeContract.FIND_FILE_RECORDS, files::find);
     fenceChecked.handle(CatalogTreeContract.SAVE_FILE_RECORD, files::save);
+    fenceChecked.handle(CatalogTreeContract.GET_BLOCK_CHECKSUMS, files::getBlockChecksums);
     var verifications = new TreeVerificationRepository(db);
     fenceChecked.handle(CatalogTreeVerificationContract.SAVE_VERIFICATION, verifications::save);
     fenceChecked.handle(CatalogTreeVerificationContract.LOAD_VERIFICATIONS, verifications::load);

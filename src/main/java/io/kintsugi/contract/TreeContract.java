@@ -1,7 +1,9 @@
 package io.kintsugi.contract;
 
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonSetter;
 import com.fasterxml.jackson.annotation.JsonValue;
+import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.contract.TreeMaintenanceContract.MaintenancePolicy;
 import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.EmptyResponse;
@@ -68,6 +70,7 @@ public final class TreeContract {
   /// @param writes whether clients may write and delete files
   /// @param replicationFactor replicas that must be durable before a write is acknowledged
   /// @param maintenance null for the default policy
+  /// @param partialListings whether S3 listings may omit the files of unreadable sources
   public record Tree(
       String name,
       List<Source> sources,
@@ -76,7 +79,8 @@ public final class TreeContract {
       long version,
       boolean writes,
       int replicationFactor,
-      @JsonProperty("care") @Nullable MaintenancePolicy maintenance) {
+      @JsonProperty("care") @Nullable MaintenancePolicy maintenance,
+      @JsonSetter(nulls = Nulls.AS_EMPTY) boolean partialListings) {
     public Tree {
       sources = List.copyOf(sources);
     }
@@ -99,7 +103,8 @@ public final class TreeContract {
       @Nullable Long ifVersion,
       boolean writes,
       @Nullable Integer replicationFactor,
-      @Nullable MaintenancePolicy maintenance) {
+      @Nullable MaintenancePolicy maintenance,
+      boolean partialListings) {
     public PutTree {
       sources = List.copyOf(sources);
     }
@@ -107,7 +112,7 @@ public final class TreeContract {
     /// Describes a read-only tree with the default maintenance policy.
     public PutTree(
         String name, List<Source> sources, ConflictPolicy conflicts, @Nullable Long ifVersion) {
-      this(name, sources, conflicts, ifVersion, false, null, null);
+      this(name, sources, conflicts, ifVersion, false, null, null, false);
     }
   }
 

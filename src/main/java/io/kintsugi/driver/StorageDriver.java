@@ -1,5 +1,6 @@
 package io.kintsugi.driver;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.time.Instant;
@@ -156,11 +157,30 @@ public interface StorageDriver extends AutoCloseable {
   /// @param sizeBytes the number of bytes that will be written, or -1 if unknown
   ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException;
 
+  /// Like [#createReplacing], but only the owner has access, if the backend can create such a file.
+  default ReplaceHandle createPrivateReplacing(String name, long sizeBytes) throws DriverException {
+    return createReplacing(name, sizeBytes);
+  }
+
+  /// Like [#createDirectory], but only the owner has access, if the backend can create it that way.
+  default void createPrivateDirectory(String directory) throws DriverException {
+    createDirectory(directory);
+  }
+
+  /// Returns the attributes of a file or directory, or null if the backend has none.
+  default @Nullable UserFileAttributes readAttributes(String name) throws DriverException {
+    return null;
+  }
+
+  /// Sets as many of the attributes as the backend permits. If it refuses the owner, the group or
+  /// an ACL, the mode is narrowed to [UserFileAttributes#safeMode].
+  default void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {}
+
   default RangeCopySupport rangeCopySupport() throws DriverException {
     return new RangeCopySupport.Unsupported("this origin type does not support range copies");
   }
 
-  /// Like [#createReplacing], but ranges may be copied from an existing file.
+  /// Like [#createPrivateReplacing], but ranges may be copied from an existing file.
   ///
   /// @param base the file to copy from, often the one being replaced; null if nothing is copied
   default AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
@@ -280,6 +300,10 @@ public interface StorageDriver extends AutoCloseable {
   /// Writes a file that stays invisible until [#publish]. Closing without publishing discards it. A
   /// crash may leave a file that matches [TempFileNames#isTemporary].
   interface ReplaceHandle extends WriteHandle {
+    /// Like [StorageDriver#writeAttributes], for the unpublished file. On S3 it must precede the
+    /// first write.
+    default void setAttributes(UserFileAttributes attributes) throws DriverException {}
+
     /// Sets the modification time, to the backend's precision. Call directly before [#publish]. Has
     /// no effect on backends that assign the time themselves, such as S3.
     default void setModifiedTime(Instant modified) throws DriverException {}

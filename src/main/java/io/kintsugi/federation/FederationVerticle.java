@@ -18,6 +18,7 @@ import io.kintsugi.federation.maintenance.ReplicaHealer;
 import io.kintsugi.federation.maintenance.ReplicaSynchronizer;
 import io.kintsugi.federation.maintenance.ReplicaVerifier;
 import io.kintsugi.federation.maintenance.TreeVerifier;
+import io.kintsugi.federation.read.BlockChecksumLoader;
 import io.kintsugi.federation.read.TreeFileReader;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.kintsugi.federation.registry.TreeRegistry;
@@ -59,7 +60,10 @@ public final class FederationVerticle extends VerticleBase {
     var offlineCache = new OfflineCacheClient(env);
     var stallTimeout =
         Duration.ofMillis(config().getLong("stallTimeoutMillis", STALL_TIMEOUT_MILLIS));
-    var reader = new TreeFileReader(env, origins, locator, offlineCache, stallTimeout);
+    var checksumLoader = new BlockChecksumLoader(env, replicaVerifier);
+    var reader =
+        new TreeFileReader(
+            env, origins, locator, checksumLoader, hasher, offlineCache, stallTimeout);
     var metadataCache =
         new TreeMetadataCache(env.clock(), config().getLong("metadataBytes", METADATA_BYTES));
     var metadataService = new TreeMetadataService(locator, reader, offlineCache, metadataCache);

@@ -40,6 +40,7 @@ final class FileOriginHost extends AbstractOriginHost<FileOrigin> {
     var lister = new FileLister(origin);
     bus.handle(OriginFileReadContract.LIST_FILES.at(id), lister::list);
     bus.handle(OriginFileReadContract.FIND_FILE.at(id), lister::find);
+    bus.handle(OriginFileReadContract.GET_PATH_ATTRIBUTES.at(id), lister::getAttributes);
     bus.handle(
         OriginFileReadContract.READ_FILE.at(id),
         request ->

@@ -17,6 +17,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.DropTree;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileName;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
+import io.kintsugi.contract.catalog.CatalogTreeContract.GetBlockChecksums;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadTrees;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
@@ -24,6 +25,7 @@ import io.kintsugi.contract.catalog.CatalogTreeVerificationContract;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.ListCorruptFiles;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.LoadVerifications;
 import io.kintsugi.contract.catalog.CatalogTreeVerificationContract.SaveVerification;
+import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.bus.RpcMethod;
@@ -220,5 +222,27 @@ class CatalogTreeIT {
         .stream()
         .map(CatalogTreeContract.FileRecord::path)
         .toList();
+  }
+
+  @Test
+  void blockChecksumsSurviveCorruptionAndFollowCopies() {
+    var original = new Fingerprint(600_000, TIME, null);
+    var edited = new Fingerprint(600_000, TIME.plusSeconds(1), null);
+    var good = new BlockChecksums(0, "0000000a0000000b0000000c");
+    var other = new BlockChecksums(0, "f".repeat(24));
+    var save = CatalogTreeContract.SAVE_FILE_RECORD;
+    var get = CatalogTreeContract.GET_BLOCK_CHECKSUMS;
+    var middle = new GetBlockChecksums(CHECKSUM, 1, 1);
+
+    catalog.call(save, new SaveFileRecord("nas", "k", original, CHECKSUM, good));
+    catalog.call(save, new SaveFileRecord("nas", "k", original, OTHER_CHECKSUM, other));
+    catalog.call(
+        CatalogTreeVerificationContract.SAVE_EXPECTED_CHECKSUM,
+        new SaveFileRecord("usb", "k", original, CHECKSUM));
+    catalog.call(save, new SaveFileRecord("nas", "k", edited, OTHER_CHECKSUM, other));
+    assertThat(catalog.call(get, middle)).isEqualTo(new BlockChecksums(1, "0000000b"));
+
+    catalog.call(save, new SaveFileRecord("usb", "k", edited, OTHER_CHECKSUM, other));
+    assertFails(FailureCode.NOT_FOUND, get, middle);
   }
 }

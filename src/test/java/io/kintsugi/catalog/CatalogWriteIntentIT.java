@@ -46,7 +46,7 @@ class CatalogWriteIntentIT {
     var tree =
         catalog.call(
             CatalogTreeContract.SAVE_TREE,
-            new PutTree("b-1", sources, ConflictPolicy.PRIORITY, null, true, 2, null));
+            new PutTree("b-1", sources, ConflictPolicy.PRIORITY, null, true, 2, null, false));
     assertThat(tree.writes()).isTrue();
     assertThat(tree.replicationFactor()).isEqualTo(2);
   }

@@ -159,7 +159,7 @@ class ContractTest {
       var arguments = parameterized.getActualTypeArguments();
       return parameterized.getRawType() == List.class
           ? List.of(randomValue(arguments[0], random), randomValue(arguments[0], random))
-          : Map.of("a-key", randomValue(arguments[1], random));
+          : Map.of(randomValue(arguments[0], random), randomValue(arguments[1], random));
     }
     var c = (Class<?>) type;
     if (c == ErasureLayout.class) {

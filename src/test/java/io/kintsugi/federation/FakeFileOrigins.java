@@ -1,5 +1,6 @@
 package io.kintsugi.federation;
 
+import io.kintsugi.common.FileContentDigest;
 import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.catalog.CatalogTreeContract;
@@ -9,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.LoadedTrees;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.HealthStatus;
 import io.kintsugi.contract.origin.MarkerState;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -20,6 +22,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.contract.origin.OriginKind;
@@ -29,6 +32,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.stream.ByteStreamSink;
 import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
+import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
@@ -120,6 +124,7 @@ public final class FakeFileOrigins {
   final Map<String, InMemoryOrigin> origins = new ConcurrentHashMap<>();
   public final Map<String, Tree> trees = new ConcurrentHashMap<>();
   public final Map<FileName, FileRecord> records = new ConcurrentHashMap<>();
+  final Map<String, BlockChecksums> checksums = new ConcurrentHashMap<>();
   final List<String> reads = new CopyOnWriteArrayList<>();
   public final List<String> hashed = new CopyOnWriteArrayList<>();
   final List<ListFiles> listings = new CopyOnWriteArrayList<>();
@@ -158,7 +163,8 @@ public final class FakeFileOrigins {
                   version,
                   request.writes(),
                   copies,
-                  request.maintenance());
+                  request.maintenance(),
+                  request.partialListings());
           trees.put(request.name(), tree);
           return Future.succeededFuture(tree);
         });
@@ -180,6 +186,14 @@ public final class FakeFileOrigins {
                             .filter(Objects::nonNull)
                             .toList())));
     bus.handle(
+        CatalogTreeContract.GET_BLOCK_CHECKSUMS,
+        request -> {
+          var found = checksums.get(request.sha256());
+          return found == null
+              ? Future.failedFuture(KintsugiException.of(FailureCode.NOT_FOUND, "no checksums"))
+              : Future.succeededFuture(found);
+        });
+    bus.handle(
         CatalogTreeContract.SAVE_FILE_RECORD,
         request -> failOr(catalogWriteFailure, () -> save(request)));
   }
@@ -190,6 +204,9 @@ public final class FakeFileOrigins {
   }
 
   FileRecord save(SaveFileRecord request) {
+    if (request.checksums() != null) {
+      checksums.put(request.sha256(), request.checksums());
+    }
     var name = new FileName(request.originId(), request.path());
     var before = records.get(name);
     boolean corrupt =
@@ -219,7 +236,19 @@ public final class FakeFileOrigins {
 
   void recordHash(String origin, String path) {
     var file = Objects.requireNonNull(origin(origin).files.get(path));
-    save(new SaveFileRecord(origin, path, file.fingerprint(), sha256(file.bytes())));
+    save(
+        new SaveFileRecord(
+            origin,
+            path,
+            file.fingerprint(),
+            sha256(file.bytes()),
+            hash(file.bytes()).checksums()));
+  }
+
+  private static FileHash hash(byte[] bytes) {
+    var digest = new FileContentDigest(bytes.length);
+    digest.update(ByteBuffer.wrap(bytes));
+    return digest.finish();
   }
 
   public static String sha256(byte[] bytes) {
@@ -290,8 +319,11 @@ public final class FakeFileOrigins {
                     () -> {
                       var bytes = file(origin, request.path()).bytes();
                       hashed.add(id + " " + request.path());
-                      return new FileHash(sha256(bytes), bytes.length);
+                      return hash(bytes);
                     })));
+    bus.handle(
+        OriginFileReadContract.GET_PATH_ATTRIBUTES.at(id),
+        _ -> respond(origin, () -> PathAttributes.NONE));
     bus.handle(
         OriginFileReadContract.READ_FILE.at(id),
         request -> respond(origin, () -> read(id, origin, request)));

@@ -612,4 +612,19 @@ class FederationVerticleTest {
     a.failure = KintsugiException.of(FailureCode.UNAVAILABLE, "offline");
     assertFails(FailureCode.UNAVAILABLE, () -> get("dir/k"), "offline");
   }
+
+  @Test
+  void replicaWithHashButNoChecksumsIsVerifiedBeforeItIsServed() {
+    for (var id : List.of("a", "b")) {
+      addOrigin(id).put("k", "good");
+      files.recordHash(id, "k");
+    }
+    files.checksums.clear();
+    files.origin("a").put("k", "evil");
+    createTree(ConflictPolicy.PRIORITY, new Source("a", "", 10), new Source("b", "", 20));
+
+    assertThat(get("k")).asString().isEqualTo("good");
+    assertThat(get("k")).asString().isEqualTo("good");
+    assertThat(files.hashed).containsExactly("a k", "b k");
+  }
 }

@@ -88,7 +88,8 @@ class TreeWriteTest {
         null,
         writes,
         2,
-        null);
+        null,
+        false);
   }
 
   @AfterEach
@@ -419,7 +420,7 @@ class TreeWriteTest {
         () ->
             request(
                 TreeContract.PUT_TREE,
-                new PutTree("u", inner, ConflictPolicy.PRIORITY, null, true, 1, null)),
+                new PutTree("u", inner, ConflictPolicy.PRIORITY, null, true, 1, null, false)),
         "Tree t already modifies the files in b:in/deeper",
         "tree-overlap",
         "hint");
@@ -428,7 +429,7 @@ class TreeWriteTest {
     request(TreeContract.PUT_TREE, tree("t", false));
     request(
         TreeContract.PUT_TREE,
-        new PutTree("u", inner, ConflictPolicy.PRIORITY, null, true, 1, null));
+        new PutTree("u", inner, ConflictPolicy.PRIORITY, null, true, 1, null, false));
     assertFails(
         FailureCode.CONFLICT, () -> request(TreeContract.PUT_TREE, tree("t", true)), "Tree u");
   }
@@ -443,7 +444,7 @@ class TreeWriteTest {
         () ->
             request(
                 TreeContract.PUT_TREE,
-                new PutTree("u", nested, ConflictPolicy.PRIORITY, null, true, 2, null)),
+                new PutTree("u", nested, ConflictPolicy.PRIORITY, null, true, 2, null, false)),
         "sources[1]",
         "is nested in another source");
     request(TreeContract.PUT_TREE, new PutTree("u", nested, ConflictPolicy.PRIORITY, null));
@@ -527,7 +528,14 @@ class TreeWriteTest {
     request(
         TreeContract.PUT_TREE,
         new PutTree(
-            "t", List.of(new Source("a", "", 10)), ConflictPolicy.PRIORITY, null, false, 1, null));
+            "t",
+            List.of(new Source("a", "", 10)),
+            ConflictPolicy.PRIORITY,
+            null,
+            false,
+            1,
+            null,
+            false));
     assertFails(FailureCode.FORBIDDEN, () -> put("k", "new"), "read-only");
     assertFails(FailureCode.FORBIDDEN, () -> delete("k"), "read-only");
     assertThat(contentAt("a", "k")).isEqualTo("old");
@@ -547,7 +555,8 @@ class TreeWriteTest {
                     null,
                     true,
                     2,
-                    null)),
+                    null,
+                    false)),
         "replication_factor");
   }
 }

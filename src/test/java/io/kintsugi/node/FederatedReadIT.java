@@ -20,6 +20,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
+import software.amazon.awssdk.core.exception.SdkException;
 import software.amazon.awssdk.services.s3.model.GetObjectResponse;
 import software.amazon.awssdk.services.s3.model.ListObjectsV2Response;
 import software.amazon.awssdk.services.s3.model.NoSuchKeyException;
@@ -137,6 +138,7 @@ class FederatedReadIT {
         assertReadOnly(store);
         assertFailsOverBetweenReplicas(node, store, disk);
         assertCorruptReplicaIsNotServed(node, store, disk);
+        assertReadsAreVerified(node, store, ssh.data(), disk);
         assertSurvivesOriginOutage(node, store, ssh, disk, big);
         assertDetectsReplacedDirectory(node, store, archive);
         node.rest().expectError("DELETE", "/api/v1/origins/disk", 409);
@@ -268,6 +270,33 @@ class FederatedReadIT {
     awaitMatchingReplicas(node, key, 2);
   }
 
+  /// SFTP reports no change time, so only the content reveals this corruption.
+  private static void assertReadsAreVerified(
+      RunningNode node, NodeS3Client store, Path sftp, Path disk) throws Exception {
+    var good = NodeS3Client.randomBytes(8, 1_000_000);
+    var bad = good.clone();
+    bad[700_000] ^= 1;
+    for (var key : List.of("whole", "range", "alone")) {
+      write(sftp.resolve(key), good, MODIFIED_AT);
+      write(disk.resolve(key), good, MODIFIED_AT);
+      awaitMatchingReplicas(node, key, 2);
+      assertThat(servedFrom(store, key)).isEqualTo("box");
+      write(sftp.resolve(key), bad, MODIFIED_AT);
+    }
+    Files.delete(disk.resolve("alone"));
+
+    assertThat(store.get(BUCKET, "whole")).isEqualTo(good);
+    var part =
+        store
+            .client()
+            .getObjectAsBytes(g -> g.bucket(BUCKET).key("range").range("bytes=699990-799999"));
+    assertThat(part.asByteArray()).isEqualTo(Arrays.copyOfRange(good, 699_990, 800_000));
+    assertThatThrownBy(() -> store.get(BUCKET, "alone")).isInstanceOf(SdkException.class);
+    await("corruption recorded")
+        .atMost(TIMEOUT)
+        .until(() -> node.rest().get(TREE + "/verify").path("corrupt").size() == 3);
+  }
+
   private static String servedFrom(NodeS3Client store, String key) {
     GetObjectResponse response =
         store.client().getObjectAsBytes(g -> g.bucket(BUCKET).key(key)).response();
@@ -291,6 +320,11 @@ class FederatedReadIT {
           .isEqualTo(Arrays.copyOfRange(big, 100_000, LARGE_BYTES));
     }
     assertThat(store.get(BUCKET, "film.mkv")).isEqualTo(big);
+    assertThatThrownBy(() -> list(store, null))
+        .hasMessageContainingAll("box", "--partial-listings")
+        .isInstanceOfSatisfying(S3Exception.class, e -> assertThat(e.statusCode()).isEqualTo(503));
+    var sources = node.rest().get(TREE).path("sources");
+    node.rest().put(TREE, "{\"sources\": %s, \"partial_listings\": true}".formatted(sources));
     var page = list(store, null);
     assertThat(header(page, "x-kintsugi-complete")).isEqualTo("false");
     assertThat(header(page, "x-kintsugi-unreachable-origins")).isEqualTo("box");

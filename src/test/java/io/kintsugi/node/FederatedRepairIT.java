@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.List;
 import java.util.Objects;
 import java.util.function.Predicate;
 import org.junit.jupiter.api.DisplayName;
@@ -122,6 +123,7 @@ class FederatedRepairIT {
       assertRepaired(node, store, primary, film);
       assertOnlyReplicaIsUnrepairable(node, store, primary);
       assertReplicasAreMirrored(node, primary, secondary);
+      assertNewReplicaStaysPrivate(node, store, primary, secondary);
     }
   }
 
@@ -205,5 +207,20 @@ class FederatedRepairIT {
         .as("bytes written for a change of 4 KiB in %d", LARGE_BYTES)
         .isBetween(4096L, LARGE_BYTES / 10L);
     assertThat(verify(node).path("verification").path("corrupt").asLong()).isZero();
+  }
+
+  private static void assertNewReplicaStaysPrivate(
+      RunningNode node, NodeS3Client store, Path primary, Path secondary) throws Exception {
+    putTree(node, "heal");
+    write(primary.resolve("home/key"), new byte[1]);
+    Files.setAttribute(primary.resolve("home"), "unix:mode", 0750);
+    Files.setAttribute(primary.resolve("home/key"), "unix:mode", 04640);
+
+    store.put(BUCKET, "home/key", new byte[2]);
+
+    for (var home : List.of(primary.resolve("home"), secondary.resolve("copies/home"))) {
+      assertThat(Files.getAttribute(home, "unix:mode")).isEqualTo(040750);
+      assertThat(Files.getAttribute(home.resolve("key"), "unix:mode")).isEqualTo(0100640);
+    }
   }
 }

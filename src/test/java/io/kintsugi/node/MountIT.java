@@ -88,7 +88,8 @@ class MountIT {
         .put(
             "/api/v1/trees/" + TREE,
             """
-            {"sources": [{"origin": "box", "priority": 5}, {"origin": "far", "priority": 10}]}
+            {"sources": [{"origin": "box", "priority": 5}, {"origin": "far", "priority": 10}],
+             "partial_listings": true}
             """);
   }
 

@@ -116,7 +116,7 @@ class OfflineIT {
               "/api/v1/origins",
               "{\"id\":\"nas\",\"origin_type\":\"local\",\"role\":\"files\",\"path\":\"%s\"}"
                   .formatted(nas));
-      node.rest().put(TREE, "{\"sources\":[{\"origin\":\"nas\"}]}");
+      node.rest().put(TREE, "{\"sources\":[{\"origin\":\"nas\"}],\"partial_listings\":true}");
       assertThat(store.get(BUCKET, "photos/a.jpg")).isEqualTo(content(1, 500_000));
       assertThat(node.rest().get(TREE + "/files").path("as_of").isNull()).isTrue();
       awaitCopies(node, 1);

@@ -158,7 +158,7 @@ class StoredDataCompatibilityIT {
       var inventory = new ArrayList<String>();
       for (var bucket : store.client().listBuckets().buckets()) {
         if (bucket.name().startsWith("tree")) {
-          inventory.addAll(readFiles(store.client(), bucket.name()));
+          inventory.addAll(readFiles(node.rest(), store.client(), bucket.name()));
         } else {
           inventory.addAll(readVersions(store.client(), bucket.name()));
           inventory.addAll(completeUploads(store.client(), bucket.name()));
@@ -185,10 +185,13 @@ class StoredDataCompatibilityIT {
     }
   }
 
-  private static List<String> readFiles(S3Client s3, String bucket) throws Exception {
+  /// Lists through REST, because S3 refuses to list a tree with an offline source.
+  private static List<String> readFiles(NodeRestClient rest, S3Client s3, String bucket)
+      throws Exception {
     var lines = new ArrayList<String>();
-    for (var file : s3.listObjectsV2(b -> b.bucket(bucket)).contents()) {
-      lines.add(tsv("file", bucket, file.key(), download(s3, bucket, file.key(), null)));
+    for (var file : rest.get("/api/v1/trees/" + bucket + "/files").path("files")) {
+      var key = file.path("key").asText();
+      lines.add(tsv("file", bucket, key, download(s3, bucket, key, null)));
     }
     return lines;
   }

@@ -237,7 +237,10 @@ class FileOriginHealthTest {
         assertThat(walk(max, unreadable))
             .as("in pages of %d", max)
             .containsExactly("a", "b", "z/y");
-        assertThat(unreadable).contains("failed", "lost+found/").doesNotContain("z/");
+        assertThat(unreadable).contains("failed").doesNotContain("z/");
+        assertThat(unreadable.contains("lost+found/"))
+            .as("reported after %s", error)
+            .isEqualTo(!(error instanceof DriverError.AccessDenied));
       }
       var after = Instant.now().plusSeconds(3600);
       var swept =

@@ -3,6 +3,9 @@ package io.kintsugi.origin;
 import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
+import io.kintsugi.contract.origin.OriginFileSyncContract.ExpectedTarget;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncResult;
 import io.kintsugi.contract.origin.OriginKind;
@@ -156,6 +159,26 @@ final class FileSyncFixture implements AutoCloseable {
     var result = syncClient.sync(kind, "source", NAME, trust);
     double seconds = (System.nanoTime() - startNanos) / 1e9;
     return new Measurement(result, wireBytes(kind) - before, seconds);
+  }
+
+  /// Copies a file to an origin that lacks it.
+  void copy(String from, String to, String path) throws Exception {
+    sync(from, to, path, new ExpectedTarget(null, "", false));
+  }
+
+  void repair(String kind, String path) throws Exception {
+    var found = origins.request(OriginFileReadContract.FIND_FILE.at(kind), new FindFile(path));
+    sync("source", kind, path, new ExpectedTarget(found.fingerprint(), "", true, true));
+  }
+
+  private void sync(String from, String to, String path, ExpectedTarget target) throws Exception {
+    var client = new FileSyncTestClient(origins);
+    client.expectedTarget = target;
+    client.sync(to, from, path, IndexTrust.NONE);
+  }
+
+  Path root(String id) {
+    return roots.getOrDefault(id, origins.root(id));
   }
 
   private long wireBytes(String kind) {

@@ -4,12 +4,22 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
+import io.kintsugi.contract.origin.UserFileAttributes;
+import io.kintsugi.driver.local.LocalDriver;
 import io.vertx.core.Vertx;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Base64;
+import java.util.List;
+import java.util.Objects;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.DisplayName;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -116,5 +126,76 @@ class FileSyncIT {
     assertThat(fixture.isEqual(kind)).isTrue();
     assertThat(healed.result().targetIndexCached()).isFalse();
     assertThat(healed.wireBytes()).isGreaterThan(bytes);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"local", "sftp", "smb"})
+  void copyAndRepairKeepPrivateFilesPrivate(String kind) throws Exception {
+    var name = kind + "/key";
+    var home = Files.createDirectory(fixture.root("source").resolve(kind));
+    var source = Files.writeString(home.resolve("key"), "secret");
+    var copy = fixture.root(kind).resolve(name);
+    Files.setAttribute(home, "unix:mode", 0700);
+    Files.setAttribute(source, "unix:mode", 0600);
+    if (Files.getAttribute(source, "unix:uid").equals(0) && !kind.equals("smb")) {
+      Files.setAttribute(source, "unix:uid", 1234);
+    }
+
+    fixture.copy("source", kind, name);
+    assertThat(permissions(copy)).endsWith("------");
+    assertThat(permissions(fixture.root(kind).resolve(kind))).isEqualTo("rwx------");
+    assertThat(Files.getOwner(copy)).isEqualTo(Files.getOwner(source));
+
+    Files.delete(copy);
+    Files.setAttribute(Files.writeString(copy, "broken"), "unix:mode", 0640);
+    fixture.repair(kind, name);
+    assertThat(copy).hasContent("secret");
+    assertThat(permissions(copy)).isEqualTo("rw-r-----");
+    assertThat(permissions(fixture.root(kind).resolve(".kintsugi-quarantine")))
+        .isEqualTo("rwx------");
+
+    Files.delete(source);
+    fixture.copy(kind, "source", name);
+    assertThat(permissions(source)).isEqualTo(kind.equals("smb") ? "rw-------" : "rw-r-----");
+  }
+
+  @Test
+  void repairKeepsObjectMetadata() throws Exception {
+    Files.writeString(fixture.root("source").resolve("page"), "intact");
+    fixture.copy("source", "s3", "page");
+    // S3Proxy stores metadata in extended attributes.
+    var object = Files.writeString(fixture.root("s3").resolve("page"), "broken");
+    var author = "ada".getBytes(StandardCharsets.UTF_8);
+    Files.setAttribute(object, "user:user.user-metadata.author", author);
+
+    fixture.repair("s3", "page");
+
+    assertThat(object).hasContent("intact");
+    assertThat(Files.getAttribute(object, "user:user.user-metadata.author")).isEqualTo(author);
+  }
+
+  /// Samba adds an ACL with a full mask, so the group bits are replaced by what its entries grant.
+  private static String permissions(Path path) throws Exception {
+    var text = PosixFilePermissions.toString(Files.getPosixFilePermissions(path));
+    try (var driver = new LocalDriver(directory)) {
+      var attributes = driver.readAttributes(directory.relativize(path).toString());
+      var acl = attributes.extended().get(UserFileAttributes.POSIX_ACL);
+      if (acl == null) {
+        return text;
+      }
+      var entries = ByteBuffer.wrap(Base64.getDecoder().decode(acl)).order(ByteOrder.LITTLE_ENDIAN);
+      int granted = 0;
+      // Entries are (tag, permissions, id). Tag 2 is a named user; 4 and 8 are groups.
+      for (int at = 4; at < entries.limit(); at += 8) {
+        int tag = entries.getShort(at);
+        if (tag == 4
+            || tag == 8
+            || (tag == 2 && !Objects.equals(attributes.uid(), entries.getInt(at + 4)))) {
+          granted |= entries.getShort(at + 2);
+        }
+      }
+      var group = List.of("---", "--x", "-w-", "-wx", "r--", "r-x", "rw-", "rwx").get(granted);
+      return text.substring(0, 3) + group + text.substring(6);
+    }
   }
 }

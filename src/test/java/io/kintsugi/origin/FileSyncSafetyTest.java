@@ -9,6 +9,7 @@ import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
 import io.kintsugi.contract.origin.OriginFileSyncContract.ExpectedTarget;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -24,6 +25,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.Function;
@@ -38,6 +40,9 @@ import org.junit.jupiter.api.io.TempDir;
 class FileSyncSafetyTest {
   private static final int BYTES = 4 << 20;
   private static final String NAME = "films/one";
+
+  /// `user::rw-,user:1234:r--,group::---,mask::r--,other::---`
+  private static final String ACL = "AgAAAAEABgD/////AgAEANIEAAAEAAAA/////xAABAD/////IAAAAP////8=";
 
   @TempDir Path directory;
   private OriginFixture fixture;
@@ -220,5 +225,56 @@ class FileSyncSafetyTest {
     Files.createSymbolicLink(path("target").getParent(), fixture.root("source").resolve("films"));
     FileSyncTest.assertFails(FailureCode.CONFLICT, () -> syncClient.sync("target", "source", NAME));
     assertThat(Files.readAllBytes(path("source"))).isEqualTo(FileSyncTest.random(1, BYTES));
+  }
+
+  @Test
+  void copyAndRepairKeepAclsAndExtendedAttributesButOnlyRepairKeepsSetuid() throws Exception {
+    start();
+    try (var source = new LocalDriver(fixture.root("source"));
+        var target = new LocalDriver(fixture.root("target"))) {
+      Files.writeString(path("source"), "intact");
+      var plain = source.readAttributes(NAME);
+      var extended = Map.of(UserFileAttributes.POSIX_ACL, ACL, "user.rating", "NQ==");
+      var attributes = new UserFileAttributes(04640, plain.uid(), plain.gid(), extended);
+      source.writeAttributes(NAME, attributes);
+
+      syncClient.sync("target", "source", NAME);
+      assertThat(target.readAttributes(NAME).portable())
+          .isEqualTo(new UserFileAttributes(0640, plain.uid(), plain.gid(), extended));
+
+      Files.writeString(path("target"), "broken");
+      target.writeAttributes(NAME, attributes);
+      syncClient.expectedTarget = new ExpectedTarget(fingerprint("target"), "", true, true);
+      syncClient.sync("target", "source", NAME);
+      assertFilesEqual();
+      assertThat(target.readAttributes(NAME).portable()).isEqualTo(attributes);
+    }
+  }
+
+  @Test
+  void updateGrantsOnlyWhatBothFilesGrantedAndIgnoresDefaultAcl() throws Exception {
+    start();
+    Files.setAttribute(Files.writeString(path("source"), "newer"), "unix:mode", 0660);
+    Files.setAttribute(Files.writeString(path("target"), "old"), "unix:mode", 0644);
+    try (var target = new LocalDriver(fixture.root("target"))) {
+      var old = target.readAttributes(NAME);
+      target.writeAttributes(
+          "films",
+          new UserFileAttributes(
+              0755, old.uid(), old.gid(), Map.of("system.posix_acl_default", ACL)));
+
+      syncClient.sync("target", "source", NAME);
+
+      assertThat(target.readAttributes(NAME).portable())
+          .isEqualTo(new UserFileAttributes(0640, old.uid(), old.gid(), Map.of()));
+    }
+  }
+
+  @Test
+  void modeIsNarrowedWithoutTheOwnerGroupOrAcl() {
+    assertThat(UserFileAttributes.ofMode(06664).safeMode(false, false)).isEqualTo(0644);
+    assertThat(UserFileAttributes.ofMode(0604).safeMode(true, false)).isEqualTo(0600);
+    var withAcl = new UserFileAttributes(0640, 1, 1, Map.of(UserFileAttributes.POSIX_ACL, ACL));
+    assertThat(withAcl.safeMode(true, true)).isEqualTo(0600);
   }
 }

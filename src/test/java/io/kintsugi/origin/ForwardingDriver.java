@@ -1,5 +1,6 @@
 package io.kintsugi.origin;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import java.time.Duration;
@@ -63,6 +64,26 @@ public abstract class ForwardingDriver implements StorageDriver {
   @Override
   public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
     return delegate.createReplacing(name, sizeBytes);
+  }
+
+  @Override
+  public ReplaceHandle createPrivateReplacing(String name, long sizeBytes) throws DriverException {
+    return delegate.createPrivateReplacing(name, sizeBytes);
+  }
+
+  @Override
+  public void createPrivateDirectory(String directory) throws DriverException {
+    delegate.createPrivateDirectory(directory);
+  }
+
+  @Override
+  public @Nullable UserFileAttributes readAttributes(String name) throws DriverException {
+    return delegate.readAttributes(name);
+  }
+
+  @Override
+  public void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {
+    delegate.writeAttributes(name, attributes);
   }
 
   @Override

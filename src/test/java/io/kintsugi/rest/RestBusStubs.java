@@ -148,7 +148,8 @@ public final class RestBusStubs {
           2,
           false,
           1,
-          null);
+          null,
+          false);
   private static final Instant LATER = Instant.parse("2024-01-15T11:46:00Z");
 
   private final MessageBus bus;

@@ -9,13 +9,18 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecords;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.FindFileRecords;
+import io.kintsugi.contract.catalog.CatalogTreeContract.GetBlockChecksums;
 import io.kintsugi.contract.catalog.CatalogTreeContract.GetFileRoot;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
 import io.vertx.core.Future;
 import io.vertx.sqlclient.Row;
 import java.time.Instant;
+import org.jspecify.annotations.Nullable;
 
 /// Stores the checksums of federated files and the root identities of their origins. Both can be
 /// read again from the origins, so they are not journaled.
@@ -24,6 +29,11 @@ public final class FileMetadataRepository {
   static final String COLUMNS =
       "f.origin_id, f.path, f.size_bytes, f.modified, f.tag, f.sha256, f.verified,"
           + " f.corrupt_sha256";
+
+  /// The checksums in `$7`, or else those of any file whose hash is `$6`.
+  static final String NEW_BLOCK_CHECKSUMS =
+      "coalesce(decode($7::text, 'hex'), (SELECT block_checksums FROM tree_file"
+          + " WHERE sha256 = $6 AND block_checksums IS NOT NULL LIMIT 1))";
 
   private final Database db;
 
@@ -60,11 +70,16 @@ public final class FileMetadataRepository {
     SqlIds.requireText("path", request.path());
     var fingerprint = request.fingerprint();
     return db.query(
-            "INSERT INTO tree_file AS f (origin_id, path, size_bytes, modified, tag, sha256)"
-                + " VALUES ($1, $2, $3, $4, $5, $6)"
+            "INSERT INTO tree_file AS f (origin_id, path, size_bytes, modified, tag, sha256,"
+                + " block_checksums) VALUES ($1, $2, $3, $4, $5, $6, "
+                + NEW_BLOCK_CHECKSUMS
+                + ")"
                 + " ON CONFLICT (origin_id, path) DO UPDATE SET"
                 + " size_bytes = excluded.size_bytes, modified = excluded.modified,"
                 + " tag = excluded.tag,"
+                + " block_checksums = CASE WHEN f.size_bytes = excluded.size_bytes"
+                + " AND f.modified = excluded.modified AND f.sha256 <> excluded.sha256"
+                + " THEN f.block_checksums ELSE excluded.block_checksums END,"
                 + " sha256 = CASE WHEN f.size_bytes = excluded.size_bytes"
                 + " AND f.modified = excluded.modified THEN f.sha256 ELSE excluded.sha256 END,"
                 + " verified = CASE WHEN f.size_bytes = excluded.size_bytes"
@@ -80,8 +95,30 @@ public final class FileMetadataRepository {
             fingerprint.sizeBytes(),
             fingerprint.modified().toString(),
             fingerprint.tag(),
-            request.sha256())
+            request.sha256(),
+            checksumsHex(request))
         .map(rows -> toFileRecord(rows.iterator().next()));
+  }
+
+  static @Nullable String checksumsHex(SaveFileRecord request) {
+    var checksums = request.checksums();
+    return checksums == null ? null : checksums.hex();
+  }
+
+  public Future<BlockChecksums> getBlockChecksums(GetBlockChecksums request) {
+    return db.query(
+            "SELECT encode(substr(block_checksums, $2, $3), 'hex') FROM tree_file"
+                + " WHERE sha256 = $1 AND block_checksums IS NOT NULL LIMIT 1",
+            request.sha256(),
+            request.firstBlock() * Integer.BYTES + 1,
+            request.blockCount() * Integer.BYTES)
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw KintsugiException.of(
+                FailureCode.NOT_FOUND, "No block checksums are recorded for " + request.sha256());
+          }
+          return new BlockChecksums(request.firstBlock(), rows.iterator().next().getString(0));
+        });
   }
 
   public Future<FileRoot> getRoot(GetFileRoot request) {

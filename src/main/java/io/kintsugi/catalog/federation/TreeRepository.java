@@ -1,6 +1,9 @@
 package io.kintsugi.catalog.federation;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonProperty;
+import com.fasterxml.jackson.annotation.JsonSetter;
+import com.fasterxml.jackson.annotation.Nulls;
 import io.kintsugi.catalog.bucket.BucketValidator;
 import io.kintsugi.catalog.changelog.ChangeSequencer;
 import io.kintsugi.catalog.db.CatalogErrors;
@@ -49,7 +52,9 @@ public final class TreeRepository {
       ConflictPolicy conflicts,
       boolean writes,
       @Nullable Integer replicationFactor,
-      @JsonProperty("care") @Nullable MaintenancePolicy maintenance) {
+      @JsonProperty("care") @Nullable MaintenancePolicy maintenance,
+      @JsonInclude(JsonInclude.Include.NON_DEFAULT) @JsonSetter(nulls = Nulls.AS_EMPTY)
+          boolean partialListings) {
     StoredDefinition {
       sources = List.copyOf(sources);
     }
@@ -90,7 +95,8 @@ public final class TreeRepository {
             request.conflicts(),
             request.writes(),
             request.replicationFactor(),
-            request.maintenance());
+            request.maintenance(),
+            request.partialListings());
     var json = JsonCodec.encodeToString(definition);
     SqlIds.requireStorableJson("definition", json);
     return db.inTransaction(tx ->
@@ -125,6 +131,7 @@ public final class TreeRepository {
         && existing.sources().equals(request.sources())
         && existing.conflicts().equals(request.conflicts())
         && existing.writes() == request.writes()
+        && existing.partialListings() == request.partialListings()
         && existing.replicationFactor()
             == JsonCodec.decode(json, StoredDefinition.class).effectiveReplicationFactor()
         && Objects.equals(existing.maintenance(), request.maintenance())) {
@@ -154,7 +161,8 @@ public final class TreeRepository {
         row.getLong(3),
         definition.writes(),
         definition.effectiveReplicationFactor(),
-        definition.maintenance());
+        definition.maintenance(),
+        definition.partialListings());
   }
 
   public Future<LoadedTrees> load(LoadTrees request) {
@@ -206,7 +214,8 @@ public final class TreeRepository {
                 tree.conflicts(),
                 tree.writes(),
                 tree.replicationFactor(),
-                tree.maintenance())),
+                tree.maintenance(),
+                tree.partialListings())),
         tree.created().atOffset(ZoneOffset.UTC),
         tree.version());
   }

@@ -83,19 +83,22 @@ public final class TreeVerificationRepository {
     var fingerprint = request.fingerprint();
     return db.query(
             "INSERT INTO tree_file AS f"
-                + " (origin_id, path, size_bytes, modified, tag, sha256, verified)"
-                + " VALUES ($1, $2, $3, $4, $5, $6, 'epoch')"
+                + " (origin_id, path, size_bytes, modified, tag, sha256, verified, block_checksums)"
+                + " VALUES ($1, $2, $3, $4, $5, $6, 'epoch', "
+                + FileMetadataRepository.NEW_BLOCK_CHECKSUMS
+                + ")"
                 + " ON CONFLICT (origin_id, path) DO UPDATE SET"
                 + " size_bytes = excluded.size_bytes, modified = excluded.modified,"
                 + " tag = excluded.tag, sha256 = excluded.sha256, verified = excluded.verified,"
-                + " corrupt_sha256 = NULL"
+                + " corrupt_sha256 = NULL, block_checksums = excluded.block_checksums"
                 + " WHERE f.size_bytes <> excluded.size_bytes OR f.modified <> excluded.modified",
             request.originId(),
             request.path(),
             fingerprint.sizeBytes(),
             fingerprint.modified().toString(),
             fingerprint.tag(),
-            request.sha256())
+            request.sha256(),
+            FileMetadataRepository.checksumsHex(request))
         .compose(_ ->
             db.query(
                 "SELECT "

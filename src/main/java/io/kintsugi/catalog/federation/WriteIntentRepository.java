@@ -90,10 +90,13 @@ public final class WriteIntentRepository {
           + " d.pending_replicas::text, d.prior::text";
 
   private static final String UPSERT_FILE =
-      "INSERT INTO tree_file (origin_id, path, size_bytes, modified, tag, sha256)"
-          + " VALUES ($1, $2, $3, $4, $5, $6) ON CONFLICT (origin_id, path) DO UPDATE SET"
+      "INSERT INTO tree_file (origin_id, path, size_bytes, modified, tag, sha256, block_checksums)"
+          + " VALUES ($1, $2, $3, $4, $5, $6, "
+          + FileMetadataRepository.NEW_BLOCK_CHECKSUMS
+          + ") ON CONFLICT (origin_id, path) DO UPDATE SET"
           + " size_bytes = excluded.size_bytes, modified = excluded.modified, tag = excluded.tag,"
-          + " sha256 = excluded.sha256, verified = excluded.verified, corrupt_sha256 = NULL";
+          + " sha256 = excluded.sha256, verified = excluded.verified, corrupt_sha256 = NULL,"
+          + " block_checksums = excluded.block_checksums";
 
   /// The stored form of an intent's pending replicas.
   ///
@@ -297,7 +300,8 @@ public final class WriteIntentRepository {
                       file.fingerprint().sizeBytes(),
                       file.fingerprint().modified().toString(),
                       file.fingerprint().tag(),
-                      file.sha256())
+                      file.sha256(),
+                      FileMetadataRepository.checksumsHex(file))
                   .mapEmpty());
     }
     return chain;

@@ -68,6 +68,10 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
       @Option(names = "--writes", description = "Allows writing and deleting files.")
           boolean writes,
       @Option(
+              names = "--partial-listings",
+              description = "Lets S3 listings omit unreadable sources instead of failing.")
+          boolean partialListings,
+      @Option(
               names = "--replication-factor",
               paramLabel = "N",
               description = "Replicas required per write; default: 2.")
@@ -87,6 +91,7 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
               description = "Limit for verification and mirroring in MB/s; 0 means unlimited.")
           @Nullable Integer megabytes) {
     var body = AdminApiClient.object().put("writes", writes);
+    body.put("partial_listings", partialListings);
     body.put("mirror", mirror);
     body.put("verify", verify);
     body.put("bandwidth_limit_mbps", megabytes);

@@ -3,6 +3,7 @@ package io.kintsugi.contract.catalog;
 import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.core.bus.RpcMethod;
 import java.time.Instant;
@@ -26,6 +27,13 @@ public final class CatalogTreeContract {
           "catalog.call.find-file-records.v1", FindFileRecords.class, FileRecords.class);
   public static final RpcMethod<SaveFileRecord, FileRecord> SAVE_FILE_RECORD =
       new RpcMethod<>("catalog.call.save-file-record.v1", SaveFileRecord.class, FileRecord.class);
+
+  /// Returns block checksums of any file with the given content. Fails with NOT_FOUND if none are
+  /// recorded.
+  public static final RpcMethod<GetBlockChecksums, BlockChecksums> GET_BLOCK_CHECKSUMS =
+      new RpcMethod<>(
+          "catalog.call.get-block-checksums.v1", GetBlockChecksums.class, BlockChecksums.class);
+
   public static final RpcMethod<GetFileRoot, FileRoot> GET_FILE_ROOT =
       new RpcMethod<>("catalog.call.get-file-root.v1", GetFileRoot.class, FileRoot.class);
   public static final RpcMethod<FileRoot, EmptyResponse> SAVE_FILE_ROOT =
@@ -75,8 +83,20 @@ public final class CatalogTreeContract {
 
   /// Stores the checksum of a file that was just read. If only the checksum differs from the
   /// existing record, that record is retained and marked corrupt.
+  ///
+  /// @param checksums of all blocks, or null if unknown
   public record SaveFileRecord(
-      String originId, String path, Fingerprint fingerprint, String sha256) {}
+      String originId,
+      String path,
+      Fingerprint fingerprint,
+      String sha256,
+      @Nullable BlockChecksums checksums) {
+    public SaveFileRecord(String originId, String path, Fingerprint fingerprint, String sha256) {
+      this(originId, path, fingerprint, sha256, null);
+    }
+  }
+
+  public record GetBlockChecksums(String sha256, int firstBlock, int blockCount) {}
 
   public record GetFileRoot(String originId) {}
 

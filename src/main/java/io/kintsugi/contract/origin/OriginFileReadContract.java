@@ -7,6 +7,7 @@ import io.kintsugi.core.bus.Topic;
 import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// Bus API for listing, reading and hashing user files on origins with the role `files`.
@@ -39,6 +40,11 @@ public final class OriginFileReadContract {
   /// Computes the SHA-256 of a file on the node that hosts the origin.
   public static final RpcMethod<HashFile, FileHash> HASH_FILE =
       new RpcMethod<>("origin.call.hash-file.v1", HashFile.class, FileHash.class, 3_600_000);
+
+  /// Returns the attributes that a copy of a file on another origin inherits.
+  public static final RpcMethod<GetPathAttributes, PathAttributes> GET_PATH_ATTRIBUTES =
+      new RpcMethod<>(
+          "origin.call.get-path-attributes.v1", GetPathAttributes.class, PathAttributes.class);
 
   public record ListFileOrigins() {}
 
@@ -104,8 +110,21 @@ public final class OriginFileReadContract {
   public record FoundFile(Fingerprint fingerprint) {}
 
   /// Reads a range. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs.
+  ///
+  /// @param checksums must cover the range; the stream fails with CORRUPT instead of sending any
+  ///   part of a block that does not match. Null to read without verification.
   public record ReadFile(
-      String path, Fingerprint fingerprint, long offset, long lengthBytes, StreamTicket ticket) {}
+      String path,
+      Fingerprint fingerprint,
+      long offset,
+      long lengthBytes,
+      @Nullable BlockChecksums checksums,
+      StreamTicket ticket) {
+    public ReadFile(
+        String path, Fingerprint fingerprint, long offset, long lengthBytes, StreamTicket ticket) {
+      this(path, fingerprint, offset, lengthBytes, null, ticket);
+    }
+  }
 
   /// Hashes a file. Fails with CONFLICT (`what=file-changed`) if the fingerprint differs before or
   /// after reading, and with TIMEOUT after `timeoutMillis`.
@@ -114,8 +133,21 @@ public final class OriginFileReadContract {
   public record HashFile(
       String path, Fingerprint fingerprint, long bytesPerSecond, long timeoutMillis) {}
 
-  /// The hex-encoded SHA-256 and the size of a file.
-  public record FileHash(String sha256, long sizeBytes) {}
+  /// The hex-encoded SHA-256, the size and the block checksums of a file.
+  public record FileHash(String sha256, long sizeBytes, BlockChecksums checksums) {}
+
+  public record GetPathAttributes(String path) {}
+
+  /// The attributes of a file and of its ancestors below the root, as far as they exist.
+  ///
+  /// @param levels by distance from the file: 0 is the file itself and 1 its directory
+  public record PathAttributes(Map<Integer, UserFileAttributes> levels) {
+    public static final PathAttributes NONE = new PathAttributes(Map.of());
+
+    public PathAttributes {
+      levels = Map.copyOf(levels);
+    }
+  }
 
   private OriginFileReadContract() {}
 }

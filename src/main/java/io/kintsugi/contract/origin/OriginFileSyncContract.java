@@ -67,8 +67,18 @@ public final class OriginFileSyncContract {
   /// @param requiredDirectory an ancestor that must exist, empty for the root; directories below it
   ///   are created
   /// @param quarantine whether to copy the old content to quarantine before replacing it
+  /// @param corrupt whether the sync restores the target's own content, so that it keeps all its
+  ///   attributes
   public record ExpectedTarget(
-      @Nullable Fingerprint fingerprint, String requiredDirectory, boolean quarantine) {}
+      @Nullable Fingerprint fingerprint,
+      String requiredDirectory,
+      boolean quarantine,
+      boolean corrupt) {
+    public ExpectedTarget(
+        @Nullable Fingerprint fingerprint, String requiredDirectory, boolean quarantine) {
+      this(fingerprint, requiredDirectory, quarantine, false);
+    }
+  }
 
   /// A progress report.
   ///

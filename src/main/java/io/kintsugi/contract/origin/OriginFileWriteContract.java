@@ -3,6 +3,7 @@ package io.kintsugi.contract.origin;
 import io.kintsugi.contract.model.EmptyResponse;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.core.bus.RpcMethod;
 import io.kintsugi.core.stream.StreamTicket;
 import java.time.Instant;
@@ -16,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 public final class OriginFileWriteContract {
   /// Stages a file and creates missing directories below the required one. Fails with CONFLICT if a
   /// parent is not a directory (`what=folder-is-file`) or the path is one (`what=file-is-folder`),
-  /// and with STORAGE_ERROR if the origin is full.
+  /// and with STORAGE_ERROR if the file does not fit beside those already staged.
   public static final RpcMethod<BeginFile, StagingHandle> BEGIN_FILE =
       new RpcMethod<>("origin.call.begin-file.v1", BeginFile.class, StagingHandle.class);
 
@@ -48,10 +49,15 @@ public final class OriginFileWriteContract {
   /// @param modified the modification time to set if the backend supports it; null for the time of
   ///   writing
   /// @param requiredDirectory an ancestor that must exist; empty for the root
+  /// @param counterpart the attributes for the file and its directories, where they are new
   public record BeginFile(
-      String path, long sizeBytes, @Nullable Instant modified, String requiredDirectory) {
+      String path,
+      long sizeBytes,
+      @Nullable Instant modified,
+      String requiredDirectory,
+      PathAttributes counterpart) {
     public BeginFile(String path, long sizeBytes) {
-      this(path, sizeBytes, null, "");
+      this(path, sizeBytes, null, "", PathAttributes.NONE);
     }
   }
 

@@ -9,6 +9,7 @@ import static java.nio.file.StandardOpenOption.READ;
 import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -26,14 +27,22 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /// A [StorageDriver] for a directory on a local file system.
 public sealed class LocalDriver implements StorageDriver permits MountedDriver {
+  private static final FileAttribute<?> PRIVATE_FILE =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+  private static final FileAttribute<?> PRIVATE_DIRECTORY =
+      PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
+
   private final Path root;
   private final StatVfs statVfs = new StatVfs();
   private final OpenFileRegistry files = new OpenFileRegistry();
@@ -138,9 +147,10 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     runIo(directory, () -> Files.delete(resolve(directory)));
   }
 
-  private static void createDirectory(Path directory) throws IOException {
+  private static void createDirectory(Path directory, FileAttribute<?>... permissions)
+      throws IOException {
     try {
-      Files.createDirectory(directory);
+      Files.createDirectory(directory, permissions);
     } catch (FileAlreadyExistsException e) {
       if (!Files.isDirectory(directory)) {
         throw e;
@@ -155,7 +165,27 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
 
   @Override
   public ReplaceHandle createReplacing(String name, long sizeBytes) throws DriverException {
-    return createAssembling(name, null, sizeBytes);
+    return createAssembler(name, null);
+  }
+
+  @Override
+  public ReplaceHandle createPrivateReplacing(String name, long sizeBytes) throws DriverException {
+    return createAssembler(name, null, PRIVATE_FILE);
+  }
+
+  @Override
+  public void createPrivateDirectory(String directory) throws DriverException {
+    runIo(directory, () -> createDirectory(resolve(directory), PRIVATE_DIRECTORY));
+  }
+
+  @Override
+  public UserFileAttributes readAttributes(String name) throws DriverException {
+    return callIo(name, () -> LocalFileAttributes.read(resolve(name)));
+  }
+
+  @Override
+  public void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {
+    LocalFileAttributes.write(resolve(name), attributes);
   }
 
   @Override
@@ -166,16 +196,18 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
   @Override
   public AssembleHandle createAssembling(String name, @Nullable String base, long sizeBytes)
       throws DriverException {
+    return createAssembler(name, base, PRIVATE_FILE);
+  }
+
+  private AssembleHandle createAssembler(
+      String name, @Nullable String base, FileAttribute<?>... permissions) throws DriverException {
     var target = resolve(name);
     runIo(name, () -> CaseInsensitiveNames.requireNoConflict(root, name));
     var baseChannel = base == null ? null : openChannel(base);
     try {
       var tempName = TempFileNames.newSibling(name);
       var paths = new LocalFileAssembler.StagingPaths(resolve(tempName), target);
-      var file = createFile(tempName);
-      if (!LocalFilePermissions.copy(paths.target(), paths.tempPath()) && base != null) {
-        LocalFilePermissions.copy(resolve(base), paths.tempPath());
-      }
+      var file = createFile(tempName, permissions);
       return new LocalFileAssembler(this, name, paths, file, baseChannel, files);
     } catch (DriverException e) {
       if (baseChannel != null) {
@@ -205,20 +237,21 @@ public sealed class LocalDriver implements StorageDriver permits MountedDriver {
     return new LocalFile.PositionalWriter(name, createFile(name), files);
   }
 
-  private FileChannel createFile(String name) throws DriverException {
+  private FileChannel createFile(String name, FileAttribute<?>... permissions)
+      throws DriverException {
     return callIo(
         name,
         () -> {
           var path = resolve(name);
           try {
-            return files.add(name, FileChannel.open(path, CREATE_NEW, WRITE));
+            return files.add(name, FileChannel.open(path, Set.of(CREATE_NEW, WRITE), permissions));
           } catch (NoSuchFileException e) {
             var directory = path.getParent();
             if (directory == null || directory.equals(root)) {
               throw e;
             }
             createDirectory(directory);
-            return files.add(name, FileChannel.open(path, CREATE_NEW, WRITE));
+            return files.add(name, FileChannel.open(path, Set.of(CREATE_NEW, WRITE), permissions));
           }
         });
   }

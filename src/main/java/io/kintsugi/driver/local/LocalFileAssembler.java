@@ -6,6 +6,7 @@ import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static java.nio.file.StandardOpenOption.READ;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -92,6 +93,11 @@ final class LocalFileAssembler implements StorageDriver.AssembleHandle {
   public StorageDriver.ReadHandle openStaged() throws DriverException {
     return new LocalFile.Reader(
         name, callIo(name, () -> files.add(name, FileChannel.open(paths.tempPath(), READ))), files);
+  }
+
+  @Override
+  public void setAttributes(UserFileAttributes attributes) {
+    LocalFileAttributes.write(paths.tempPath(), attributes);
   }
 
   @Override

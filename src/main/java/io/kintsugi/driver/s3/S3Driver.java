@@ -2,6 +2,7 @@ package io.kintsugi.driver.s3;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -161,6 +162,12 @@ public final class S3Driver implements StorageDriver {
       throw new DriverException(new DriverError.AlreadyExists(name));
     }
     return newWriter(name, sizeBytes, WriteMode.ON_PUBLISH);
+  }
+
+  @Override
+  public UserFileAttributes readAttributes(String name) throws DriverException {
+    var metadata = bucket.requireSuccess(name, bucket.head(name)).objectMetadata();
+    return new UserFileAttributes(UserFileAttributes.OWNER_ONLY.mode(), null, null, metadata);
   }
 
   @Override

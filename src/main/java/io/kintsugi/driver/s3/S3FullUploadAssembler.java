@@ -1,5 +1,6 @@
 package io.kintsugi.driver.s3;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -9,6 +10,11 @@ import org.jspecify.annotations.Nullable;
 /// Adapts an [S3ObjectWriter] for assembly without a base object, where all content is uploaded.
 record S3FullUploadAssembler(S3Driver driver, String name, S3ObjectWriter writer)
     implements StorageDriver.AssembleHandle {
+  @Override
+  public void setAttributes(UserFileAttributes attributes) {
+    writer.setAttributes(attributes);
+  }
+
   @Override
   public void write(ByteBuffer bytes) throws DriverException {
     writer.write(bytes);

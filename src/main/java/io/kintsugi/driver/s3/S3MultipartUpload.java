@@ -7,6 +7,7 @@ import io.kintsugi.driver.s3.client.S3ClientRequest;
 import io.vertx.core.http.HttpMethod;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /// A multipart upload whose parts are uploaded or copied server-side from a base object. Copies are
@@ -29,6 +30,7 @@ final class S3MultipartUpload {
   private final String sourceEtag;
   private final long sizeBytes;
   private final List<String> partEtags = new ArrayList<>();
+  private Map<String, String> metadata = Map.of();
   private @Nullable String uploadId;
 
   S3MultipartUpload(S3BucketOperations bucket, String name, String base, long sizeBytes)
@@ -41,6 +43,10 @@ final class S3MultipartUpload {
     sourcePath = "/" + bucket.settings().bucket() + "/" + SigV4.uriEncode(bucket.key(base), true);
   }
 
+  void setMetadata(Map<String, String> headers) {
+    metadata = headers;
+  }
+
   /// Returns the size of an uploaded part.
   int partBytes() {
     long minBytes = Math.ceilDiv(Math.max(0, sizeBytes), MAX_UPLOADED_PARTS);
@@ -50,7 +56,8 @@ final class S3MultipartUpload {
   private S3ClientRequest nextPartRequest() throws DriverException {
     var id = uploadId;
     if (id == null) {
-      var createRequest = S3ClientRequest.of(HttpMethod.POST, key).withQuery("uploads", "");
+      var createRequest =
+          S3ClientRequest.of(HttpMethod.POST, key).withQuery("uploads", "").withHeaders(metadata);
       id = bucket.parseElement(name, bucket.execute(name, createRequest), "UploadId");
       uploadId = id;
     }

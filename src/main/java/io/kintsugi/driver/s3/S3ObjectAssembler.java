@@ -1,5 +1,6 @@
 package io.kintsugi.driver.s3;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -35,6 +36,11 @@ final class S3ObjectAssembler implements StorageDriver.AssembleHandle {
     this.upload = upload;
     this.onStored = onStored;
     buffer = ByteBuffer.allocate(upload.partBytes() + S3DriverSettings.MIN_PART_BYTES);
+  }
+
+  @Override
+  public void setAttributes(UserFileAttributes attributes) {
+    upload.setMetadata(attributes.extended());
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.kintsugi.driver.s3;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -15,6 +16,7 @@ import java.security.MessageDigest;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
+import java.util.Map;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -39,6 +41,7 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   private final ByteArrayOutputStream buffer = new ByteArrayOutputStream();
   private final List<String> partEtags = new ArrayList<>();
   private final MessageDigest md5 = Digests.newDigest("MD5");
+  private Map<String, String> metadata = Map.of();
   private @Nullable String uploadId;
   private @Nullable S3RequestBody upload;
   private long partRemainingBytes;
@@ -84,6 +87,11 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
     }
     long minBytes = Math.ceilDiv(Math.max(0, sizeBytes), MAX_PARTS);
     return Math.max(minBytes, streamed ? settings.multipartBytes() : settings.partBytes());
+  }
+
+  @Override
+  public void setAttributes(UserFileAttributes attributes) {
+    metadata = attributes.extended();
   }
 
   @Override
@@ -176,14 +184,15 @@ final class S3ObjectWriter implements StorageDriver.ReplaceHandle {
   private S3ClientRequest putRequest(int part) throws DriverException {
     boolean singlePut = part == 0 || isSinglePut(bucket.settings());
     if (singlePut) {
-      return withPrecondition(S3ClientRequest.of(HttpMethod.PUT, key));
+      return withPrecondition(S3ClientRequest.of(HttpMethod.PUT, key).withHeaders(metadata));
     }
     if (part > MAX_PARTS) {
       throw new DriverException(
           new DriverError.Io(name, "the object exceeds the S3 limit of 10,000 parts"));
     }
     if (uploadId == null) {
-      var createRequest = S3ClientRequest.of(HttpMethod.POST, key).withQuery("uploads", "");
+      var createRequest =
+          S3ClientRequest.of(HttpMethod.POST, key).withQuery("uploads", "").withHeaders(metadata);
       if (bucket.settings().checksums() == S3DriverSettings.ChecksumMode.ALWAYS) {
         createRequest = createRequest.withHeader("x-amz-checksum-algorithm", "SHA256");
       }

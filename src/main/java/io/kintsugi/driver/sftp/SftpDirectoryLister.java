@@ -12,18 +12,12 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.function.Consumer;
 import org.apache.sshd.sftp.client.SftpClient;
-import org.apache.sshd.sftp.client.SftpClient.Attribute;
 import org.apache.sshd.sftp.client.SftpClient.Attributes;
 import org.apache.sshd.sftp.client.SftpClient.DirEntry;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /// SFTP directory and metadata operations. Paths are server paths, not relative to the origin root.
 final class SftpDirectoryLister {
-  private static final Logger LOG = LoggerFactory.getLogger(SftpDirectoryLister.class);
-
-  private static final int PERMISSION_BITS = 0777;
 
   /// Marks a name that is not valid UTF-8. Such a file cannot be addressed and is listed as
   /// unreadable.
@@ -39,18 +33,6 @@ final class SftpDirectoryLister {
         return null;
       }
       throw e;
-    }
-  }
-
-  /// Copies the mode of a file to its replacement on a best-effort basis.
-  static void copyPermissions(SftpClient client, @Nullable Attributes existing, String path) {
-    if (existing == null || !existing.getFlags().contains(Attribute.Perms)) {
-      return;
-    }
-    try {
-      client.setStat(path, new Attributes().perms(existing.getPermissions() & PERMISSION_BITS));
-    } catch (IOException e) {
-      LOG.debug("Failed to preserve file permissions error={}", e.getMessage());
     }
   }
 

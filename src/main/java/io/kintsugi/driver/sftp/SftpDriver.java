@@ -1,5 +1,6 @@
 package io.kintsugi.driver.sftp;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -163,6 +164,22 @@ public final class SftpDriver implements StorageDriver {
     var tempName = TempFileNames.newSibling(name);
     var file = create(tempName);
     return new AtomicFileWriter(this, tempName, file, () -> replace(tempName, name));
+  }
+
+  @Override
+  public @Nullable UserFileAttributes readAttributes(String name) throws DriverException {
+    return SftpFileAttributes.from(
+        callIdempotent(name, connection -> connection.sftp().lstat(path(name))));
+  }
+
+  @Override
+  public void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {
+    callIdempotent(
+        name,
+        connection -> {
+          SftpFileAttributes.write(connection.sftp(), path(name), attributes);
+          return true;
+        });
   }
 
   @Override
@@ -341,7 +358,7 @@ public final class SftpDriver implements StorageDriver {
           if (existing != null && existing.isDirectory()) {
             throw new DriverException(new DriverError.AlreadyExists(name));
           }
-          SftpDirectoryLister.copyPermissions(connection.sftp(), existing, path(tempName));
+
           if (connection.posixRename() != null) {
             connection.posixRename().posixRename(path(tempName), path(name));
           } else if (existing == null) {

@@ -1,5 +1,6 @@
 package io.kintsugi.driver.sftp;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -101,6 +102,11 @@ final class SftpFileAssembler implements StorageDriver.AssembleHandle {
   public StorageDriver.ReadHandle openStaged() throws DriverException {
     file.awaitWrites();
     return driver.openRead(tempName);
+  }
+
+  @Override
+  public void setAttributes(UserFileAttributes attributes) throws DriverException {
+    driver.writeAttributes(tempName, attributes);
   }
 
   @Override

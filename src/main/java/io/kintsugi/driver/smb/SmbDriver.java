@@ -8,6 +8,7 @@ import com.hierynomus.msdtyp.AccessMask;
 import com.hierynomus.mssmb2.SMB2CreateDisposition;
 import com.hierynomus.smbj.share.DiskShare;
 import com.hierynomus.smbj.share.File;
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -175,6 +176,21 @@ public final class SmbDriver implements StorageDriver {
     var tempName = TempFileNames.newSibling(name);
     var file = create(tempName);
     return new AtomicFileWriter(this, tempName, file, () -> replace(file, name));
+  }
+
+  @Override
+  public @Nullable UserFileAttributes readAttributes(String name) throws DriverException {
+    return callIdempotent(name, share -> SmbFileAttributes.read(share, path(name))).orElse(null);
+  }
+
+  @Override
+  public void writeAttributes(String name, UserFileAttributes attributes) throws DriverException {
+    callIdempotent(
+        name,
+        share -> {
+          SmbFileAttributes.write(share, path(name), attributes);
+          return true;
+        });
   }
 
   @Override

@@ -7,6 +7,7 @@ import com.hierynomus.protocol.commons.buffer.Buffer.BufferException;
 import com.hierynomus.protocol.transport.TransportException;
 import com.hierynomus.smbj.common.SMBRuntimeException;
 import com.hierynomus.smbj.share.File;
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
@@ -108,6 +109,11 @@ final class SmbFileAssembler implements StorageDriver.AssembleHandle {
   @Override
   public StorageDriver.ReadHandle openStaged() throws DriverException {
     return driver.openRead(tempName);
+  }
+
+  @Override
+  public void setAttributes(UserFileAttributes attributes) throws DriverException {
+    driver.writeAttributes(tempName, attributes);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.kintsugi.driver.support;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import java.time.Instant;
@@ -23,6 +24,11 @@ public final class AtomicFileWriter extends SequentialFileWriter
     this.driver = driver;
     this.tempName = tempName;
     this.rename = rename;
+  }
+
+  @Override
+  public void setAttributes(UserFileAttributes attributes) throws DriverException {
+    driver.writeAttributes(tempName, attributes);
   }
 
   @Override

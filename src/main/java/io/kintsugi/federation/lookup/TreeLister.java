@@ -167,6 +167,7 @@ public final class TreeLister {
       done =
           done.compose(_ -> locator.findVersions(tree, key))
               .map(visible -> {
+                visible.unreachable().forEach(unreachable::putIfAbsent);
                 addAliases(aliases, key, visible.versions());
                 return null;
               });

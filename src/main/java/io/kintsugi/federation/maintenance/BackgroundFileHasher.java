@@ -55,7 +55,8 @@ public final class BackgroundFileHasher {
     }
   }
 
-  private void enqueue(FileReplica replica) {
+  /// Queues a replica even if it has a hash.
+  public void enqueue(FileReplica replica) {
     if (queued.size() < MAX_QUEUED && queued.add(HashTaskKey.of(replica))) {
       var originId = replica.originId();
       queues.computeIfAbsent(originId, _ -> new ArrayDeque<>()).add(replica);

@@ -78,7 +78,8 @@ public final class FileSyncClient {
                 new ExpectedTarget(
                     replaced == null ? null : replaced.fingerprint(),
                     request.target().path(),
-                    request.quarantine()),
+                    request.quarantine(),
+                    replaced != null && replaced.isCorrupt()),
                 bytesPerSecond,
                 modifiedTime(request),
                 lines.ticket()))

@@ -40,7 +40,7 @@ public final class ReplicaVerifier {
   }
 
   /// Like [#verify], but bypasses the origin's queue.
-  Future<FileRecord> verifyNow(FileReplica replica, long bytesPerSecond) {
+  public Future<FileRecord> verifyNow(FileReplica replica, long bytesPerSecond) {
     var originId = replica.originId();
     var path = replica.path();
     var fingerprint = replica.fingerprint();
@@ -56,7 +56,8 @@ public final class ReplicaVerifier {
             env.bus()
                 .request(
                     CatalogTreeContract.SAVE_FILE_RECORD,
-                    new SaveFileRecord(originId, path, fingerprint, hash.sha256()))
+                    new SaveFileRecord(
+                        originId, path, fingerprint, hash.sha256(), hash.checksums()))
                 .onFailure(_ -> corruptReplicas.onSaveFailed(replica, hash.sha256())))
         .onSuccess(corruptReplicas::onVerified);
   }

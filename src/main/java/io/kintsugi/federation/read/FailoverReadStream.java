@@ -2,6 +2,7 @@ package io.kintsugi.federation.read;
 
 import io.kintsugi.common.CacheWriteTee;
 import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.core.FailureCode;
@@ -19,6 +20,7 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -29,6 +31,9 @@ import org.slf4j.LoggerFactory;
 /// A replica with the same hash takes over at the current offset. An unverified replica is read
 /// from the start of the range and takes over only if its prefix matches the bytes already
 /// forwarded. If no replica qualifies, the stream is aborted.
+///
+/// If the content has block checksums, every replica is verified against them by its origin, and a
+/// mismatch is handled like any other failure.
 ///
 /// A stalled replica is abandoned only if an identical one exists. It may merely be slow, so it is
 /// retried after the others have failed.
@@ -49,6 +54,8 @@ final class FailoverReadStream {
   private final @Nullable StreamPrefixDigest forwardedDigest;
 
   private final ByteRange.Slice slice;
+  private final @Nullable BlockChecksums checksums;
+  private final Consumer<FileReplica> onMismatch;
   private final @Nullable CacheWriteTee tee;
   private final Promise<Void> started = Promise.promise();
   private final RuntimeEnvironment.Timer stallTimer;
@@ -72,17 +79,23 @@ final class FailoverReadStream {
 
   /// @param copies identical replicas, in the order to try them
   /// @param unverifiedReplicas fallbacks, used only if `copies` has a single element
+  /// @param checksums null if the content has not been hashed
+  /// @param onMismatch receives each replica that fails verification
   /// @param tee receives the same bytes for the offline cache; may be null
   FailoverReadStream(
       RuntimeEnvironment env,
       List<FileReplica> copies,
       List<FileReplica> unverifiedReplicas,
       ByteRange.Slice slice,
+      @Nullable BlockChecksums checksums,
+      Consumer<FileReplica> onMismatch,
       Duration stallTimeout,
       @Nullable CacheWriteTee tee) {
     this.env = env;
     this.stallTimeout = stallTimeout;
     this.slice = slice;
+    this.checksums = checksums;
+    this.onMismatch = onMismatch;
     this.tee = tee;
     identicalReplicas = new ArrayDeque<>(copies);
     this.unverifiedReplicas = new ArrayDeque<>(unverifiedReplicas);
@@ -157,6 +170,7 @@ final class FailoverReadStream {
                 current.fingerprint(),
                 slice.offset() + skippedBytes,
                 slice.lengthBytes() - skippedBytes,
+                checksums,
                 input.ticket()))
         .onFailure(cause -> onSourceFailure(attemptId, KintsugiException.from(cause)));
   }
@@ -292,6 +306,9 @@ final class FailoverReadStream {
     }
     source = null;
     input.cancel(failure);
+    if (failure.is(FailureCode.CORRUPT)) {
+      onMismatch.accept(current);
+    }
     if (!started.future().isComplete()) {
       started.fail(failure);
       return;

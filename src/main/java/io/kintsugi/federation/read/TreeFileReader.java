@@ -17,6 +17,7 @@ import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.federation.lookup.FileContentVersion;
 import io.kintsugi.federation.lookup.FileLocator;
 import io.kintsugi.federation.lookup.FileReplica;
+import io.kintsugi.federation.maintenance.BackgroundFileHasher;
 import io.kintsugi.federation.registry.FileOriginStateCache;
 import io.vertx.core.Future;
 import java.security.MessageDigest;
@@ -38,6 +39,8 @@ public final class TreeFileReader {
   private final RuntimeEnvironment env;
   private final FileOriginStateCache origins;
   private final FileLocator locator;
+  private final BlockChecksumLoader checksumLoader;
+  private final BackgroundFileHasher hasher;
   private final OfflineCacheClient offlineCache;
   private final Duration stallTimeout;
 
@@ -46,11 +49,15 @@ public final class TreeFileReader {
       RuntimeEnvironment env,
       FileOriginStateCache origins,
       FileLocator locator,
+      BlockChecksumLoader checksumLoader,
+      BackgroundFileHasher hasher,
       OfflineCacheClient offlineCache,
       Duration stallTimeout) {
     this.env = env;
     this.origins = origins;
     this.locator = locator;
+    this.checksumLoader = checksumLoader;
+    this.hasher = hasher;
     this.offlineCache = offlineCache;
     this.stallTimeout = stallTimeout;
   }
@@ -146,11 +153,20 @@ public final class TreeFileReader {
     var unverified =
         version.matchingReplicas(false).stream().sorted(origins.readPreference()).toList();
     var entry = version.toEntry(found.key(), found.entry().conflictOf());
-    return openCacheTee(entry, slice, attempt.first())
+    var checksums = checksumLoader.load(attempt.first(), slice);
+    return checksums
+        .compose(_ -> openCacheTee(entry, slice, attempt.first()))
         .compose(tee -> {
           var stream =
               new FailoverReadStream(
-                  env, identical, unverified, slice, stallTimeout, tee.orElse(null));
+                  env,
+                  identical,
+                  unverified,
+                  slice,
+                  checksums.result().orElse(null),
+                  hasher::enqueue,
+                  stallTimeout,
+                  tee.orElse(null));
           return stream.start(attempt.waitIndefinitely()).map(stream);
         })
         .map(stream -> {

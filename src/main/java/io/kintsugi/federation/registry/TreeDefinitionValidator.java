@@ -68,7 +68,8 @@ public final class TreeDefinitionValidator {
         request.ifVersion(),
         request.writes(),
         replicationFactor,
-        request.maintenance());
+        request.maintenance(),
+        request.partialListings());
   }
 
   private static int resolveReplicationFactor(PutTree request, Map<String, String> errors) {

@@ -1,5 +1,7 @@
 package io.kintsugi.federation.write;
 
+import io.kintsugi.common.FileContentDigest;
+import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
@@ -10,12 +12,9 @@ import io.kintsugi.core.stream.ZeroCopyBuffers;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -35,7 +34,7 @@ final class FanOutWriter {
 
   /// @param sealed the replicas that are complete and flushed
   /// @param failed the failure reason of each dropped origin, by origin id
-  record Result(String sha256, List<StagedReplica> sealed, Map<String, String> failed) {}
+  record Result(FileHash hash, List<StagedReplica> sealed, Map<String, String> failed) {}
 
   private final RuntimeEnvironment env;
   private final ByteStreamSource input;
@@ -44,7 +43,7 @@ final class FanOutWriter {
   private final List<StagedReplica> active;
   private final Map<String, String> failed = new LinkedHashMap<>();
   private final Map<StagedReplica, Long> stalledSince = new HashMap<>();
-  private final MessageDigest digest;
+  private final FileContentDigest digest;
   private final Promise<Result> done = Promise.promise();
   private RuntimeEnvironment.Timer stallTimer = () -> false;
   private long forwardedBytes;
@@ -62,11 +61,7 @@ final class FanOutWriter {
     this.sizeBytes = sizeBytes;
     this.requiredOrigins = requiredOrigins;
     active = new ArrayList<>(stagedReplicas);
-    try {
-      digest = MessageDigest.getInstance("SHA-256");
-    } catch (NoSuchAlgorithmException e) {
-      throw new IllegalStateException("SHA-256 is not available", e);
-    }
+    digest = new FileContentDigest(sizeBytes);
   }
 
   /// Fails and discards all staged replicas if fewer than the required origins receive every byte.
@@ -218,8 +213,7 @@ final class FanOutWriter {
     Future.all(sealing)
         .onSuccess(_ -> {
           if (!isDone()) {
-            var hash = HexFormat.of().formatHex(digest.digest());
-            done.complete(new Result(hash, List.copyOf(active), failed));
+            done.complete(new Result(digest.finish(), List.copyOf(active), failed));
           }
         });
   }

@@ -3,6 +3,7 @@ package io.kintsugi.federation.write;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.DiscardFile;
@@ -33,12 +34,13 @@ record StagedReplica(
       Source source,
       String key,
       long sizeBytes,
-      @Nullable Instant modified) {
+      @Nullable Instant modified,
+      PathAttributes counterpart) {
     var path = TreePathMapper.toPath(source, key);
     return env.bus()
         .request(
             OriginFileWriteContract.BEGIN_FILE.at(source.originId()),
-            new BeginFile(path, sizeBytes, modified, source.path()))
+            new BeginFile(path, sizeBytes, modified, source.path(), counterpart))
         .map(response ->
             new StagedReplica(
                 env, source, path, response.stagingId(), env.streams().connect(response.ticket())));

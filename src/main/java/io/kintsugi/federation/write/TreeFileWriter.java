@@ -10,6 +10,7 @@ import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
 import io.kintsugi.contract.catalog.CatalogTreeContract.SaveFileRecord;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.RemoveFile;
 import io.kintsugi.core.FailureCode;
@@ -88,7 +89,8 @@ public final class TreeFileWriter {
         .compose(replicaSet -> {
           TreeWritePreconditions.requireCondition(
               request.condition(), tree, request.key(), replicaSet);
-          return new Stager(tree, request, replicaSet).stage();
+          return CounterpartAttributes.load(env, tree, request.key(), replicaSet)
+              .compose(counterpart -> new Stager(tree, request, replicaSet, counterpart).stage());
         })
         .compose(stagedReplicas ->
             new FanOutWriter(
@@ -130,10 +132,16 @@ public final class TreeFileWriter {
     private final PutEntry request;
     private final List<Source> required = new ArrayList<>();
     private final Deque<Source> spare;
+    private final PathAttributes counterpart;
     private final Map<String, String> rejected;
     private final List<StagedReplica> stagedReplicas = new ArrayList<>();
 
-    Stager(Tree tree, PutEntry request, FileLocator.ReplicaSet replicaSet) {
+    Stager(
+        Tree tree,
+        PutEntry request,
+        FileLocator.ReplicaSet replicaSet,
+        PathAttributes counterpart) {
+      this.counterpart = counterpart;
       this.tree = tree;
       this.request = request;
       Set<Source> sourcesWithKey =
@@ -171,7 +179,8 @@ public final class TreeFileWriter {
       var attempts =
           batch.stream()
               .map(source ->
-                  StagedReplica.begin(env, source, request.key(), request.sizeBytes(), null))
+                  StagedReplica.begin(
+                      env, source, request.key(), request.sizeBytes(), null, counterpart))
               .toList();
       return Future.join(attempts)
           .transform(_ -> {
@@ -239,7 +248,11 @@ public final class TreeFileWriter {
                 .compose(_ -> intents.resolveLocations(tree, request.key(), replicaSet, targets))
                 .compose(locations ->
                     intents.recordWrite(
-                        tree, request.key(), upload.sha256(), request.sizeBytes(), locations))
+                        tree,
+                        request.key(),
+                        upload.hash().sha256(),
+                        request.sizeBytes(),
+                        locations))
                 .compose(intent -> {
                   CrashPoint.TREE_WRITE_RECORDED.hit();
                   return publish(intent, replicaSet);
@@ -355,7 +368,12 @@ public final class TreeFileWriter {
       publishedFingerprints.forEach((staged, fingerprint) -> {
         appliedPaths.add(staged.originId() + "/" + staged.path());
         written.add(
-            new SaveFileRecord(staged.originId(), staged.path(), fingerprint, upload.sha256()));
+            new SaveFileRecord(
+                staged.originId(),
+                staged.path(),
+                fingerprint,
+                upload.hash().sha256(),
+                upload.hash().checksums()));
       });
       return intents.recordProgress(
           intent,
@@ -372,7 +390,7 @@ public final class TreeFileWriter {
                 staged.originId(),
                 staged.path(),
                 fingerprint,
-                upload.sha256(),
+                upload.hash().sha256(),
                 env.clock().instant(),
                 null);
         int sourceIndex = tree.sources().indexOf(staged.source());

@@ -11,6 +11,7 @@ import io.kintsugi.contract.catalog.CatalogWriteIntentContract.PendingReplica;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.ReleaseWriteIntents;
 import io.kintsugi.contract.catalog.CatalogWriteIntentContract.WriteIntent;
 import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.ExpectedFile;
 import io.kintsugi.core.FailureCode;
@@ -325,7 +326,12 @@ public final class WriteIntentReplayer {
       }
       var donor = donors.next();
       return StagedReplica.begin(
-              env, source, intent.key(), intent.sizeBytes(), old.replacementModifiedTime(donor))
+              env,
+              source,
+              intent.key(),
+              intent.sizeBytes(),
+              old.replacementModifiedTime(donor),
+              PathAttributes.NONE)
           .compose(staged ->
               copyAndVerify(staged, donor)
                   .map(staged)
@@ -338,7 +344,7 @@ public final class WriteIntentReplayer {
     private Future<Void> copyAndVerify(StagedReplica staged, FileReplica donor) {
       return copyContent(staged, donor)
           .map(copied -> {
-            if (!copied.sha256().equals(intent.sha256())) {
+            if (!copied.hash().sha256().equals(intent.sha256())) {
               throw KintsugiException.of(
                   FailureCode.CONFLICT,
                   "The replica on " + donor.originId() + " does not match the write intent");

@@ -1,6 +1,6 @@
 package io.kintsugi.origin.file;
 
-import io.kintsugi.common.Digests;
+import io.kintsugi.common.FileContentDigest;
 import io.kintsugi.contract.origin.OriginFileReadContract.FileHash;
 import io.kintsugi.contract.origin.OriginFileReadContract.HashFile;
 import io.kintsugi.core.ByteRateLimiter;
@@ -12,11 +12,9 @@ import io.kintsugi.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
 import java.time.Duration;
-import java.util.HexFormat;
 
-/// Computes the SHA-256 of a user file in rate-limited reads on the origin's I/O threads. Fails if
+/// Computes the hashes of a user file in rate-limited reads on the origin's I/O threads. Fails if
 /// the file changes in the process.
 public final class FileHasher {
   private static final Duration RECENT_WRITE_WINDOW = Duration.ofMinutes(1);
@@ -25,7 +23,7 @@ public final class FileHasher {
   private final FileOrigin origin;
   private final HashFile request;
   private final StorageDriver.ReadHandle file;
-  private final MessageDigest digest = Digests.newDigest("SHA-256");
+  private final FileContentDigest digest;
   private final Promise<FileHash> result = Promise.promise();
   private final ByteRateLimiter rateLimiter;
   private final long deadlineNanos;
@@ -36,6 +34,7 @@ public final class FileHasher {
     this.origin = origin;
     this.request = request;
     this.file = file;
+    digest = new FileContentDigest(request.fingerprint().sizeBytes());
     this.deadlineNanos = deadlineNanos;
     rateLimiter = new ByteRateLimiter(origin.env(), request::bytesPerSecond);
   }
@@ -73,7 +72,7 @@ public final class FileHasher {
         .run(() -> {
           var buffer = new byte[READ_BYTES];
           int bytesRead = file.read(ByteBuffer.wrap(buffer), offset);
-          digest.update(buffer, 0, bytesRead);
+          digest.update(ByteBuffer.wrap(buffer, 0, bytesRead));
           return bytesRead;
         })
         .onSuccess(this::onRead)
@@ -103,7 +102,7 @@ public final class FileHasher {
         .run(() -> FileStat.fingerprint(origin, request.path()))
         .onSuccess(current -> {
           if (current.equals(request.fingerprint()) && offset == current.sizeBytes()) {
-            result.complete(new FileHash(HexFormat.of().formatHex(digest.digest()), offset));
+            result.complete(digest.finish());
           } else {
             result.fail(FileStat.fileChanged(origin, request.path()));
           }

@@ -4,8 +4,10 @@ import io.kintsugi.common.Utf8Order;
 import io.kintsugi.contract.origin.OriginFileReadContract.FilePage;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.GetPathAttributes;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListFiles;
 import io.kintsugi.contract.origin.OriginFileReadContract.ListedFile;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileReadContract.UnreadablePath;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
@@ -15,6 +17,7 @@ import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.driver.TempFileNames;
 import io.kintsugi.origin.health.IoOperationType;
+import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.FileOrigin;
 import io.vertx.core.Future;
 import java.time.Duration;
@@ -36,6 +39,8 @@ public final class FileLister {
 
   /// A page ends after this many unreadable paths.
   private static final int MAX_UNREADABLE = 100;
+
+  private static final String LOST_AND_FOUND = "lost+found";
 
   private record ListingCursor(String directory, String after) {}
 
@@ -74,9 +79,17 @@ public final class FileLister {
                         ? listRecursive(request)
                         : origin.runChecked(() -> listChildren(request)))
                     .recover(cause ->
-                        origin.confirmFailure(
-                            IoOperationType.LIST, cause, request.requiredDirectory())))
+                        isProtectedLostAndFound(DriverErrorMapper.driverError(cause))
+                            ? Future.succeededFuture(new FilePage(List.of(), null))
+                            : origin.confirmFailure(
+                                IoOperationType.LIST, cause, request.requiredDirectory())))
         .recover(FileLister::emptyIfNotFound);
+  }
+
+  /// Only root may read this directory of an ext4 disk. It counts as empty, because no listing of
+  /// such a disk could be complete otherwise.
+  private static boolean isProtectedLostAndFound(@Nullable DriverError error) {
+    return error instanceof DriverError.AccessDenied(var name) && name.equals(LOST_AND_FOUND);
   }
 
   private static Future<FilePage> emptyIfNotFound(Throwable cause) {
@@ -175,7 +188,9 @@ public final class FileLister {
       for (var skipped : batch.unreadable()) {
         // The walker that restarts after a reserved directory will report later paths again.
         boolean willRevisit = restarted != null && Utf8Order.compare(skipped.path(), next) > 0;
-        if (!willRevisit && !UserFilePaths.isReserved(skipped.path())) {
+        if (!willRevisit
+            && !UserFilePaths.isReserved(skipped.path())
+            && !isProtectedLostAndFound(skipped.error())) {
           unreadable.add(
               new UnreadablePath(
                   skipped.path().substring(prefixLength), skipped.error().describe()));
@@ -236,5 +251,15 @@ public final class FileLister {
                 .recover(cause ->
                     origin.confirmFailure(
                         IoOperationType.READ, cause, request.requiredDirectory())));
+  }
+
+  public Future<PathAttributes> getAttributes(GetPathAttributes request) {
+    var path = UserFilePaths.requireValid(request.path());
+    return origin
+        .runChecked(() ->
+            origin.hasDirectories()
+                ? AttributeInheritance.readPath(origin.driver(), path)
+                : PathAttributes.NONE)
+        .recover(cause -> origin.confirmFailure(IoOperationType.READ, cause));
   }
 }

@@ -3,6 +3,8 @@ package io.kintsugi.origin.file;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.delta.FileFingerprint;
@@ -55,11 +57,19 @@ public final class FileQuarantine {
 
   /// Moves a file that is being removed to quarantine, which needs no extra space. Blocks.
   static void move(FileOrigin origin, String path) throws DriverException {
+    createDirectory(origin);
     var name = uniquePath(origin, path);
     origin.driver().move(path, name);
     if (origin.hasDirectories()) {
       origin.directories().syncParents(name);
       origin.driver().flushDirectory(DIRECTORY);
+    }
+  }
+
+  /// The directory is private, because a file may have been protected only by its parents. Blocks.
+  private static void createDirectory(FileOrigin origin) throws DriverException {
+    if (origin.hasDirectories()) {
+      origin.directories().create(DIRECTORY, UserFileAttributes.OWNER_ONLY);
     }
   }
 
@@ -78,7 +88,12 @@ public final class FileQuarantine {
   /// Copies the file and returns its quarantine path.
   public Future<String> save() {
     var name = quarantinePath(path, fingerprint);
-    return isAbsentOrIdentical(name)
+    return origin
+        .runChecked(() -> {
+          createDirectory(origin);
+          return name;
+        })
+        .compose(this::isAbsentOrIdentical)
         .compose(usable -> copyTo(usable ? name : uniquePath(origin, path)));
   }
 
@@ -143,7 +158,7 @@ public final class FileQuarantine {
         .compose(source ->
             origin
                 .runChecked(
-                    () -> origin.driver().createReplacing(name, fingerprint.sizeBytes()),
+                    () -> origin.driver().createPrivateReplacing(name, fingerprint.sizeBytes()),
                     origin::closeAsync)
                 .compose(file -> {
                   var buffer = ByteBuffer.allocate(READ_BYTES);
@@ -209,6 +224,8 @@ public final class FileQuarantine {
           if (origin.hasDirectories()) {
             origin.directories().syncParents(name);
           }
+          new AttributeInheritance(path, PathAttributes.NONE, AttributeInheritance.Purpose.COPY)
+              .apply(origin, file);
           file.publish();
           origin.driver().flushDirectory(DIRECTORY);
           return true;

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.file;
 
+import io.kintsugi.contract.origin.BlockChecksums;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
 import io.kintsugi.contract.origin.OriginFileReadContract.FoundFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.ReadFile;
@@ -28,6 +29,9 @@ public final class FileRangeReader extends RangeStreamer {
   private final StorageDriver.ReadHandle file;
   private final long startNanos;
 
+  /// The alignment of reads; 1 if they are not verified.
+  private final int blockBytes;
+
   private FileRangeReader(
       FileOrigin origin,
       ReadFile request,
@@ -40,6 +44,10 @@ public final class FileRangeReader extends RangeStreamer {
     this.file = file;
 
     this.startNanos = startNanos;
+    blockBytes =
+        request.checksums() == null
+            ? 1
+            : BlockChecksums.blockBytes(request.fingerprint().sizeBytes());
   }
 
   /// Opens the file and starts the stream.
@@ -101,11 +109,16 @@ public final class FileRangeReader extends RangeStreamer {
       return requireUnchanged().map(List.of());
     }
     if (offset == request.offset() && remainingBytes > READ_BYTES) {
-      file.adviseSequentialRead(offset, offset + remainingBytes);
+      file.adviseSequentialRead(blockStart(offset), blockEnd(offset + remainingBytes - 1));
     }
-    int length = (int) Math.min(READ_BYTES, remainingBytes);
+    var checksums = request.checksums();
+    int length =
+        (int) Math.min(checksums == null ? READ_BYTES : blockEnd(offset) - offset, remainingBytes);
     return origin
-        .run(() -> readFully(offset, length))
+        .run(() ->
+            checksums == null
+                ? ZeroCopyBuffers.wrap(readFully(offset, length))
+                : readVerified(offset, length, checksums))
         .compose(buffer -> {
           // Only the first read measures the origin; later ones also wait for the receiver.
           if (offset == request.offset() && !isEnded()) {
@@ -119,20 +132,46 @@ public final class FileRangeReader extends RangeStreamer {
         });
   }
 
-  private Buffer readFully(long offset, int length) throws DriverException {
+  private long blockStart(long offset) {
+    return offset - offset % blockBytes;
+  }
+
+  private long blockEnd(long offset) {
+    return Math.min(blockStart(offset) + blockBytes, request.fingerprint().sizeBytes());
+  }
+
+  /// Reads and verifies the whole block that contains the range. Blocks.
+  private Buffer readVerified(long offset, int length, BlockChecksums checksums)
+      throws DriverException {
+    long start = blockStart(offset);
+    var block = readFully(start, (int) (blockEnd(offset) - start));
+    if (!checksums.matches((int) (start / blockBytes), block)) {
+      // An ordinary concurrent write is not corruption.
+      checkFingerprint();
+      throw KintsugiException.of(
+          FailureCode.CORRUPT,
+          "File %s on origin %s does not match its checksum at offset %d"
+              .formatted(request.path(), origin.id(), start));
+    }
+    return ZeroCopyBuffers.wrap(block, (int) (offset - start), length);
+  }
+
+  private byte[] readFully(long offset, int length) throws DriverException {
     var bytes = new byte[length];
     if (file.read(ByteBuffer.wrap(bytes), offset) < length) {
       throw FileStat.fileChanged(origin, request.path());
     }
-    return ZeroCopyBuffers.wrap(bytes, 0, length);
+    return bytes;
   }
 
   private Future<Void> requireUnchanged() {
-    return origin.execute(() -> {
-      if (!FileStat.fingerprint(origin, request.path()).equals(request.fingerprint())) {
-        throw FileStat.fileChanged(origin, request.path());
-      }
-    });
+    return origin.execute(this::checkFingerprint);
+  }
+
+  private void checkFingerprint() throws DriverException {
+    if (!FileStat.fingerprint(origin, request.path()).equals(request.fingerprint())) {
+      throw FileStat.fileChanged(origin, request.path());
+    }
   }
 
   @Override

@@ -81,18 +81,21 @@ public final class FileStat {
   /// Creates the parents of `path` below `requiredDirectory`. The caller must sync them before
   /// publishing. Fails with [DriverError.AlreadyExists] if a parent is a file or link.
   public static void createParentDirectories(
-      FileOrigin origin, String requiredDirectory, String path) throws DriverException {
+      FileOrigin origin, String requiredDirectory, String path, AttributeInheritance inheritance)
+      throws DriverException {
     requireDirectory(origin, requiredDirectory);
     int start = requiredDirectory.isEmpty() ? 0 : requiredDirectory.length() + 1;
     for (int slash = path.indexOf('/', start); slash >= 0; slash = path.indexOf('/', slash + 1)) {
       if (!origin.hasDirectories()) {
         return;
       }
-      createDirectory(origin, path.substring(0, slash));
+      createDirectory(origin, path.substring(0, slash), inheritance);
     }
   }
 
-  private static void createDirectory(FileOrigin origin, String directory) throws DriverException {
+  private static void createDirectory(
+      FileOrigin origin, String directory, AttributeInheritance inheritance)
+      throws DriverException {
     try {
       if (origin.driver().stat(directory).kind() != StorageDriver.Kind.DIRECTORY) {
         throw new DriverException(new DriverError.AlreadyExists(directory));
@@ -101,7 +104,7 @@ public final class FileStat {
       if (!(e.error() instanceof DriverError.NotFound)) {
         throw e;
       }
-      origin.directories().create(directory);
+      origin.directories().create(directory, inheritance.forNew(directory));
     }
   }
 

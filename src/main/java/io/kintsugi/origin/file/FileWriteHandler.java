@@ -18,6 +18,7 @@ import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver;
 import io.kintsugi.origin.health.IoOperationType;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.FileOrigin;
@@ -37,9 +38,15 @@ public final class FileWriteHandler {
 
   private static final Duration IDLE_TIMEOUT = Duration.ofMinutes(10);
 
+  /// Space left for directories and file system metadata.
+  private static final long HEADROOM_BYTES = 1 << 20;
+
   private final FileOrigin origin;
   private final OriginIoStats ioStats;
   private final Map<String, StagedFile> stagedFiles = new HashMap<>();
+
+  /// The total size of the files that are being opened and are not staged yet.
+  private long openingBytes;
 
   public FileWriteHandler(FileOrigin origin, OriginIoStats ioStats) {
     this.origin = origin;
@@ -64,8 +71,18 @@ public final class FileWriteHandler {
           FailureCode.INVALID_REQUEST, "File size must not be negative: " + request.sizeBytes());
     }
     origin.markWritten();
-    return origin
-        .runCheckedWrite(() -> StagedFile.open(origin, request), origin::closeAsync)
+    long reservedBytes =
+        openingBytes + stagedFiles.values().stream().mapToLong(StagedFile::remainingBytes).sum();
+    var opened =
+        origin.runCheckedWrite(
+            () -> {
+              requireSpace(request, reservedBytes);
+              return StagedFile.open(origin, request);
+            },
+            origin::closeAsync);
+    openingBytes += request.sizeBytes();
+    return opened
+        .andThen(_ -> openingBytes -= request.sizeBytes())
         .recover(cause -> Future.failedFuture(recordBeginFailure(cause)))
         .map(file -> {
           var env = origin.env();
@@ -77,6 +94,18 @@ public final class FileWriteHandler {
           staged.startReceiving();
           return new StagingHandle(id, source.ticket());
         });
+  }
+
+  /// Refuses a file that will not fit while the writer can still choose another origin. The last
+  /// probe is too old for this decision. Blocks.
+  private void requireSpace(BeginFile request, long reservedBytes) throws DriverException {
+    var space = origin.driver().space();
+    boolean known = space.totalBytes() > 0 && !space.equals(StorageDriver.Space.UNKNOWN);
+    if (known
+        && (space.freeInodes() == 0
+            || space.freeBytes() - reservedBytes - HEADROOM_BYTES < request.sizeBytes())) {
+      throw new DriverException(new DriverError.NoSpace(request.path()));
+    }
   }
 
   /// A missing parent directory is reported as UNAVAILABLE, not as a missing file.

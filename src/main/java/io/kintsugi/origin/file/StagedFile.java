@@ -36,6 +36,7 @@ final class StagedFile {
   private final Promise<Void> received = Promise.promise();
   private final Promise<Void> closed = Promise.promise();
   private long writtenBytes;
+  private long storedBytes;
   private long flushedBytes;
   private long lastActivityNanos;
   private boolean sealed;
@@ -87,12 +88,13 @@ final class StagedFile {
       FileOrigin origin, BeginFile request, List<String> createdDirectories)
       throws DriverException {
     var path = request.path();
+    var inheritance = inheritance(request);
     var requiredDirectory = request.requiredDirectory();
     FileStat.requireAvailableDirectory(origin, requiredDirectory);
     int start = requiredDirectory.isEmpty() ? 0 : requiredDirectory.length() + 1;
     for (int slash = path.indexOf('/', start); slash >= 0; slash = path.indexOf('/', slash + 1)) {
       var directory = path.substring(0, slash);
-      if (createDirectory(origin, directory)) {
+      if (createDirectory(origin, directory, inheritance)) {
         createdDirectories.addFirst(directory);
       }
     }
@@ -100,13 +102,21 @@ final class StagedFile {
       requireNoDirectory(origin, path);
     }
     try {
-      return origin.driver().createReplacing(path, request.sizeBytes());
+      var driver = origin.driver();
+      return inheritance.forFile(origin) == null
+          ? driver.createReplacing(path, request.sizeBytes())
+          : inheritance.protect(origin, driver.createPrivateReplacing(path, request.sizeBytes()));
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.AlreadyExists) {
         throw pathConflict(origin, path + " is a directory", FailureReason.KEY_IS_DIRECTORY);
       }
       throw e;
     }
+  }
+
+  private static AttributeInheritance inheritance(BeginFile request) {
+    return new AttributeInheritance(
+        request.path(), request.counterpart(), AttributeInheritance.Purpose.UPLOAD);
   }
 
   private static KintsugiException pathConflict(
@@ -116,13 +126,14 @@ final class StagedFile {
   }
 
   /// Returns false if the directory already exists.
-  private static boolean createDirectory(FileOrigin origin, String directory)
+  private static boolean createDirectory(
+      FileOrigin origin, String directory, AttributeInheritance inheritance)
       throws DriverException {
     if (origin.hasDirectories() && isDirectory(origin, directory)) {
       return false;
     }
     try {
-      origin.directories().create(directory);
+      origin.directories().create(directory, inheritance.forNew(directory));
       return true;
     } catch (DriverException e) {
       if (e.error() instanceof DriverError.AlreadyExists) {
@@ -168,6 +179,11 @@ final class StagedFile {
     return request.sizeBytes();
   }
 
+  /// Returns how many bytes the file has yet to store.
+  long remainingBytes() {
+    return request.sizeBytes() - storedBytes;
+  }
+
   long lastActivityNanos() {
     return lastActivityNanos;
   }
@@ -195,6 +211,7 @@ final class StagedFile {
               "Received more bytes than declared for " + request.path()));
       return;
     }
+    long endOffset = writtenBytes;
     boolean flush = writtenBytes - flushedBytes >= FLUSH_BYTES;
     if (flush) {
       flushedBytes = writtenBytes;
@@ -208,6 +225,7 @@ final class StagedFile {
           return true;
         })
         .onSuccess(_ -> {
+          storedBytes = endOffset;
           lastActivityNanos = origin.env().nanos();
           if (!closed.future().isComplete()) {
             source.fetch(1);
@@ -251,6 +269,7 @@ final class StagedFile {
     if (origin.hasDirectories()) {
       origin.directories().syncParents(request.path());
     }
+    inheritance(request).apply(origin, file);
     var modified = request.modified();
     if (modified != null) {
       FileStat.trySetModifiedTime(origin, request.path(), file, modified);

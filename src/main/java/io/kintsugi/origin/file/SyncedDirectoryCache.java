@@ -1,10 +1,12 @@
 package io.kintsugi.origin.file;
 
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
 
 /// Tracks which directories of a file origin are known to be durable. Thread-safe.
 ///
@@ -22,9 +24,16 @@ public final class SyncedDirectoryCache {
   }
 
   /// Creates a directory and invalidates any entry for an earlier one of that name. Blocks.
-  void create(String directory) throws DriverException {
+  ///
+  /// @param attributes null for the backend's defaults
+  void create(String directory, @Nullable UserFileAttributes attributes) throws DriverException {
     synced.remove(directory);
-    driver.createDirectory(directory);
+    if (attributes == null) {
+      driver.createDirectory(directory);
+      return;
+    }
+    driver.createPrivateDirectory(directory);
+    driver.writeAttributes(directory, attributes.forDirectory());
   }
 
   /// Makes every directory on the path durable. Blocks.

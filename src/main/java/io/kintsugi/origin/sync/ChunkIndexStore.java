@@ -1,6 +1,7 @@
 package io.kintsugi.origin.sync;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.contract.origin.UserFileAttributes;
 import io.kintsugi.delta.ChunkIndexRecord;
 import io.kintsugi.delta.ChunkIndexRecord.Decoded;
 import io.kintsugi.delta.FileFingerprint;
@@ -65,7 +66,9 @@ final class ChunkIndexStore {
   /// be rebuilt.
   static long save(StorageDriver driver, ChunkIndexRecord record) {
     var bytes = record.encode();
-    try (var file = driver.createReplacing(cachePath(record.path()), bytes.length)) {
+    try (var file = driver.createPrivateReplacing(cachePath(record.path()), bytes.length)) {
+      // The index reveals the name of the file and hashes of its content.
+      file.setAttributes(UserFileAttributes.OWNER_ONLY);
       file.write(ByteBuffer.wrap(bytes));
       file.publish();
       return bytes.length;

@@ -1,5 +1,6 @@
 package io.kintsugi.origin.sync;
 
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncFile;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.delta.ChunkIndex;
@@ -11,6 +12,7 @@ import io.kintsugi.delta.FileFingerprint;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
 import io.kintsugi.driver.StorageDriver;
+import io.kintsugi.origin.file.AttributeInheritance;
 import io.kintsugi.origin.file.FileStat;
 import io.kintsugi.origin.file.UserFilePaths;
 import io.kintsugi.origin.runtime.FileOrigin;
@@ -36,6 +38,7 @@ final class FileSyncAttempt {
   private final SyncFile request;
   private final DeltaApplier.Source source;
   private final BaseFile base;
+  private final AttributeInheritance inheritance;
   private final FileSyncStats stats;
   private @Nullable DeltaApplier applier;
 
@@ -44,12 +47,19 @@ final class FileSyncAttempt {
       SyncFile request,
       DeltaApplier.Source source,
       BaseFile base,
+      PathAttributes sourceAttributes,
       FileSyncStats stats) {
     this.origin = origin;
     this.request = request;
     this.source = source;
     this.base = base;
     this.stats = stats;
+    var target = request.expectedTarget();
+    var purpose =
+        target != null && target.corrupt()
+            ? AttributeInheritance.Purpose.REPAIR
+            : AttributeInheritance.Purpose.COPY;
+    inheritance = new AttributeInheritance(request.path(), sourceAttributes, purpose);
   }
 
   void cancel(KintsugiException reason) {
@@ -69,7 +79,9 @@ final class FileSyncAttempt {
         .runChecked(
             () -> {
               createDirectories();
-              return origin.driver().createAssembling(path, basePath, chunkIndex().sizeBytes());
+              var driver = origin.driver();
+              return inheritance.protect(
+                  origin, driver.createAssembling(path, basePath, chunkIndex().sizeBytes()));
             },
             origin::closeAsync)
         .compose(file ->
@@ -83,7 +95,8 @@ final class FileSyncAttempt {
     origin.driver().createDirectory(ChunkIndexStore.DIRECTORY);
     var expectedTarget = request.expectedTarget();
     if (base.fingerprint() == null && expectedTarget != null) {
-      FileStat.createParentDirectories(origin, expectedTarget.requiredDirectory(), request.path());
+      FileStat.createParentDirectories(
+          origin, expectedTarget.requiredDirectory(), request.path(), inheritance);
     }
   }
 
@@ -157,6 +170,7 @@ final class FileSyncAttempt {
                   if (origin.hasDirectories()) {
                     origin.directories().syncParents(request.path());
                   }
+                  inheritance.apply(origin, file);
                   setModifiedTime(file);
                   file.publish();
                   origin.driver().flushDirectory(UserFilePaths.parent(request.path()));

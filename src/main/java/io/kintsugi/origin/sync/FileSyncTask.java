@@ -2,6 +2,9 @@ package io.kintsugi.origin.sync;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import io.kintsugi.contract.origin.OriginFileReadContract;
+import io.kintsugi.contract.origin.OriginFileReadContract.GetPathAttributes;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileSyncContract.IndexTrust;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncFile;
 import io.kintsugi.contract.origin.OriginFileSyncContract.SyncOutcome;
@@ -56,6 +59,7 @@ final class FileSyncTask {
   private SyncProgress progress = new SyncProgress("inspecting", 0, 0, null);
   private RuntimeEnvironment.Timer keepaliveTimer = () -> false;
   private boolean cancelled;
+  private PathAttributes sourceAttributes = PathAttributes.NONE;
   private @Nullable FileFingerprint targetFingerprint;
   private @Nullable ChunkIndexFetcher activeFetcher;
   private @Nullable FileSyncAttempt activeAttempt;
@@ -125,6 +129,7 @@ final class FileSyncTask {
     return origin
         .runChecked(this::inspectTarget)
         .compose(this::fetchSourceIndex)
+        .compose(this::fetchSourceAttributes)
         .compose(indexes ->
             origin
                 .run(() -> origin.driver().rangeCopySupport())
@@ -199,6 +204,19 @@ final class FileSyncTask {
           stats.sourceIndexCached = fetched.stats().readBytes() == 0;
           stats.indexBytes += fetched.stats().indexBytes();
           return new Indexes(fetched.record(), cachedTarget);
+        });
+  }
+
+  private Future<Indexes> fetchSourceAttributes(Indexes indexes) {
+    return origin
+        .env()
+        .bus()
+        .request(
+            OriginFileReadContract.GET_PATH_ATTRIBUTES.at(request.sourceOriginId()),
+            new GetPathAttributes(indexes.source().path()))
+        .map(attributes -> {
+          sourceAttributes = attributes;
+          return indexes;
         });
   }
 
@@ -343,6 +361,7 @@ final class FileSyncTask {
             new DeltaApplier.Source(
                 request.sourceOriginId(), indexes.source(), request.bytesPerSecond()),
             new FileSyncAttempt.BaseFile(targetFingerprint, reuseTarget),
+            sourceAttributes,
             stats);
     activeAttempt = attempt;
     return attempt.run(pieces, observer);

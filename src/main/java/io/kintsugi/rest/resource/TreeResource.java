@@ -100,7 +100,9 @@ public final class TreeResource {
     boolean writes = Boolean.TRUE.equals(body.flag("writes"));
     var copies = body.intValue("replication_factor", 1, MAX_REPLICATION_FACTOR);
     var maintenance = TreeMaintenanceResource.readPolicy(body, writes);
-    return new PutTree(name, sources, conflicts, ifMatch, writes, copies, maintenance);
+    boolean partialListings = Boolean.TRUE.equals(body.flag("partial_listings"));
+    return new PutTree(
+        name, sources, conflicts, ifMatch, writes, copies, maintenance, partialListings);
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
@@ -162,6 +164,7 @@ public final class TreeResource {
         .put("conflicts", tree.conflicts().toString())
         .put("writes", tree.writes())
         .put("replication_factor", tree.replicationFactor())
+        .put("partial_listings", tree.partialListings())
         .mergeIn(TreeMaintenanceResource.toJson(tree.effectiveMaintenance()))
         .put("created_at", ResponseEnvelope.time(tree.created()))
         .put("version", tree.version());

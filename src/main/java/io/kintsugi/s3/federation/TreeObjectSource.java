@@ -5,6 +5,7 @@ import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.Entry;
 import io.kintsugi.contract.TreeContract.EntryPage;
 import io.kintsugi.contract.TreeContract.FindEntry;
+import io.kintsugi.contract.TreeContract.GetTree;
 import io.kintsugi.contract.TreeContract.ListEntries;
 import io.kintsugi.contract.TreeContract.ReadEntry;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
@@ -109,12 +110,31 @@ record TreeObjectSource(RuntimeEnvironment env) implements ObjectSource {
             TreeContract.LIST_ENTRIES,
             new ListEntries(
                 bucket, listOptions.prefix(), listOptions.delimiter(), after, listOptions.max()))
+        .compose(
+            page -> page.complete() ? Future.succeededFuture(page) : acceptPartial(bucket, page))
         .map(page -> {
           addCompletenessHeaders(exchange, page.unreachable());
           if (page.asOf() != null) {
             exchange.addResponseHeader(AS_OF_HEADER, HttpHeaderFormat.formatDate(page.asOf()));
           }
           return toObjectPage(page);
+        });
+  }
+
+  /// Fails unless the tree opts in, because S3 clients treat an unlisted file as deleted.
+  private Future<EntryPage> acceptPartial(String bucket, EntryPage page) {
+    return env.bus()
+        .request(TreeContract.GET_TREE, new GetTree(bucket))
+        .map(tree -> {
+          if (tree.partialListings()) {
+            return page;
+          }
+          var origins = page.unreachable().stream().map(UnreachableOrigin::originId).toList();
+          throw S3GatewayException.of(
+              S3ErrorCode.SERVICE_UNAVAILABLE,
+              ("Cannot list all files of %s on origins %s. Run 'kintsugi trees files %s'"
+                      + " for the cause, or define the tree with --partial-listings.")
+                  .formatted(bucket, origins, bucket));
         });
   }
 

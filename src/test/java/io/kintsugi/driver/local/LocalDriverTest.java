@@ -61,35 +61,6 @@ class LocalDriverTest extends DriverConformance {
   }
 
   @Test
-  @DisplayName("replacements and copies preserve owner and mode")
-  void replacementPreservesOwnerAndMode() throws Exception {
-    var driver = new LocalDriver(directory);
-    var privateFile = Files.writeString(directory.resolve("letter"), "dear");
-    boolean root = Files.getAttribute(privateFile, "unix:uid").equals(0);
-    if (root) {
-      Files.setAttribute(privateFile, "unix:uid", 1234);
-      Files.setAttribute(privateFile, "unix:gid", 1235);
-    }
-    Files.setAttribute(privateFile, "unix:mode", 0600);
-    var before = Files.readAttributes(privateFile, "unix:mode,uid,gid");
-    try (var file = driver.createAssembling("aside", "letter", 4)) {
-      file.copy(0, 4);
-      file.publish();
-    }
-    assertThat(Files.readAttributes(directory.resolve("aside"), "unix:mode,uid,gid"))
-        .isEqualTo(before);
-    for (boolean assembled : new boolean[] {false, true}) {
-      try (var file =
-          assembled
-              ? driver.createAssembling("letter", null, 0)
-              : driver.createReplacing("letter", 0)) {
-        file.publish();
-      }
-      assertThat(Files.readAttributes(privateFile, "unix:mode,uid,gid")).isEqualTo(before);
-    }
-  }
-
-  @Test
   void mapsStrerrorMessages() {
     assertThat(ErrnoMapper.fromMessage("x", "No space left on device"))
         .isEqualTo(new DriverError.NoSpace("x"));

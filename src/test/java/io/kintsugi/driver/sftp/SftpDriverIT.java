@@ -77,19 +77,6 @@ class SftpDriverIT extends DriverConformance {
   }
 
   @Test
-  void replacementPreservesMode() throws Exception {
-    driver.createRoot();
-    var privateFile = Files.writeString(localRoot().resolve("letter"), "dear");
-    Files.setAttribute(privateFile, "unix:mode", 0600);
-    var before = Files.getAttribute(privateFile, "unix:mode");
-    try (var file = driver.createReplacing("letter", 0)) {
-      file.publish();
-    }
-    assertThat(privateFile).isEmptyFile();
-    assertThat(Files.getAttribute(privateFile, "unix:mode")).isEqualTo(before);
-  }
-
-  @Test
   void rejectsUnknownHostKey() {
     for (var hosts : new String[] {"wrong_hosts", "missing_hosts"}) {
       assertMisconfigured(server.withFiles("x", server.file("user"), server.file(hosts)), hosts);

@@ -41,7 +41,8 @@ class TreeMetadataCacheTest {
           1,
           false,
           1,
-          null);
+          null,
+          false);
 
   private TreeMetadataCache cache = new TreeMetadataCache(InstantSource.fixed(AT), 10_000_000);
 

@@ -32,7 +32,8 @@ class WriteTargetsTest {
           1,
           true,
           2,
-          null);
+          null,
+          false);
 
   private final Map<String, OriginState> states = new HashMap<>();
 

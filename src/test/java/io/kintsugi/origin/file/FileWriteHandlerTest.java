@@ -14,6 +14,7 @@ import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginFileReadContract;
 import io.kintsugi.contract.origin.OriginFileReadContract.FindFile;
 import io.kintsugi.contract.origin.OriginFileReadContract.Fingerprint;
+import io.kintsugi.contract.origin.OriginFileReadContract.PathAttributes;
 import io.kintsugi.contract.origin.OriginFileWriteContract;
 import io.kintsugi.contract.origin.OriginFileWriteContract.BeginFile;
 import io.kintsugi.contract.origin.OriginFileWriteContract.DiscardFile;
@@ -30,6 +31,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.driver.DriverError;
 import io.kintsugi.driver.DriverException;
+import io.kintsugi.driver.StorageDriver.Space;
 import io.kintsugi.driver.local.LocalDriver;
 import io.kintsugi.origin.ForwardingDriver;
 import io.kintsugi.origin.OriginFixture;
@@ -64,6 +66,11 @@ class FileWriteHandlerTest {
     SyncRecordingDriver(Path root, List<String> flushed) {
       super(new LocalDriver(root));
       this.flushed = flushed;
+    }
+
+    @Override
+    public Space space() {
+      return new Space(1L << 30, 1L << 30, -1);
     }
 
     /// Simulates a separate file system below `mounted/`.
@@ -148,7 +155,7 @@ class FileWriteHandlerTest {
   @DisplayName("B2: the required directory is never created or removed")
   void requiredDirectoryIsNeverCreatedOrRemoved() throws Exception {
     var beginFile = OriginFileWriteContract.BEGIN_FILE.at(ID);
-    var request = new BeginFile("disk/a/k", 1, null, "disk");
+    var request = new BeginFile("disk/a/k", 1, null, "disk", PathAttributes.NONE);
     assertFails(
         FailureCode.UNAVAILABLE, () -> fixture.request(beginFile, request), "no directory disk");
     assertThat(files.resolve("disk")).doesNotExist();
@@ -218,7 +225,9 @@ class FileWriteHandlerTest {
   void fileGetsRequestedModificationTime() throws Exception {
     var time = Instant.parse("2020-02-03T04:05:06.789Z");
     var handle =
-        fixture.request(OriginFileWriteContract.BEGIN_FILE.at(ID), new BeginFile("k", 3, time, ""));
+        fixture.request(
+            OriginFileWriteContract.BEGIN_FILE.at(ID),
+            new BeginFile("k", 3, time, "", PathAttributes.NONE));
     var stagingId = stage(handle, new byte[3]);
     fixture.request(OriginFileWriteContract.SEAL_FILE.at(ID), new SealFile(stagingId));
     assertThat(publish(stagingId, null).modified()).isEqualTo(time);
@@ -353,5 +362,25 @@ class FileWriteHandlerTest {
     assertFails(UNAVAILABLE, () -> begin("x", 1), "");
     assertFails(UNAVAILABLE, () -> publish(stagingId, null), "");
     assertThat(listFiles()).isEmpty();
+  }
+
+  @Test
+  void fileThatDoesNotFitBesideStagedFilesIsRefusedAtOnce() throws Exception {
+    var first = begin("a", 600 << 20);
+    assertFails(FailureCode.STORAGE_ERROR, () -> begin("b", 600 << 20), ID);
+    fixture.request(
+        OriginFileWriteContract.DISCARD_FILE.at(ID), new DiscardFile(first.stagingId()));
+    begin("b", 600 << 20);
+  }
+
+  @Test
+  void unpublishedFileThatACrashWouldLeaveIsPrivate() throws Exception {
+    Files.setAttribute(Files.writeString(files.resolve("k"), "old"), "unix:mode", 0600);
+    stageAndSeal("k", new byte[3]);
+    try (var all = Files.list(files)) {
+      assertThat(all)
+          .hasSize(2)
+          .allSatisfy(file -> assertThat(Files.getAttribute(file, "unix:mode")).isEqualTo(0100600));
+    }
   }
 }

@@ -56,6 +56,12 @@ public record S3ClientRequest(
     return new S3ClientRequest(method, key, query, copy, body, payloadHash);
   }
 
+  public S3ClientRequest withHeaders(Map<String, String> added) {
+    var copy = new TreeMap<>(headers);
+    copy.putAll(added);
+    return new S3ClientRequest(method, key, query, copy, body, payloadHash);
+  }
+
   /// Attaches a body that is covered by the signature.
   public S3ClientRequest withBody(byte[] bytes) {
     return new S3ClientRequest(method, key, query, headers, Buffer.buffer(bytes), sha256Hex(bytes));

@@ -6,10 +6,17 @@ import java.time.DateTimeException;
 import java.time.Instant;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
+import java.util.Locale;
+import java.util.Map;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /// A fully buffered S3 response.
 public record S3ClientResponse(int status, MultiMap headers, Buffer body) {
+  private static final Pattern METADATA_HEADER =
+      Pattern.compile("x-amz-meta-.*|cache-control|content-(type|disposition|encoding|language)");
+
   /// Also inspects the body, because long operations can fail after sending status 200.
   public boolean isSuccess() {
     return status / 100 == 2 && !(isXml() && S3ResponseParser.isError(body));
@@ -32,6 +39,15 @@ public record S3ClientResponse(int status, MultiMap headers, Buffer body) {
   /// Returns the ETag as sent, including quotes.
   public String etag() {
     return header("etag");
+  }
+
+  /// Returns the headers that were stored with the object, by lower-case name.
+  public Map<String, String> objectMetadata() {
+    return headers.names().stream()
+        .map(name -> name.toLowerCase(Locale.ROOT))
+        .filter(METADATA_HEADER.asMatchPredicate())
+        .distinct()
+        .collect(Collectors.toMap(name -> name, this::header));
   }
 
   public long contentLength() {

@@ -1,0 +1,84 @@
+package io.kintsugi.federation.read;
+
+import io.kintsugi.contract.catalog.CatalogTreeContract;
+import io.kintsugi.contract.catalog.CatalogTreeContract.FileRecord;
+import io.kintsugi.contract.catalog.CatalogTreeContract.GetBlockChecksums;
+import io.kintsugi.contract.model.ByteRange;
+import io.kintsugi.contract.origin.BlockChecksums;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.federation.lookup.FileReplica;
+import io.kintsugi.federation.maintenance.ReplicaVerifier;
+import io.vertx.core.Future;
+import io.vertx.core.Promise;
+import java.time.Duration;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+
+/// Provides the block checksums against which a read is verified.
+///
+/// A file can have a hash but no checksums, for example if an earlier release hashed it. It is then
+/// hashed again before it is served.
+public final class BlockChecksumLoader {
+  private static final Duration MAX_HASH_WAIT = Duration.ofSeconds(20);
+
+  private final RuntimeEnvironment env;
+  private final ReplicaVerifier verifier;
+  private final Map<FileReplica, Future<FileRecord>> hashing = new HashMap<>();
+
+  public BlockChecksumLoader(RuntimeEnvironment env, ReplicaVerifier verifier) {
+    this.env = env;
+    this.verifier = verifier;
+  }
+
+  /// Returns the checksums that cover the slice, or nothing if the replica has not been hashed.
+  Future<Optional<BlockChecksums>> load(FileReplica replica, ByteRange.Slice slice) {
+    var sha256 = replica.expectedSha256();
+    if (sha256 == null || slice.lengthBytes() == 0) {
+      return Future.succeededFuture(Optional.empty());
+    }
+    int blockBytes = BlockChecksums.blockBytes(replica.fingerprint().sizeBytes());
+    int first = (int) (slice.offset() / blockBytes);
+    int end = (int) Math.ceilDiv(slice.offset() + slice.lengthBytes(), blockBytes);
+    var request = new GetBlockChecksums(sha256, first, end - first);
+    return fetch(request)
+        .recover(cause ->
+            KintsugiException.from(cause).is(FailureCode.NOT_FOUND)
+                ? rehash(replica).compose(_ -> fetch(request))
+                : Future.failedFuture(cause))
+        .map(Optional::of);
+  }
+
+  private Future<BlockChecksums> fetch(GetBlockChecksums request) {
+    return env.bus().request(CatalogTreeContract.GET_BLOCK_CHECKSUMS, request);
+  }
+
+  /// Concurrent reads share one pass over the file, which continues if they stop waiting.
+  private Future<Void> rehash(FileReplica replica) {
+    Promise<Void> done = Promise.promise();
+    var timer =
+        env.after(
+            MAX_HASH_WAIT,
+            () ->
+                done.tryFail(
+                    KintsugiException.of(
+                        FailureCode.UNAVAILABLE, "The file is still being verified; retry later")));
+    hashing
+        .computeIfAbsent(replica, _ -> verifier.verifyNow(replica, 0))
+        .onComplete(result -> {
+          hashing.remove(replica);
+          timer.cancel();
+          if (result.failed()) {
+            done.tryFail(result.cause());
+          } else if (result.result().corruptSha256() != null) {
+            done.tryFail(
+                KintsugiException.of(FailureCode.CORRUPT, "The file does not match its hash"));
+          } else {
+            done.tryComplete();
+          }
+        });
+    return done.future();
+  }
+}
