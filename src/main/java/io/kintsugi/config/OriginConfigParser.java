@@ -7,6 +7,7 @@ import io.kintsugi.contract.origin.OriginRole;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.contract.origin.PoolConfig;
 import io.kintsugi.web.DurationFormat;
+import io.kintsugi.web.SizeFormat;
 import java.nio.file.InvalidPathException;
 import java.nio.file.Path;
 import java.util.HashMap;
@@ -63,9 +64,6 @@ final class OriginConfigParser {
           throw new StartupException(errorPrefix + error);
         });
     requireNonNegative(errorPrefix, "priority", table.priority);
-    requireNonNegative(errorPrefix, "reserve_bytes", table.reserveBytes);
-    requireNonNegative(errorPrefix, "capacity", table.capacity);
-    requireNonNegative(errorPrefix, "size_threshold", table.sizeThreshold);
     double cost = Objects.requireNonNullElse(table.costPerGb, 0.0);
     double weight = Objects.requireNonNullElse(table.weight, 1.0);
     if (cost < 0 || weight <= 0) {
@@ -81,10 +79,10 @@ final class OriginConfigParser {
         .enabled(table.enabled)
         .readEnabled(table.readEnabled)
         .writeEnabled(table.writeEnabled)
-        .reserveBytes(table.reserveBytes)
-        .capacityBytes(table.capacity)
+        .reserveBytes(parseSize(errorPrefix + "reserve_bytes", table.reserveBytes))
+        .capacityBytes(parseSize(errorPrefix + "capacity", table.capacity))
         .costPerGb(cost)
-        .sizeThresholdBytes(table.sizeThreshold)
+        .sizeThresholdBytes(parseSize(errorPrefix + "size_threshold", table.sizeThreshold))
         .weight(weight)
         .role(role == OriginRole.SHARDS ? null : role)
         .build();
@@ -98,6 +96,14 @@ final class OriginConfigParser {
                 "%sunknown %s '%s'; expected one of: %s"
                     .formatted(
                         errorPrefix, key, label, String.join(", ", LabeledEnum.labels(type)))));
+  }
+
+  private static @Nullable Long parseSize(String key, @Nullable String text) {
+    if (text == null) {
+      return null;
+    }
+    return SizeFormat.parseBytes(text)
+        .orElseThrow(() -> new StartupException(key + " " + SizeFormat.HINT + ", not " + text));
   }
 
   private static void requireNonNegative(String errorPrefix, String name, @Nullable Number value) {

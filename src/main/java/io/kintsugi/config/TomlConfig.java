@@ -101,15 +101,15 @@ record TomlConfig(
     @Nullable Boolean writeEnabled;
 
     @JsonProperty("reserve_bytes")
-    @Nullable Long reserveBytes;
+    @Nullable String reserveBytes;
 
-    @JsonProperty @Nullable Long capacity;
+    @JsonProperty @Nullable String capacity;
 
     @JsonProperty("cost_per_gb")
     @Nullable Double costPerGb;
 
     @JsonProperty("size_threshold")
-    @Nullable Long sizeThreshold;
+    @Nullable String sizeThreshold;
 
     @JsonProperty @Nullable Double weight;
 

@@ -256,9 +256,9 @@ final class GarbageCollector {
   }
 
   private void onOrphanLimitExceeded(String id, GcEligibility.TooManyOrphans exceeded) {
-    states.put(id, "skipped: " + exceeded.reason());
+    states.put(id, "skipped: " + exceeded.reason(id));
     if (overOrphanLimit.add(id)) {
-      LOG.warn("GC suspended origin={} reason={}", id, exceeded.reason());
+      LOG.warn("GC suspended origin={} reason={}", id, exceeded.reason(id));
       env.bus()
           .publish(
               GcContract.ORPHAN_LIMIT_EXCEEDED,

@@ -16,9 +16,9 @@ sealed interface GcEligibility {
   /// More than 1,000 files and more than 20% appear to be orphans, which suggests an outdated
   /// catalog.
   record TooManyOrphans(long orphans, long referencedFiles) implements GcEligibility {
-    String reason() {
-      return "%d of %d files appear to be orphans; check that the catalog is current, then run 'kintsugi gc run --confirm-orphans ORIGIN'"
-          .formatted(orphans, orphans + referencedFiles);
+    String reason(String originId) {
+      return "%d of %d files appear to be orphans; check that the catalog is current, then run 'kintsugi gc run --confirm-orphans %s'"
+          .formatted(orphans, orphans + referencedFiles, originId);
     }
   }
 

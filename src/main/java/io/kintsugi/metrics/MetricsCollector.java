@@ -217,18 +217,13 @@ final class MetricsCollector {
     var all = origins.values();
     set(MetricDefinition.ORIGINS, all.size());
     set(MetricDefinition.ORIGINS_HEALTHY, all.stream().filter(MetricsCollector::isHealthy).count());
-    var withCapacity = all.stream().filter(MetricsCollector::reportsCapacity).toList();
+    var withCapacity = all.stream().filter(OriginState::reportsCapacity).toList();
     set(
         MetricDefinition.ORIGIN_BYTES,
         withCapacity.stream().mapToLong(OriginState::totalBytes).sum());
     set(
         MetricDefinition.ORIGIN_FREE_BYTES,
         withCapacity.stream().mapToLong(OriginState::freeBytes).sum());
-  }
-
-  /// Capacity is unknown before the first probe, and some servers never report it.
-  static boolean reportsCapacity(OriginState origin) {
-    return origin.totalBytes() > 0 && origin.totalBytes() < Long.MAX_VALUE;
   }
 
   static boolean isHealthy(OriginState origin) {

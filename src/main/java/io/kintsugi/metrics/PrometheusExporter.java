@@ -96,7 +96,7 @@ final class PrometheusExporter implements AutoCloseable {
     gauge("origin_latency_p50_seconds", "Median latency of recent operations", tags, p50);
     gauge("origin_latency_p99_seconds", "99th percentile latency of recent operations", tags, p99);
     gauge("origin_consecutive_failures", "Failures since the last success", tags, failures);
-    if (MetricsCollector.reportsCapacity(origin)) {
+    if (origin.reportsCapacity()) {
       gauge("origin_capacity_bytes", "Capacity of the origin", tags, origin.totalBytes());
       gauge("origin_free_bytes", "Free space of the origin", tags, origin.freeBytes());
     }

@@ -110,7 +110,8 @@ final class AutoScanScheduler {
     var cause = due.spec().cause();
     env.bus()
         .request(CatalogScanContract.LIST_PARTITIONS, new ListPartitions())
-        .compose(units -> coordinator.createScan(due.spec(), due.priority(), units.objects()))
+        .compose(units ->
+            coordinator.createScan(due.spec(), due.priority(), units.objects(), units.bytes()))
         .onSuccess(_ ->
             replacementScanDue = replacementScanDue && cause != ScanSpec.Trigger.ORIGIN_REPLACED)
         .onFailure(failure ->

@@ -115,13 +115,14 @@ final class ScanCoordinator {
     return new SubsystemStatus(NAME, status, lastCheck, problem);
   }
 
-  Future<ScanRun> createScan(ScanSpec spec, Priority priority, long objectsTotal) {
+  Future<ScanRun> createScan(ScanSpec spec, Priority priority, long objectsTotal, long bytesTotal) {
     return env.bus()
         .request(
             CatalogScanContract.CREATE_SCAN,
             new CreateScan(JsonCodec.encodeToString(spec), priority))
         .map(row -> {
-          var waiting = new ScanStateMachine.Waiting(ScanCheckpoint.initial(objectsTotal));
+          var waiting =
+              new ScanStateMachine.Waiting(ScanCheckpoint.initial(objectsTotal, bytesTotal));
           var run = runs.computeIfAbsent(row.scanId(), _ -> new ScanRun(env, row, spec, waiting));
           LOG.atInfo()
               .addKeyValue("task", row.scanId())

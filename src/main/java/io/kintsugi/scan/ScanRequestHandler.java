@@ -91,7 +91,7 @@ final class ScanRequestHandler {
         .compose(_ -> estimateSize(spec))
         .compose(size ->
             coordinator
-                .createScan(spec, request.priority(), size.objects())
+                .createScan(spec, request.priority(), size.objects(), size.bytes())
                 .map(run ->
                     new ScanStarted(
                         run.scanId(),

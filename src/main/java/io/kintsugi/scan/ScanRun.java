@@ -198,14 +198,12 @@ final class ScanRun {
   ScanStatus status() {
     var checkpoint = ScanStateMachine.checkpointOf(state, activeMillis());
     var inner = state instanceof ScanStateMachine.Paused(var previous) ? previous : state;
-    var counters =
-        inner instanceof ScanStateMachine.Scanning scanning
-            ? scanning.totalCounters()
-            : checkpoint.counters();
+    var counters = checkpoint.counters();
     double fraction = checkpoint.fraction();
     if (inner instanceof ScanStateMachine.Scanning scanning) {
-      double running = tasks.stream().mapToDouble(ScanTask::fraction).sum();
-      fraction += running / Math.max(1, scanning.units().size());
+      long runningBytes = tasks.stream().mapToLong(ScanTask::scannedBytes).sum();
+      counters = scanning.totalCounters().plusBytes(runningBytes);
+      fraction = ScanStateMachine.fraction(scanning, runningBytes);
     }
     var status = visibleStatus();
     return new ScanStatus(

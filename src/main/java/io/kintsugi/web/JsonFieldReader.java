@@ -157,6 +157,20 @@ public final class JsonFieldReader {
     return value.longValue();
   }
 
+  /// Reads a number of bytes, or a size with a unit such as `500GB`.
+  public @Nullable Long sizeBytes(String name, long min) {
+    var value = value(name);
+    if (value == null || value.isIntegralNumber()) {
+      return longValue(name, min, Long.MAX_VALUE);
+    }
+    var bytes = SizeFormat.parseBytes(value.asText());
+    if (bytes.isEmpty() || bytes.getAsLong() < min) {
+      reject(name, SizeFormat.HINT + ", not " + describe(value));
+      return null;
+    }
+    return bytes.getAsLong();
+  }
+
   public @Nullable Integer intValue(String name, int min, int max) {
     var value = longValue(name, min, max);
     return value == null ? null : Math.toIntExact(value);

@@ -371,6 +371,11 @@ class CatalogOutageIT {
         .isEmpty();
   }
 
+  @Test
+  void clearingLostMarkOfHealthyOriginCreatesNoOutage() {
+    assertThat(catalog.call(MARK_LOST, new MarkLost("o3", false, SINCE)).outages()).isEmpty();
+  }
+
   private Segment putNarrowSegment(String key) {
     catalog.call(
         UPDATE_BUCKET, new UpdateBucket(bucket, new ErasureLayout(4, 1), null, null, null, null));

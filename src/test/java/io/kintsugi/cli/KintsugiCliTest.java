@@ -1,6 +1,7 @@
 package io.kintsugi.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 
 import com.sun.net.httpserver.HttpServer;
 import io.kintsugi.cli.command.PolicyCommand;
@@ -17,6 +18,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -27,6 +30,8 @@ import picocli.CommandLine;
 /// Tests the CLI's help, error messages and exit codes (F8).
 class KintsugiCliTest {
   private record Result(int code, String out, String err) {}
+
+  private record Response(int status, String body) {}
 
   private static Result run(String... args) {
     var out = new ByteArrayOutputStream();
@@ -138,13 +143,21 @@ class KintsugiCliTest {
   }
 
   private static Result runWithResponse(int status, String text, String... args) throws Exception {
+    return runWithResponses(List.of(new Response(status, text)), args);
+  }
+
+  /// Returns the responses in order and then repeats the last one.
+  private static Result runWithResponses(List<Response> responses, String... args)
+      throws Exception {
     var node = HttpServer.create(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0), 0);
-    var response = text.getBytes(StandardCharsets.UTF_8);
+    var requests = new AtomicInteger();
     node.createContext(
         "/",
         exchange -> {
           try (exchange) {
-            exchange.sendResponseHeaders(status, response.length);
+            var next = responses.get(Math.min(requests.getAndIncrement(), responses.size() - 1));
+            var response = next.body().getBytes(StandardCharsets.UTF_8);
+            exchange.sendResponseHeaders(next.status(), response.length);
             exchange.getResponseBody().write(response);
           }
         });
@@ -285,5 +298,83 @@ class KintsugiCliTest {
     }
     bar.end();
     assertThat(out.toString(StandardCharsets.UTF_8).lines()).hasSize(11);
+  }
+
+  @Test
+  void commandsQuotedInMessagesAreValid() throws Exception {
+    var quoted = Pattern.compile("'(?:bin/)?kintsugi (?!dev)([^'\"\n]+)'");
+    var commands = new ArrayList<String>();
+    try (var paths = Files.walk(Path.of("src/main/java"))) {
+      for (var path : paths.filter(Files::isRegularFile).toList()) {
+        var source =
+            Files.readString(path)
+                .replaceAll("\"\\s*\\+\\s*\"", "")
+                .replaceAll("\"\\s*\\+\\s*[\\w.()]+\\s*\\+\\s*\"|%[sd]", "1");
+        quoted.matcher(source).results().forEach(match -> commands.add(match.group(1)));
+      }
+    }
+    assertThat(commands).isNotEmpty();
+    for (var command : commands) {
+      var cli = new CommandLine(new KintsugiCli(System.out, System.err));
+      assertThatCode(() -> cli.parseArgs(command.split(" ", -1)))
+          .as(command)
+          .doesNotThrowAnyException();
+    }
+  }
+
+  @Test
+  void originHelpListsFieldsOfEachKind() {
+    assertThat(run("origins", "add", "--help").out())
+        .containsSubsequence("smb", "host share user", "sftp", "known_hosts", "secret_key", "role");
+  }
+
+  private static final String ORIGINS =
+      """
+      {"origins": [{"role": "shards", "total_bytes": 5000, "free_bytes": 2000},
+                   {"role": "shards", "total_bytes": null, "free_bytes": null},
+                   {"role": "files", "total_bytes": 9000, "free_bytes": 9000}]}
+      """;
+
+  private static Result runStatus(Response durability) throws Exception {
+    var health = new Response(200, "{\"status\":\"Degraded\"}");
+    return runWithResponses(List.of(health, new Response(200, ORIGINS), durability), "status");
+  }
+
+  @Test
+  void statusShowsCapacityObjectsAndWeakestBucket() throws Exception {
+    var durability =
+        """
+        {"objects": 7, "bytes": 1500, "buckets": [
+          {"bucket": "a", "objects": 3, "survives_losses": 2},
+          {"bucket": "b", "objects": 4, "survives_losses": 1, "warning": "Cannot reach nas"}]}
+        """;
+    assertThat(runStatus(new Response(200, durability)).out())
+        .contains("2.0 kB free of 5.0 kB", "unknown on 1 of 2 origins", "7 (1.5 kB)")
+        .contains("1 further shard loss (weakest bucket: b)", "Cannot reach nas");
+  }
+
+  @Test
+  void statusShowsHealthWhileCatalogIsUnavailable() throws Exception {
+    assertThat(runStatus(new Response(503, "{\"message\":\"fenced\"}")).out())
+        .contains("Degraded", "Durability  unknown: fenced");
+  }
+
+  @Test
+  void unknownFreeSpaceIsNotShownAsNumber() throws Exception {
+    assertThat(runWithData(ORIGINS, "origins").out()).contains("2.0 kB", "unknown");
+  }
+
+  @Test
+  void watchedTreeVerificationFailsOnCorruptionAndPrintsOnlyJson() throws Exception {
+    var running = new Response(200, "{\"verification\":{\"status\":\"running\"}}");
+    var ended = "{\"verification\":{\"status\":\"completed\",\"corrupt\":1},\"corrupt\":[%s]}";
+    var repaired = new Response(200, ended.formatted(""));
+    var result =
+        runWithResponses(List.of(running, repaired), "trees", "verify", "a", "--watch", "--json");
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(AdminApiClient.readTree(result.out()))
+        .isEqualTo(AdminApiClient.readTree(repaired.body()));
+    var lost = ended.formatted("{\"status\":\"unrecoverable\"}");
+    assertThat(runWithData(lost, "trees", "verify", "a", "--watch").code()).isEqualTo(3);
   }
 }

@@ -145,7 +145,7 @@ class TomlConfigTest {
             id = "d1"
             path = "/mnt/1"
             enabled = false
-            capacity = 1000
+            capacity = "1kB"
             cost_per_gb = 0.023
             size_threshold = 65536
             read_enabled = false
@@ -181,7 +181,7 @@ class TomlConfigTest {
                 "id = \"a\"\nkind = \"s3\"\nbucket = \"b\"\nsecret_key = \"s\"",
                     "secret_key is a credential",
                 "id = \"a\"\nkind = \"sftp\"\nuser = \"u\"\npath = \"/\"", "host is missing",
-                "id = \"a\"\npath = \"/x\"\ncapacity = -1", "capacity must not be negative",
+                "id = \"a\"\npath = \"/x\"\ncapacity = -1", "capacity must be a number of bytes",
                 "id = \"a\"\npath = \"/x\"\npriority = -1", "priority must not be negative",
                 "path = \"/x\"", "an entry has no id")
             .entrySet()) {

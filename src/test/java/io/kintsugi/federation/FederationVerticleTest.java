@@ -563,7 +563,7 @@ class FederationVerticleTest {
             request(
                 TreeContract.PUT_TREE,
                 new PutTree("b-2", List.of(new Source("x", "", 1)), ConflictPolicy.PRIORITY, null)),
-        "role files, not x");
+        "role=files, not x");
     request(TreeContract.DELETE_TREE, new DeleteTree("b-1"));
     assertFails(FailureCode.NOT_FOUND, () -> list("", null, null, 1), "b-1");
   }

@@ -165,7 +165,7 @@ class FederatedReadIT {
                 TREE,
                 "{\"sources\":[{\"origin\":\"tape\"},{\"origin\":\"disk\",\"path\":\"a/../b\"}]}",
                 400))
-        .contains("role files, not tape", "a/../b");
+        .contains("role=files, not tape", "a/../b");
     assertThat(
             rest.expectError(
                 "PUT", TREE, "{\"sources\":[{\"origin\":\"old\",\"path\":\"pictuers\"}]}", 400))

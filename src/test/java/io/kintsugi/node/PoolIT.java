@@ -98,7 +98,7 @@ class PoolIT {
     var before = rest.get("/api/v1/pool/stats");
     assertThat(before.path("total_backends").asInt()).isEqualTo(DISKS);
     assertThat(before.path("healthy_backends").asInt()).isEqualTo(DISKS);
-    patchOrigin("disk-1", "{\"capacity\":1000000000,\"cost_per_gb\":0.023}");
+    patchOrigin("disk-1", "{\"capacity\":\"1GB\",\"cost_per_gb\":0.023}");
     var stats = rest.get("/api/v1/origins/disk-1/stats");
     assertThat(stats.path("capacity").asLong()).isEqualTo(1_000_000_000);
     var pool = rest.get("/api/v1/pool/stats");

@@ -38,6 +38,7 @@ import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.OriginMarker;
 import io.kintsugi.origin.config.CredentialCipher;
+import io.kintsugi.origin.health.ShardOriginProbeResult;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.io.IOException;
@@ -171,7 +172,7 @@ class OriginRegistryTest {
         () -> create(OriginDefinition.of("disk-9", OriginKind.LOCAL, Map.of("path", "mnt/disk"))),
         "must be absolute");
     Files.createDirectories(fixture.root("disk-3").resolve("holiday"));
-    assertFails(CONFLICT, () -> create(local("disk-3")), "does not know");
+    assertFails(CONFLICT, () -> create(local("disk-3")), "not empty", "role=files");
     assertFails(INVALID_REQUEST, () -> create(local("Disk 4")), "Invalid origin id");
     assertFails(
         INVALID_REQUEST,
@@ -546,5 +547,24 @@ class OriginRegistryTest {
     fixture.start();
     awaitPath("d", "c", MarkerState.OURS);
     assertThat(fixture.registry.definitions).containsOnlyKeys("c", "d");
+  }
+
+  @Test
+  void unwritablePathIsRejectedAndItsIdStaysAvailable() throws Exception {
+    fixture.origin("disk-1").start();
+    // Not even root can create a directory here.
+    var unwritable = OriginDefinition.of("disk-2", OriginKind.LOCAL, Map.of("path", "/proc/disk"));
+    assertFails(CONFLICT, () -> create(unwritable), "/proc/disk", "not writable");
+    assertThat(fixture.registry.definitions).isEmpty();
+    assertThat(create(local("disk-2")).state().writable()).isTrue();
+  }
+
+  @Test
+  void originCanBeAddedAfterCrashDuringWriteTest() throws Exception {
+    fixture.origin("disk-1").start();
+    var root = Files.createDirectories(fixture.root("disk-2"));
+    var leftover = Files.createFile(root.resolve(ShardOriginProbeResult.WRITE_TEST_FILE));
+    assertThat(create(local("disk-2")).state().writable()).isTrue();
+    assertThat(leftover).doesNotExist();
   }
 }

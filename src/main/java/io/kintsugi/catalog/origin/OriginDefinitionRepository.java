@@ -205,7 +205,8 @@ public final class OriginDefinitionRepository {
                             "segments",
                             Long.toString(segments),
                             "hint",
-                            "Drain the origin first, or set force=true if its data is lost."));
+                            "Drain the origin first, or use --force (REST: force=true) if its data"
+                                + " is lost."));
               }
               var removed = new OriginOutageRepository.OriginChange(id);
               return drop(tx, removed)
@@ -224,7 +225,9 @@ public final class OriginDefinitionRepository {
                         .formatted(request.originId(), String.join(", ", names)),
                     FailureReason.ORIGIN)
                 .withDetails(
-                    Map.of("hint", "Remove it from their sources first, or set force=true."));
+                    Map.of(
+                        "hint",
+                        "Remove it from their sources first, or use --force (REST: force=true)."));
           }
           return names;
         });

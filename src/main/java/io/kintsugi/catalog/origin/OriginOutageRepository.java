@@ -45,9 +45,12 @@ public final class OriginOutageRepository {
 
   private static final String MARK_LOST =
       """
-      INSERT INTO origin_outage (origin_id, since, marked_lost) VALUES ($1, $2, $3)
-      ON CONFLICT (origin_id) DO UPDATE SET marked_lost = $3
+      INSERT INTO origin_outage (origin_id, since, marked_lost) VALUES ($1, $2, true)
+      ON CONFLICT (origin_id) DO UPDATE SET marked_lost = true
       """;
+
+  private static final String UNMARK_LOST =
+      "UPDATE origin_outage SET marked_lost = false WHERE origin_id = $1";
 
   /// Finds origins that have the only copy of a shard. If all copies are on the given origins, only
   /// the one that went down last counts, so that successive failures are not treated as
@@ -132,12 +135,11 @@ public final class OriginOutageRepository {
   }
 
   public static Future<?> markLost(SqlClient client, MarkLost request) {
+    if (!request.lost()) {
+      return Database.run(client, UNMARK_LOST, request.originId());
+    }
     return Database.run(
-        client,
-        MARK_LOST,
-        request.originId(),
-        request.at().atOffset(ZoneOffset.UTC),
-        request.lost());
+        client, MARK_LOST, request.originId(), request.at().atOffset(ZoneOffset.UTC));
   }
 
   public static Future<?> deleteOutage(SqlClient client, OriginChange origin) {

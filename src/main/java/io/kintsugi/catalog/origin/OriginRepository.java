@@ -148,8 +148,8 @@ public final class OriginRepository {
                             Long.toString(segments),
                             "hint",
                             "Check that the correct disks are mounted. If this disk is lost, remove"
-                                + " the origin with force=true and add the new disk under another"
-                                + " id."));
+                                + " the origin with --force (REST: force=true) and add the new disk"
+                                + " under another id."));
               }
               return null;
             })

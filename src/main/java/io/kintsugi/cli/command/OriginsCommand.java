@@ -107,6 +107,7 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
 
   @Command(
       mixinStandardHelpOptions = true,
+      modelTransformer = OriginFieldsHelp.class,
       description = "Tests and adds an origin: 'add ID KIND path=/mnt/disk priority=10'.")
   int add(
       @Parameters(index = "0", paramLabel = "ORIGIN") String id,
@@ -126,8 +127,8 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
 
   @Command(
       mixinStandardHelpOptions = true,
-      description =
-          "Updates an origin: 'set ID priority=10 write_enabled=false capacity=1000000000'.")
+      modelTransformer = OriginFieldsHelp.class,
+      description = "Updates an origin: 'set ID priority=10 write_enabled=false capacity=500GB'.")
   int set(
       @Parameters(index = "0", paramLabel = "ORIGIN") String id,
       @Parameters(index = "1..*", paramLabel = "FIELD=VALUE") @Nullable Map<String, String> fields,
@@ -284,7 +285,9 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
           origin.path("marker").asText("-"),
           // For a file origin, writability is configured per tree.
           files ? "-" : origin.path("writable").asText("-"),
-          UnitFormat.bytes(origin.path("free_bytes").asLong()),
+          origin.hasNonNull("free_bytes")
+              ? UnitFormat.bytes(origin.path("free_bytes").asLong())
+              : "unknown",
           origin.hasNonNull("reason") ? origin.path("reason").asText() : "-");
     }
     return table;

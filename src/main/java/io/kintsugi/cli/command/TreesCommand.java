@@ -1,5 +1,6 @@
 package io.kintsugi.cli.command;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
@@ -172,7 +173,7 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
     var path = PATH + "/" + AdminApiClient.escape(name) + "/verify";
     var data = status ? api().get(path) : api().post(path, AdminApiClient.object());
     if (watch) {
-      var bar = new ProgressBar(out(), name);
+      var bar = new ProgressBar(root().json() ? err() : out(), name);
       while (data.path("verification").path("status").asText().equals("running")) {
         bar.show(0, TreeVerificationPrinter.summary(data.path("verification")));
         TaskPoller.pause();
@@ -181,10 +182,21 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
       bar.end();
     }
     var result = data;
-    int exitCode = root().print(result, () -> TreeVerificationPrinter.print(out(), result));
-    return watch && !TreeVerificationPrinter.isComplete(result)
-        ? KintsugiCli.EXIT_FAILED
-        : exitCode;
+    root().print(result, () -> TreeVerificationPrinter.print(out(), result));
+    return watch ? verificationExitCode(result) : KintsugiCli.EXIT_OK;
+  }
+
+  /// Corruption is a failure even if it is already repaired, so that the result does not depend on
+  /// whether the repair or the verification ends first.
+  private static int verificationExitCode(JsonNode status) {
+    var corrupt = status.path("corrupt");
+    if (corrupt.findValuesAsText("status").contains("unrecoverable")) {
+      return KintsugiCli.EXIT_DATA_LOSS;
+    }
+    boolean intact = corrupt.isEmpty() && status.at("/verification/corrupt").asLong() == 0;
+    return intact && TreeVerificationPrinter.isComplete(status)
+        ? KintsugiCli.EXIT_OK
+        : KintsugiCli.EXIT_FAILED;
   }
 
   @Command(

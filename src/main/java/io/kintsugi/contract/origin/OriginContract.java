@@ -213,6 +213,11 @@ public final class OriginContract {
       return marker == MarkerState.OURS;
     }
 
+    /// Capacity is unknown before the first probe, and some backends never report it.
+    public boolean reportsCapacity() {
+      return totalBytes > 0 && totalBytes < Long.MAX_VALUE;
+    }
+
     /// Returns whether the origin is owned and known to respond.
     public boolean online() {
       return owned() && health.isUp();

@@ -46,6 +46,10 @@ public enum OriginKind implements LabeledEnum {
     return splitNames(required);
   }
 
+  public List<String> optionalSettings() {
+    return splitNames(optional);
+  }
+
   private static List<String> splitNames(String joined) {
     return joined.isEmpty() ? List.of() : List.of(joined.split(" ", -1));
   }
@@ -57,7 +61,7 @@ public enum OriginKind implements LabeledEnum {
   /// Returns all settings that this kind accepts.
   public Set<String> settings() {
     var all = new LinkedHashSet<>(requiredSettings());
-    all.addAll(splitNames(optional));
+    all.addAll(optionalSettings());
     all.add(WATCH);
     for (var credential : credentialNames()) {
       all.add(credential + "_file");

@@ -20,9 +20,6 @@ final class S3UsageTracker {
   private static final Logger LOG = LoggerFactory.getLogger(S3UsageTracker.class);
   private static final Duration RECOUNT_INTERVAL = Duration.ofHours(1);
 
-  /// The capacity reported for a bucket without a quota: 1 PiB.
-  private static final long UNLIMITED_BYTES = 1L << 50;
-
   private final S3BucketOperations bucket;
   private final AtomicBoolean counting = new AtomicBoolean();
   private final AtomicLong writtenBytes = new AtomicLong();
@@ -39,7 +36,7 @@ final class S3UsageTracker {
     bucket.requireOpen("");
     long quota = bucket.settings().quotaBytes();
     if (quota == 0) {
-      return new Space(UNLIMITED_BYTES, UNLIMITED_BYTES, -1);
+      return Space.UNKNOWN;
     }
     boolean due = !counted || System.nanoTime() - countedNanos > RECOUNT_INTERVAL.toNanos();
     if (due && !closed && counting.compareAndSet(false, true)) {

@@ -40,7 +40,7 @@ public final class TreeDefinitionValidator {
       if (!isFileOrigin.test(source.originId())) {
         errors.put(
             "sources[" + i + "].origin",
-            "must name an origin with role files, not " + source.originId());
+            "must name an origin added with role=files, not " + source.originId());
       }
       if (!path.isEmpty() && (path.length() > MAX_PATH_CHARS || !TreePathMapper.isValidKey(path))) {
         errors.put("sources[" + i + "].path", "is not a valid relative path: " + source.path());

@@ -29,8 +29,11 @@ public record ShardOriginProbeResult(
   private static final Set<String> DATA_DIRECTORIES =
       Set.of(StoragePaths.OBJECTS, PackName.DIRECTORY, "journal");
 
-  /// Created by the file system, so a root that contains only this is empty.
-  private static final String LOST_AND_FOUND = "lost+found";
+  /// Written and removed before an origin is added. A crash can leave it behind.
+  public static final String WRITE_TEST_FILE = "kintsugi-write-test";
+
+  /// A root that contains only these names is empty.
+  private static final Set<String> IGNORED_NAMES = Set.of("lost+found", WRITE_TEST_FILE);
 
   public static ShardOriginProbeResult failed(String reason) {
     return withoutRoot(new Observation.Failed(reason, false));
@@ -82,7 +85,7 @@ public record ShardOriginProbeResult(
   }
 
   private static RootContent classifyContent(List<String> names) {
-    var relevant = names.stream().filter(name -> !name.equals(LOST_AND_FOUND)).toList();
+    var relevant = names.stream().filter(name -> !IGNORED_NAMES.contains(name)).toList();
     if (relevant.isEmpty()) {
       return RootContent.EMPTY;
     }

@@ -113,10 +113,14 @@ public final class OriginMarkerPolicy {
           MarkerState.BLANK, "the marker is missing; if this is a new disk, replace the origin");
     }
     if (content != RootContent.EMPTY) {
-      return foreign(
+      var reason =
           facts.catalogEmpty()
               ? "origin holds data that this catalog does not know"
-              : "the root directory is not empty and has no marker");
+              : "the root directory is not empty and has no marker";
+      return foreign(
+          content == RootContent.UNRECOGNIZED
+              ? reason + "; to serve existing files in a tree, use role=files"
+              : reason);
     }
     return row == null ? new Step.SaveNew(null) : new Step.WriteMarker();
   }

@@ -24,6 +24,7 @@ import io.kintsugi.origin.health.FileOriginProbeResult;
 import io.kintsugi.origin.health.ShardOriginProbeResult;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.CatalogFacts;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Observation;
+import io.kintsugi.origin.registry.OriginMarkerPolicy.RootContent;
 import io.kintsugi.origin.registry.OriginMarkerPolicy.Step;
 import io.kintsugi.origin.runtime.DriverErrorMapper;
 import io.kintsugi.origin.runtime.IoTask;
@@ -34,8 +35,8 @@ import java.time.Duration;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Probes a backend before an origin is added or its connection settings change. Writes nothing to
-/// the backend.
+/// Probes a backend before an origin is added or its connection settings change. The only write is
+/// a test file on a new shard origin whose location is known to be empty.
 public final class OriginPreflightCheck {
   private final RuntimeEnvironment env;
   private final Context context;
@@ -82,12 +83,43 @@ public final class OriginPreflightCheck {
               .recover(cause ->
                   Future.succeededFuture(
                       ShardOriginProbeResult.failed(KintsugiException.from(cause).text())))
-              .<Void>map(probe -> {
+              .compose(probe -> {
                 requireUsable(definition, facts, row, probe);
-                return null;
+                return row == null
+                    ? testWrite(definition, driver, executor, probe)
+                    : Future.<Void>succeededFuture();
               });
         })
         .onComplete(_ -> executor.close());
+  }
+
+  /// Permission bits do not reveal an uncreatable root, a server-side ACL or a read-only access
+  /// key.
+  private static Future<Void> testWrite(
+      OriginDefinition definition,
+      StorageDriver driver,
+      OriginIoExecutor executor,
+      ShardOriginProbeResult probe) {
+    return executor
+        .run(() -> {
+          try {
+            if (probe.observation() instanceof Observation.RootMissing) {
+              driver.createRoot();
+            }
+            driver.remove(ShardOriginProbeResult.WRITE_TEST_FILE);
+            driver.createSmall(ShardOriginProbeResult.WRITE_TEST_FILE, new byte[1]);
+            driver.remove(ShardOriginProbeResult.WRITE_TEST_FILE);
+            return true;
+          } catch (DriverException e) {
+            throw rejection(
+                    definition,
+                    FailureCode.CONFLICT,
+                    "the location is not writable (" + e.error().describe() + ")",
+                    "Check the path, its permissions and its free space.")
+                .withCause(e);
+          }
+        })
+        .mapEmpty();
   }
 
   /// Also stores the root's identity in the catalog. Later probes accept only this root.
@@ -154,6 +186,15 @@ public final class OriginPreflightCheck {
           "the root directory does not exist",
           "Create or mount the directory first.");
     }
+    if (row == null
+        && probe.observation() instanceof Observation.MarkerMissing(var content)
+        && content == RootContent.UNRECOGNIZED) {
+      throw rejection(
+          definition,
+          FailureCode.CONFLICT,
+          "the directory is not empty. To serve its files in a tree, add it with role=files",
+          "An origin that stores shards needs an empty directory.");
+    }
     var step = OriginMarkerPolicy.nextStep(facts, probe.observation());
     if (step instanceof Step.Finish(var markerState, var reason)
         && markerState != MarkerState.OURS) {
@@ -164,13 +205,6 @@ public final class OriginPreflightCheck {
           markerState == MarkerState.UNREADABLE
               ? "Check the connection and the credentials."
               : "Use an empty location that no other origin uses.");
-    }
-    if (row == null && !rootMissing && !probe.writable()) {
-      throw rejection(
-          definition,
-          FailureCode.CONFLICT,
-          "the root directory is not writable",
-          "Grant this node write access.");
     }
   }
 

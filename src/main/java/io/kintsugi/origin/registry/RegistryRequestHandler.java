@@ -240,7 +240,8 @@ public final class RegistryRequestHandler {
                               "segments",
                               Long.toString(view.usage().segments()),
                               "hint",
-                              "Drain it first, or set force=true if its data is lost."))));
+                              "Drain it first, or use --force (REST: force=true) if its data is"
+                                  + " lost."))));
     }
     return removeFromCatalog(request);
   }

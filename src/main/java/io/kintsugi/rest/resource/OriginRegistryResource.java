@@ -134,10 +134,10 @@ public final class OriginRegistryResource {
         body.flag("enabled"),
         body.flag("read_enabled"),
         body.flag("write_enabled"),
-        body.longValue("reserve_bytes", 0, Long.MAX_VALUE),
-        body.longValue("capacity", 0, Long.MAX_VALUE),
+        body.sizeBytes("reserve_bytes", 0),
+        body.sizeBytes("capacity", 0),
         body.number("cost_per_gb", 0, Double.MAX_VALUE),
-        body.longValue("size_threshold", -1, Long.MAX_VALUE),
+        body.sizeBytes("size_threshold", -1),
         body.number("weight", 0, Double.MAX_VALUE),
         readCredentials(body));
   }

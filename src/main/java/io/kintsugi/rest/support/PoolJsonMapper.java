@@ -73,10 +73,12 @@ public final class PoolJsonMapper {
         .put("healthy", view.state().online());
   }
 
-  /// Returns the configured capacity in bytes, or the measured one if none is configured.
+  /// Returns the configured capacity in bytes, else the measured one, else 0.
   private static long capacity(OriginView view) {
     long configured = view.definition().capacityBytes();
-    return configured > 0 ? configured : view.state().totalBytes();
+    return configured > 0 || !view.state().reportsCapacity()
+        ? configured
+        : view.state().totalBytes();
   }
 
   public static JsonObject toJson(DrainView drain) {
@@ -137,8 +139,7 @@ public final class PoolJsonMapper {
     double cost = 0;
     double latency = 0;
     for (var view : pool.origins()) {
-      // Some backends do not report a capacity.
-      capacity += capacity(view) == Long.MAX_VALUE ? 0 : capacity(view);
+      capacity += capacity(view);
       used += view.usage().usedBytes();
       reads += view.ioCounters().reads();
       writes += view.ioCounters().writes();
@@ -187,8 +188,8 @@ public final class PoolJsonMapper {
         .put("marker", origin.marker().label())
         .put("incarnation", origin.incarnation())
         .put("writable", origin.writable())
-        .put("total_bytes", origin.totalBytes())
-        .put("free_bytes", origin.freeBytes())
+        .put("total_bytes", origin.reportsCapacity() ? origin.totalBytes() : null)
+        .put("free_bytes", origin.reportsCapacity() ? origin.freeBytes() : null)
         .put("free_inodes", origin.freeInodes())
         .put("latency_p50_ms", JsonNumbers.rounded(origin.latencyP50Millis()))
         .put("latency_p99_ms", JsonNumbers.rounded(origin.latencyP99Millis()))

@@ -34,7 +34,6 @@ final class PackInventoryScanTask implements ScanTask {
   private Map<String, OriginState> origins = Map.of();
   private ScanCounters counters = ScanCounters.NONE;
   private boolean allInScope = true;
-  private int compared;
   private @Nullable PackPageScanner activeScanner;
   private Instant watermark = Instant.EPOCH;
   private boolean cancelled;
@@ -116,7 +115,10 @@ final class PackInventoryScanTask implements ScanTask {
   private Future<Void> compare(@Nullable Map<String, Pack> storedPacks) {
     Future<Void> done = Future.succeededFuture();
     for (var summary : summaries) {
-      if (storedPacks == null) {
+      if (!origins.containsKey(originId)) {
+        // The summary of a removed origin still counts deleted shards. Only live ones matter.
+        done = done.compose(_ -> scanRecords(summary));
+      } else if (storedPacks == null) {
         count(summary, summary.records());
       } else if (isLongEnough(summary, storedPacks.get(summary.pack()))) {
         coveredPacks.add(summary.pack());
@@ -138,7 +140,6 @@ final class PackInventoryScanTask implements ScanTask {
   }
 
   private void count(PackSummary summary, long unreachable) {
-    compared++;
     var unreachableOrigins = unreachable == 0 ? List.<String>of() : List.of(originId);
     counters =
         counters.plus(
@@ -156,7 +157,6 @@ final class PackInventoryScanTask implements ScanTask {
     return scanner
         .run()
         .map(outcome -> {
-          compared++;
           counters = counters.plus(outcome.counters());
           if (scanner.isCovered()) {
             coveredPacks.add(summary.pack());
@@ -186,11 +186,6 @@ final class PackInventoryScanTask implements ScanTask {
     if (activeScanner != null) {
       activeScanner.cancel();
     }
-  }
-
-  @Override
-  public double fraction() {
-    return summaries.isEmpty() ? 0 : (double) compared / summaries.size();
   }
 
   @Override

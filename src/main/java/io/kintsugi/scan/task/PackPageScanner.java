@@ -53,12 +53,8 @@ final class PackPageScanner {
     verifyClient.cancel();
   }
 
-  /// Returns the byte offset reached in the pack.
-  long lastOffset() {
-    return lastOffset;
-  }
-
-  /// Returns whether every live record was checked conclusively.
+  /// Returns the byte offset reached in the pack. Returns whether every live record was checked
+  /// conclusively.
   boolean isCovered() {
     return allInScope && counters.unreachable() == 0;
   }

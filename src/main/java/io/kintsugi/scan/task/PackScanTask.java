@@ -9,9 +9,6 @@ import org.jspecify.annotations.Nullable;
 
 /// Scans one pack on one origin and records its coverage in the catalog.
 final class PackScanTask implements ScanTask {
-  /// Used only to estimate progress.
-  private static final double TYPICAL_PACK_BYTES = 64L << 20;
-
   private final ScanTaskContext context;
   private final ScanUnit.Pack unit;
   private final @Nullable Long objectsLeft;
@@ -64,13 +61,6 @@ final class PackScanTask implements ScanTask {
     if (activeScanner != null) {
       activeScanner.cancel();
     }
-  }
-
-  @Override
-  public double fraction() {
-    return activeScanner == null
-        ? 0
-        : Math.clamp(activeScanner.lastOffset() / TYPICAL_PACK_BYTES, 0, 1);
   }
 
   @Override

@@ -69,8 +69,8 @@ final class PartitionFindingsReader {
     return readBytes;
   }
 
-  int findingCount() {
-    return findings.size();
+  boolean hasFinding(String shardName) {
+    return findings.containsKey(shardName);
   }
 
   void cancel() {

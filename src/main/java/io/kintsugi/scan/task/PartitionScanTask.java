@@ -63,10 +63,20 @@ final class PartitionScanTask implements ScanTask {
   }
 
   @Override
-  public double fraction() {
-    long expected = rows.stream().mapToLong(row -> row.segment().locations().size()).sum();
-    long seen = readers.values().stream().mapToLong(PartitionFindingsReader::findingCount).sum();
-    return expected == 0 ? 0 : Math.min(1, (double) seen / expected);
+  public long scannedBytes() {
+    long bytes = 0;
+    for (var row : rows) {
+      if (spec.includes(row) && isCountedInPartition(row)) {
+        var segment = row.segment();
+        for (var location : segment.locations()) {
+          var reader = readers.get(location.originId());
+          if (reader != null && reader.hasFinding(DamageClassifier.shardName(segment, location))) {
+            bytes += segment.sizeBytes() / segment.locations().size();
+          }
+        }
+      }
+    }
+    return bytes;
   }
 
   @Override

@@ -12,6 +12,8 @@ import org.jspecify.annotations.Nullable;
 /// @param priorityUnits units scanned first because they hold data of a priority bucket
 /// @param lastUnit the end of the contiguous run of finished units, or null
 /// @param inPriorityUnits whether `lastUnit` is a priority unit
+/// @param bytesTotal the logical size of the scope when the scan was created; null in older
+///   checkpoints
 /// @param fraction progress from 0 to 1
 /// @param incarnations the origin incarnations when the scan started
 /// @param reason why the scan ended early, or null
@@ -23,20 +25,31 @@ public record ScanCheckpoint(
     @JsonProperty("inFirst") boolean inPriorityUnits,
     @JsonProperty("figures") ScanCounters counters,
     long objectsTotal,
+    @Nullable Long bytesTotal,
     double fraction,
     long activeMillis,
     Map<String, String> incarnations,
     @Nullable String reason) {
-  public static final ScanCheckpoint INITIAL = initial(0);
+  public static final ScanCheckpoint INITIAL = initial(0, 0);
 
   public ScanCheckpoint {
     priorityUnits = List.copyOf(priorityUnits);
     incarnations = Map.copyOf(incarnations);
   }
 
-  public static ScanCheckpoint initial(long objectsTotal) {
+  public static ScanCheckpoint initial(long objectsTotal, long bytesTotal) {
     return new ScanCheckpoint(
-        false, List.of(), null, false, ScanCounters.NONE, objectsTotal, 0, 0, Map.of(), null);
+        false,
+        List.of(),
+        null,
+        false,
+        ScanCounters.NONE,
+        objectsTotal,
+        bytesTotal,
+        0,
+        0,
+        Map.of(),
+        null);
   }
 
   ScanCheckpoint withReason(String endReason) {
@@ -47,6 +60,7 @@ public record ScanCheckpoint(
         inPriorityUnits,
         counters,
         objectsTotal,
+        bytesTotal,
         fraction,
         activeMillis,
         incarnations,

@@ -25,6 +25,10 @@ public record ScanCounters(
     unreachableOrigins = unreachableOrigins == null ? null : List.copyOf(unreachableOrigins);
   }
 
+  public ScanCounters plusBytes(long scannedBytes) {
+    return plus(new ScanCounters(0, scannedBytes, 0, 0, 0, List.of()));
+  }
+
   ScanCounters plus(ScanCounters other) {
     return new ScanCounters(
         objects + other.objects,

@@ -106,6 +106,7 @@ public sealed interface ScanStateMachine {
             checkpoint.inPriorityUnits(),
             checkpoint.counters(),
             checkpoint.objectsTotal(),
+            checkpoint.bytesTotal(),
             checkpoint.fraction(),
             checkpoint.activeMillis(),
             origins,
@@ -248,14 +249,21 @@ public sealed interface ScanStateMachine {
     return switch (state) {
       case Waiting(var checkpoint) -> checkpoint;
       case Scanning scanning ->
-          newCheckpoint(scanning, scanning.prefixCounters(), fraction(scanning), activeMillis);
+          newCheckpoint(scanning, scanning.prefixCounters(), fraction(scanning, 0), activeMillis);
       case Paused(var previous) -> checkpointOf(previous, activeMillis);
       case Ended(_, var checkpoint) -> checkpoint;
     };
   }
 
-  /// Returns the finished fraction of the units, from 0 to 1.
-  static double fraction(Scanning scanning) {
+  /// Returns the scanned fraction of the bytes, or of the units if the size is zero or unknown.
+  ///
+  /// @param runningBytes the bytes checked in unfinished units
+  static double fraction(Scanning scanning, long runningBytes) {
+    var bytesTotal = scanning.checkpoint().bytesTotal();
+    if (bytesTotal != null && bytesTotal > 0) {
+      // Objects written during the scan can exceed the total.
+      return Math.min(1, (double) (scanning.totalCounters().bytes() + runningBytes) / bytesTotal);
+    }
     return scanning.units().isEmpty()
         ? 0
         : (double) (scanning.completedPrefix() + scanning.completedAhead().size())
@@ -273,6 +281,7 @@ public sealed interface ScanStateMachine {
         last >= 0 && last < scanning.priorityCount(),
         prefixCounters,
         checkpoint.objectsTotal(),
+        checkpoint.bytesTotal(),
         fraction,
         activeMillis,
         checkpoint.incarnations(),

@@ -30,8 +30,10 @@ public interface ScanTask {
   /// Stops as soon as possible and discards the partial result.
   void cancel();
 
-  /// Returns the progress within the unit, from 0 to 1.
-  double fraction();
+  /// Returns the logical bytes checked so far. Units that are quick to scan need not report them.
+  default long scannedBytes() {
+    return 0;
+  }
 
   long shareBytesPerSecond();
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.origin.OriginCredentials;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.driver.StorageDriver;
 import io.vertx.core.Vertx;
 import io.vertx.junit5.VertxExtension;
 import java.util.Map;
@@ -30,7 +31,7 @@ class S3DriverFactoryTest {
       assertThat(driver.space().freeBytes()).isEqualTo(1000);
     }
     try (var driver = S3DriverFactory.provider(vertx).open(bucket(0), credentials)) {
-      assertThat(driver.space().totalBytes()).isEqualTo(1L << 50);
+      assertThat(driver.space()).isEqualTo(StorageDriver.Space.UNKNOWN);
     }
   }
 

@@ -70,9 +70,13 @@ class OriginMarkerPolicyTest {
   void emptyCatalogRejectsNonEmptyRoot() {
     for (var observation : new Observation[] {DATA_DIRECTORIES, UNRECOGNIZED, OURS}) {
       assertThat(OriginMarkerPolicy.nextStep(new CatalogFacts("d1", null, true), observation))
-          .isEqualTo(
-              new Step.Finish(
-                  MarkerState.FOREIGN, "origin holds data that this catalog does not know"));
+          .isInstanceOfSatisfying(
+              Step.Finish.class,
+              step -> {
+                assertThat(step.markerState()).isEqualTo(MarkerState.FOREIGN);
+                assertThat(step.reason())
+                    .startsWith("origin holds data that this catalog does not know");
+              });
     }
   }
 

@@ -212,4 +212,18 @@ class ScanStateMachineTest {
                 List.of(new AutoScanPolicy.OpenScan(spec, true))))
         .isTrue();
   }
+
+  @Test
+  void progressFollowsBytesAcrossRestart() {
+    var scanning = startScan(ScanCheckpoint.initial(5, 1_000), List.of());
+    for (int position = 0; position < 4; position++) {
+      scanning = ScanStateMachine.onUnitCompleted(startNextUnit(scanning), position, ONE);
+    }
+    var saved = JsonCodec.encodeToString(ScanStateMachine.checkpointOf(scanning, 0));
+    var resumed = startScan(JsonCodec.decode(saved, ScanCheckpoint.class), List.of());
+    assertThat(ScanStateMachine.fraction(resumed, 0)).isEqualTo(0.04);
+    assertThat(ScanStateMachine.fraction(resumed, 460)).isEqualTo(0.5);
+    var older = JsonCodec.decode(saved.replace("\"bytesTotal\":1000,", ""), ScanCheckpoint.class);
+    assertThat(ScanStateMachine.fraction(startScan(older, List.of()), 0)).isEqualTo(0.8);
+  }
 }
