@@ -330,7 +330,8 @@ class KintsugiCliTest {
 
   private static final String ORIGINS =
       """
-      {"origins": [{"role": "shards", "total_bytes": 5000, "free_bytes": 2000},
+      {"origins": [{"role": "shards", "device": "sda", "total_bytes": 5000, "free_bytes": 2000},
+                   {"role": "shards", "device": "sda", "total_bytes": 5000, "free_bytes": 2000},
                    {"role": "shards", "total_bytes": null, "free_bytes": null},
                    {"role": "files", "total_bytes": 9000, "free_bytes": 9000}]}
       """;
@@ -349,7 +350,7 @@ class KintsugiCliTest {
           {"bucket": "b", "objects": 4, "survives_losses": 1, "warning": "Cannot reach nas"}]}
         """;
     assertThat(runStatus(new Response(200, durability)).out())
-        .contains("2.0 kB free of 5.0 kB", "unknown on 1 of 2 origins", "7 (1.5 kB)")
+        .contains("2.0 kB free of 5.0 kB", "unknown on 1 of 3 origins", "7 (1.5 kB)")
         .contains("1 further shard loss (weakest bucket: b)", "Cannot reach nas");
   }
 

@@ -58,18 +58,6 @@ final class OperationsModel implements AutoCloseable {
       "SELECT write_id || '/' || shard_index FROM lost_shard JOIN segment USING (write_id) WHERE"
           + " live";
 
-  /// Selects the shards whose index, rotated by the parameter, is below the segment's parity count.
-  private static final String EXPENDABLE_SHARDS =
-      """
-      SELECT concat_ws(' ', origin_id, l.at_offset + l.length / 2, coalesce(container,
-               'objects/' || lpad(to_hex(partition_id::int), 3, '0') || '/' || replace(
-                 concat_ws('.', write_id, lpad(shard_index::text, 2, '0'), attempt_id), '-', '')))
-        FROM location l JOIN segment USING (write_id)
-       WHERE live AND (shard_index + %d) %% (k + m) < m
-         AND write_id NOT IN (SELECT write_id FROM lost_shard) AND l.state = 'landed'
-       ORDER BY write_id, shard_index
-      """;
-
   /// Small objects are replicated, so only their parity follows the bucket.
   private static final String SEGMENTS_WITH_OTHER_LAYOUT =
       """
@@ -261,7 +249,7 @@ final class OperationsModel implements AutoCloseable {
     awaitHealed();
     // The number of shards depends on timing and must not affect later operations.
     var damageRandom = new Random(random.nextLong());
-    var shards = new ArrayList<>(database.query(EXPENDABLE_SHARDS.formatted(random.nextInt(60))));
+    var shards = new ArrayList<>(findExpendableShards(random.nextInt(60)));
     assertThat(shards).isNotEmpty();
     Collections.shuffle(shards, damageRandom);
     log("  damage " + Math.ceilDiv(shards.size(), 2) + " shards");
@@ -285,6 +273,21 @@ final class OperationsModel implements AutoCloseable {
       }
     }
     hasUndetectedDamage = true;
+  }
+
+  /// Lists `m` shards of each complete segment as origin, middle offset and path.
+  private List<String> findExpendableShards(int indexRotation) throws Exception {
+    return database.query(
+        """
+        SELECT concat_ws(' ', origin_id, l.at_offset + l.length / 2, coalesce(container,
+                 'objects/' || lpad(to_hex(partition_id::int), 3, '0') || '/' || replace(
+                   concat_ws('.', write_id, lpad(shard_index::text, 2, '0'), attempt_id), '-', '')))
+          FROM location l JOIN segment USING (write_id)
+         WHERE live AND (shard_index + %d) %% (k + m) < m
+           AND write_id NOT IN (SELECT write_id FROM lost_shard) AND l.state = 'landed'
+         ORDER BY write_id, shard_index
+        """
+            .formatted(indexRotation));
   }
 
   private void stop() throws Exception {

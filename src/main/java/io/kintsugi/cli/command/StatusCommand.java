@@ -8,6 +8,7 @@ import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
 import java.io.UncheckedIOException;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.concurrent.Callable;
 import java.util.function.Function;
@@ -38,7 +39,9 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
     }
   }
 
+  /// Origins with the same device and size are taken to share a file system and count once.
   private static JsonNode sumCapacity(JsonNode origins) {
+    var fileSystems = new HashSet<String>();
     long totalBytes = 0;
     long freeBytes = 0;
     int known = 0;
@@ -49,8 +52,11 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
       }
       if (origin.hasNonNull("total_bytes") && !origin.path("health").asText().equals("unhealthy")) {
         known++;
-        totalBytes += origin.path("total_bytes").asLong();
-        freeBytes += origin.path("free_bytes").asLong();
+        if (!origin.hasNonNull("device")
+            || fileSystems.add(origin.get("device") + " " + origin.get("total_bytes"))) {
+          totalBytes += origin.path("total_bytes").asLong();
+          freeBytes += origin.path("free_bytes").asLong();
+        }
       } else {
         unknown++;
       }

@@ -183,6 +183,7 @@ public final class PoolJsonMapper {
         .put("kind", origin.kind().label())
         .put("path", origin.path())
         .put("domain", origin.domain())
+        .put("device", origin.device())
         .put("priority", origin.priority())
         .put("health", origin.health().label())
         .put("marker", origin.marker().label())
