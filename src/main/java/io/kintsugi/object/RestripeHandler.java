@@ -272,7 +272,8 @@ final class RestripeHandler {
                 reservation.session(),
                 etagHasher);
     var reader =
-        readers.open(source, source.segments().getFirst().offset(), source.info().sizeBytes());
+        readers.openPinned(
+            source, source.segments().getFirst().offset(), source.info().sizeBytes());
     return reader
         .transferTo(bytes -> {
           writer.append(bytes, 0);

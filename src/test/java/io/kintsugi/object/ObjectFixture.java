@@ -281,14 +281,19 @@ public final class ObjectFixture extends VerticleBase {
 
   Future<Download> getAsync(
       String key, @Nullable Long first, @Nullable Long last, @Nullable Long suffixBytes) {
-    var source = env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES);
+    return getAsync(
+        key,
+        new ByteRange(first, last, suffixBytes),
+        env().streams().listen(StreamTransport.OBJECT_WINDOW_BYTES));
+  }
+
+  Future<Download> getAsync(String key, ByteRange range, ByteStreamSource source) {
     var bytes = Buffer.buffer();
     Promise<Boolean> ended = Promise.promise();
     source.handler(bytes::appendBuffer);
     source.endHandler(_ -> ended.tryComplete(true));
     source.exceptionHandler(ended::tryFail);
-    var request =
-        new GetObject(BUCKET, key, null, new ByteRange(first, last, suffixBytes), source.ticket());
+    var request = new GetObject(BUCKET, key, null, range, source.ticket());
     return env()
         .bus()
         .request(ObjectContract.GET_OBJECT, request)

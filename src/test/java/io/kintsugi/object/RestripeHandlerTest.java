@@ -5,16 +5,19 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.kintsugi.contract.ObjectContract;
 import io.kintsugi.contract.ObjectContract.RestripeResult;
 import io.kintsugi.contract.ObjectContract.RestripeSegment;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.Segment;
 import io.kintsugi.contract.model.ShardLocation;
 import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.stream.StreamTransport;
 import io.kintsugi.format.ErasureGeometry;
 import io.kintsugi.format.ShardBlock;
 import io.kintsugi.format.StripeLayout;
 import io.kintsugi.format.WriteId;
 import io.kintsugi.object.support.DataPathConfig;
+import io.vertx.core.Future;
 import io.vertx.core.buffer.Buffer;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
@@ -147,6 +150,41 @@ class RestripeHandlerTest extends ObjectTestBase {
         fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(degraded)));
     assertThat(fixture.segment("k", 0).layout()).isEqualTo(new ErasureLayout(expectedK, m));
     assertThat(fixture.get("k").bytes()).isEqualTo(body);
+  }
+
+  @Test
+  void runningReadContinuesAfterOldEncodingIsDeleted() throws Exception {
+    redeploy(new DataPathConfig(1_000_000, 1_500, 3_000, 1_000, 200, 131_072, 2_000));
+    var body = ObjectFixture.randomBytes(1, 12_000_000);
+    fixture.put("k", body);
+    var source =
+        fixture.call(() ->
+            Future.succeededFuture(
+                fixture.env().streams().listen(StreamTransport.SHARD_WINDOW_BYTES)));
+    var download =
+        fixture.call(() -> {
+          var started = fixture.getAsync("k", new ByteRange(7L, 11_500_000L, null), source);
+          source.pause();
+          return Future.succeededFuture(started);
+        });
+    fixture.awaitUntil(() -> fixture.origins.stream().anyMatch(origin -> origin.reads.get() > 0));
+
+    var old = fixture.segment("k", 10);
+    fixture.catalog.objects.layout = new ErasureLayout(2, 2);
+    fixture.call(
+        () -> fixture.env().bus().request(ObjectContract.RESTRIPE_SEGMENT, restripeRequest(old)));
+    for (var location : old.locations()) {
+      fixture.origin(location.originId()).files.remove(ObjectFixture.shardName(old, location));
+    }
+
+    var result =
+        fixture.call(() -> {
+          source.resume();
+          return download;
+        });
+    assertThat(result.streamFailure()).isNull();
+    assertThat(result.bytes()).isEqualTo(body.getBuffer(7, 11_500_001));
+    assertThat(fixture.healEvents).isEmpty();
   }
 
   @Test

@@ -161,7 +161,7 @@ public final class CatalogRebuilder {
     var unread = membership.possiblyNewerMembers(inventory()::isInPlace);
     if (!unread.isEmpty()) {
       requireAccepted(
-          "later changes may be on origins that are unreadable or not at their location:  "
+          "later changes may be on origins that are unreadable or not at their location: "
               + unread.stream()
                   .map(member -> member.id() + " (" + member.location() + ")")
                   .collect(Collectors.joining(", ")));

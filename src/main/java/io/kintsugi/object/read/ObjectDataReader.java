@@ -1,6 +1,7 @@
 package io.kintsugi.object.read;
 
 import io.kintsugi.contract.catalog.CatalogContract.ObjectEntry;
+import io.kintsugi.contract.model.ByteRange;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.format.StripeLayout;
@@ -9,10 +10,14 @@ import io.vertx.core.Promise;
 import io.vertx.core.buffer.Buffer;
 import java.util.ArrayDeque;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /// Reads a byte range of an object stripe by stripe, with prefetching. Returns only verified data.
+///
+/// A long read can outlive the shards that it looked up, because a restripe or a drain replaces
+/// them. After a failure it therefore resumes with the version's current segments, if they differ.
 public final class ObjectDataReader {
   private static final int PREFETCH_STRIPES = 2;
 
@@ -20,18 +25,29 @@ public final class ObjectDataReader {
   private static final int BUFFERED_BLOCKS = PREFETCH_STRIPES + 3;
 
   private final ObjectReaderFactory factory;
-  private final ObjectEntry entry;
+  private final long endOffset;
+  private final boolean resumable;
   private final ReadDamageReporter damageReporter;
   private final ArrayDeque<SegmentSlice> slices;
   private final ArrayDeque<Future<List<Buffer>>> prefetched = new ArrayDeque<>();
   private final ArrayDeque<SegmentReader> openReaders = new ArrayDeque<>();
+  private ObjectEntry entry;
+  private long nextOffset;
   private @Nullable SegmentReader current;
   private int nextStripe;
   private boolean closed;
 
-  ObjectDataReader(ObjectReaderFactory factory, ObjectEntry entry, long offset, long lengthBytes) {
+  ObjectDataReader(
+      ObjectReaderFactory factory,
+      ObjectEntry entry,
+      long offset,
+      long lengthBytes,
+      boolean resumable) {
     this.factory = factory;
     this.entry = entry;
+    this.resumable = resumable;
+    nextOffset = offset;
+    endOffset = offset + lengthBytes;
     damageReporter = new ReadDamageReporter(factory.env(), entry.bucket(), entry.key());
     slices = new ArrayDeque<>(SegmentSlice.split(entry.segments(), offset, lengthBytes));
   }
@@ -52,7 +68,40 @@ public final class ObjectDataReader {
           KintsugiException.of(FailureCode.CANCELLED, "The read was cancelled"));
     }
     prefetch();
-    return prefetched.isEmpty() ? Future.succeededFuture(List.of()) : prefetched.remove();
+    return prefetched.isEmpty()
+        ? Future.succeededFuture(List.of())
+        : prefetched.remove().map(this::advance).recover(this::resumeIfRelocated);
+  }
+
+  private List<Buffer> advance(List<Buffer> buffers) {
+    for (var buffer : buffers) {
+      nextOffset += buffer.length();
+    }
+    return buffers;
+  }
+
+  private Future<List<Buffer>> resumeIfRelocated(Throwable cause) {
+    if (closed || !resumable) {
+      return Future.failedFuture(cause);
+    }
+    var remaining = new ByteRange(nextOffset, endOffset - 1, null);
+    return factory
+        .find(entry.bucket(), entry.key(), entry.versionId(), remaining)
+        .transform(found ->
+            found.failed() || Set.copyOf(entry.segments()).containsAll(found.result().segments())
+                ? Future.failedFuture(cause)
+                : resume(found.result()));
+  }
+
+  private Future<List<Buffer>> resume(ObjectEntry relocated) {
+    openReaders.forEach(SegmentReader::close);
+    openReaders.clear();
+    prefetched.clear();
+    slices.clear();
+    current = null;
+    entry = relocated;
+    slices.addAll(SegmentSlice.split(relocated.segments(), nextOffset, endOffset - nextOffset));
+    return next();
   }
 
   /// Passes all remaining data to `writer`, one buffer at a time, and then closes this reader.

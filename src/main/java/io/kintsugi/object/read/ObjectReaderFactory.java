@@ -22,6 +22,11 @@ public record ObjectReaderFactory(
   }
 
   public ObjectDataReader open(ObjectEntry entry, long offset, long lengthBytes) {
-    return new ObjectDataReader(this, entry, offset, lengthBytes);
+    return new ObjectDataReader(this, entry, offset, lengthBytes, true);
+  }
+
+  /// Like [#open], but fails instead of resuming with segments other than those of `entry`.
+  public ObjectDataReader openPinned(ObjectEntry entry, long offset, long lengthBytes) {
+    return new ObjectDataReader(this, entry, offset, lengthBytes, false);
   }
 }

@@ -53,8 +53,7 @@ final class PackPageScanner {
     verifyClient.cancel();
   }
 
-  /// Returns the byte offset reached in the pack. Returns whether every live record was checked
-  /// conclusively.
+  /// Returns whether every live record was checked conclusively.
   boolean isCovered() {
     return allInScope && counters.unreachable() == 0;
   }
