@@ -355,6 +355,18 @@ class KintsugiCliTest {
   }
 
   @Test
+  void objectsOnUnreachableOriginsAreNotCalledLost() throws Exception {
+    var durability =
+        """
+        {"buckets": [
+          {"bucket": "a", "objects": 3, "survives_losses": -1, "warning": "Cannot reach nas"}]}
+        """;
+    assertThat(runStatus(new Response(200, durability)).out())
+        .contains("UNREADABLE objects in bucket a", "Cannot reach nas");
+    assertThat(runWithData(durability, "durability").out()).contains("UNREADABLE objects");
+  }
+
+  @Test
   void statusShowsHealthWhileCatalogIsUnavailable() throws Exception {
     assertThat(runStatus(new Response(503, "{\"message\":\"fenced\"}")).out())
         .contains("Degraded", "Durability  unknown: fenced");

@@ -38,7 +38,7 @@ public final class DurabilityCommand extends Subcommand implements Callable<Inte
           BucketsCommand.formatLayout(bucket.path("layout")),
           bucket.path("objects").asText(),
           UnitFormat.bytes(bucket.path("bytes").asLong()),
-          survives < 0 ? "DATA LOST" : survives + " further losses",
+          survives < 0 ? "UNREADABLE objects" : survives + " further losses",
           bucket.hasNonNull("oldest_verified") ? bucket.path("oldest_verified").asText() : "never");
     }
     table.print(out, indent);

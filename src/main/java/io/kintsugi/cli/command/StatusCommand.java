@@ -146,7 +146,7 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
       return "no objects";
     }
     return losses < 0
-        ? "DATA LOST in bucket " + weakest + "; see 'kintsugi durability'"
+        ? "UNREADABLE objects in bucket " + weakest + "; see 'kintsugi durability'"
         : "survives %d further shard %s (weakest bucket: %s)"
             .formatted(losses, losses == 1 ? "loss" : "losses", weakest);
   }
