@@ -1,7 +1,6 @@
 package io.kintsugi.node;
 
 import static org.assertj.core.api.Assertions.assertThat;
-/// Shrinks the pool, changes layouts and swaps disks on a real node.
 import static org.awaitility.Awaitility.await;
 
 import io.kintsugi.core.diagnostics.CrashPoint;
@@ -17,6 +16,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.io.TempDir;
 
+/// Shrinks the pool, changes layouts and swaps disks on a real node.
 @ExtendWith(NodeLogs.class)
 class PoolReshapeIT {
   private static final String BUCKET = "moving";

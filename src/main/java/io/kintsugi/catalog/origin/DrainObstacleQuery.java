@@ -9,10 +9,10 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainObstacles;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.FindDrainObstacles;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.vertx.core.Future;
-/// Finds the data on draining origins that the rest of the pool cannot take.
 import io.vertx.sqlclient.Row;
 import java.util.List;
 
+/// Finds the data on draining origins that the rest of the pool cannot take.
 public final class DrainObstacleQuery {
   /// Parameters: `$1` the draining origins, `$2` to `$5` the pool, `$6` the number of writable
   /// failure domains, `$7` the minimum replica count. `leaving` omits segments that fit wherever

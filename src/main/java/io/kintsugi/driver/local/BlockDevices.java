@@ -5,7 +5,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 
 /// Finds the disk behind a directory through sysfs.
-
 final class BlockDevices {
   private static final Path BY_NUMBER = Path.of("/sys/dev/block");
 

@@ -7,7 +7,6 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainObstacles;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.FindDrainObstacles;
 import io.kintsugi.contract.model.ErasureLayout;
 import io.kintsugi.contract.model.RunState;
-/// Explains to the operator why a drain cannot finish, and which commands resolve that.
 import io.kintsugi.core.Pure;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -15,6 +14,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 
+/// Explains to the operator why a drain cannot finish, and which commands resolve that.
 @Pure
 final class DrainBlockReason {
   private static final String ADD_ORIGIN = "'kintsugi origins add ID local path=PATH'";

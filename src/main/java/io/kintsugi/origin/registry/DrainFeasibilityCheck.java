@@ -6,8 +6,6 @@ import io.kintsugi.contract.PolicyContract.GetPolicies;
 import io.kintsugi.contract.catalog.CatalogOutageContract.CandidateOrigin;
 import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.Drain;
-/// Determines why running drains cannot finish. Nothing is stored, so a drain continues as soon as
-/// the cause is gone.
 import io.kintsugi.contract.catalog.CatalogRegistryContract.DrainList;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.FindDrainObstacles;
 import io.kintsugi.contract.origin.DrainState;
@@ -26,6 +24,8 @@ import java.util.Objects;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+/// Determines why running drains cannot finish. Nothing is stored, so a drain continues as soon as
+/// the cause is gone.
 final class DrainFeasibilityCheck {
   private static final Logger LOG = LoggerFactory.getLogger(DrainFeasibilityCheck.class);
   private static final Duration TIMEOUT = Duration.ofSeconds(5);

@@ -2,11 +2,11 @@ package io.kintsugi.origin.registry;
 
 import io.kintsugi.core.Pure;
 import java.util.Collections;
-/// Redistributes the paths of origins whose disks were found under each other's mount points.
 import java.util.HashMap;
 import java.util.Map;
 import java.util.TreeMap;
 
+/// Redistributes the paths of origins whose disks were found under each other's mount points.
 @Pure
 final class OriginRelocationPlan {
   private OriginRelocationPlan() {}

@@ -7,8 +7,6 @@ import io.kintsugi.contract.catalog.CatalogRegistryContract;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinition;
 import io.kintsugi.contract.catalog.CatalogRegistryContract.SaveDefinitions;
 import io.kintsugi.contract.origin.MarkerState;
-/// Recognizes local disks that are mounted at each other's paths, and updates the paths of their
-/// origins. The reopened origins check their markers as usual, so a wrong move cannot harm data.
 import io.kintsugi.contract.origin.OriginContract;
 import io.kintsugi.contract.origin.OriginContract.CheckOrigin;
 import io.kintsugi.contract.origin.OriginContract.OriginState;
@@ -31,6 +29,8 @@ import java.util.Optional;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
+/// Recognizes local disks that are mounted at each other's paths, and updates the paths of their
+/// origins. The reopened origins check their markers as usual, so a wrong move cannot harm data.
 public final class OriginRelocator {
   private static final Logger LOG = LoggerFactory.getLogger(OriginRelocator.class);
   private static final Duration CHECK_INTERVAL = Duration.ofSeconds(2);
