@@ -22,6 +22,7 @@ import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /// Tests delta sync against real servers and measures the network traffic (B10).
@@ -157,6 +158,21 @@ class FileSyncIT {
     Files.delete(source);
     fixture.copy(kind, "source", name);
     assertThat(permissions(source)).isEqualTo(kind.equals("smb") ? "rw-------" : "rw-r-----");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"755, rw-------", "700, rw-r--r--"})
+  void copyOutOfPrivateDirectoryStaysPrivate(String targetMode, String expected) throws Exception {
+    var name = "home-" + targetMode;
+    var home = Files.createDirectory(fixture.root("source").resolve(name));
+    var target = Files.createDirectory(fixture.root("local").resolve(name));
+    Files.setAttribute(home, "unix:mode", 0700);
+    Files.setAttribute(target, "unix:mode", Integer.parseInt(targetMode, 8));
+    Files.setAttribute(Files.writeString(home.resolve("diary"), "secret"), "unix:mode", 0644);
+
+    fixture.copy("source", "local", name + "/diary");
+
+    assertThat(permissions(target.resolve("diary"))).isEqualTo(expected);
   }
 
   @Test

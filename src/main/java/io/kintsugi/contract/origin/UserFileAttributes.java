@@ -25,6 +25,7 @@ public record UserFileAttributes(
   private static final int SETGID = 02000;
   private static final int OWNER_BITS = 0700;
   private static final int SHARED_BITS = 0077;
+  private static final int SHARED_SEARCH_BITS = 0011;
 
   public UserFileAttributes {
     extended = Map.copyOf(extended);
@@ -83,6 +84,16 @@ public record UserFileAttributes(
       merged.keySet().removeIf(UserFileAttributes::isAcl);
     }
     return new UserFileAttributes(((mode | source.mode) & OWNER_BITS) | shared, uid, gid, merged);
+  }
+
+  /// Returns whether the mode lets the group and others enter this directory.
+  public boolean isSearchableByAll() {
+    return (mode & SHARED_SEARCH_BITS) == SHARED_SEARCH_BITS;
+  }
+
+  /// Returns whether users other than the owner may enter this directory but not `other`.
+  public boolean grantsMoreSearchAccessThan(UserFileAttributes other) {
+    return (mode & ~updatedFrom(other).mode & SHARED_SEARCH_BITS) != 0;
   }
 
   private UserFileAttributes with(int newMode, Predicate<String> keep) {

@@ -79,14 +79,31 @@ public record AttributeInheritance(String path, PathAttributes counterpart, Purp
     var replaced = find(origin.driver(), path, StorageDriver.Kind.FILE);
     if (replaced == null) {
       var inherited = forNew(path);
-      return inherited == null ? null : inherited.withoutPrivileges();
+      return inherited == null ? null : restrict(origin.driver(), inherited);
     }
     var source = counterpart.levels().get(0);
     return switch (purpose) {
       case UPLOAD -> replaced.withoutPrivileges();
-      case COPY -> (source == null ? replaced : replaced.updatedFrom(source)).withoutPrivileges();
+      case COPY ->
+          restrict(origin.driver(), source == null ? replaced : replaced.updatedFrom(source));
       case REPAIR -> replaced;
     };
+  }
+
+  /// Removes privileges, and makes the file owner-only if a directory protects its counterpart but
+  /// the corresponding directory on this origin does not.
+  private UserFileAttributes restrict(StorageDriver driver, UserFileAttributes attributes)
+      throws DriverException {
+    for (var entry : counterpart.levels().entrySet()) {
+      var source = entry.getValue();
+      if (entry.getKey() > 0 && !source.isSearchableByAll()) {
+        var target = readPath(driver, path).levels().get(entry.getKey());
+        if (target == null || target.grantsMoreSearchAccessThan(source)) {
+          return attributes.updatedFrom(UserFileAttributes.ofMode(0)).withoutPrivileges();
+        }
+      }
+    }
+    return attributes.withoutPrivileges();
   }
 
   /// Protects a temporary file before its first byte is written. Closes it on failure.

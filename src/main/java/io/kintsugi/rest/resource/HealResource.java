@@ -9,6 +9,7 @@ import io.kintsugi.contract.catalog.CatalogHealContract.HealResult;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTaskSummary;
 import io.kintsugi.contract.catalog.CatalogHealContract.HealTasks;
 import io.kintsugi.contract.catalog.CatalogHealContract.ListHealTasks;
+import io.kintsugi.contract.model.HealCause;
 import io.kintsugi.contract.model.HealMode;
 import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
@@ -127,7 +128,7 @@ public final class HealResource {
         .put("version_id", heal.versionId())
         .put("priority", heal.priority().label())
         .put("mode", heal.mode().toString())
-        .put("cause", heal.cause().toString())
+        .put("cause", heal.cause() == HealCause.RESTRIPE ? "restripe" : heal.cause().toString())
         .put("attempt", heal.attempt())
         .put("started_at", ResponseEnvelope.timeOrNull(heal.started()));
   }
