@@ -31,8 +31,10 @@ public final class BucketHandlers {
   }
 
   public Future<Void> list(S3RequestContext context) {
-    return env.bus()
-        .request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets())
+    return federatedBuckets
+        .load()
+        .compose(
+            _ -> env.bus().request(CatalogContract.LIST_BUCKETS, new CatalogContract.ListBuckets()))
         .onSuccess(response -> {
           var xml = XmlWriter.document("ListAllMyBucketsResult");
           ListResponseWriter.writeOwner(xml, "Owner");

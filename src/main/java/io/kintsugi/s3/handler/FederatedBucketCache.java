@@ -3,6 +3,7 @@ package io.kintsugi.s3.handler;
 import io.kintsugi.contract.TreeContract;
 import io.kintsugi.contract.TreeContract.ListTrees;
 import io.kintsugi.contract.TreeContract.Tree;
+import io.kintsugi.contract.catalog.CatalogJournalContract;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.vertx.core.Future;
@@ -26,6 +27,7 @@ public final class FederatedBucketCache {
   public FederatedBucketCache(RuntimeEnvironment env) {
     this.env = env;
     env.bus().subscribe(TreeContract.TREE_CHANGED, _ -> load());
+    env.bus().subscribe(CatalogJournalContract.FENCE_CHANGED, _ -> load());
     env.every(RELOAD_INTERVAL, this::load);
     load();
   }
