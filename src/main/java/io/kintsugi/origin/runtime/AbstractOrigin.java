@@ -17,6 +17,7 @@ import io.kintsugi.origin.health.OriginCapabilities;
 import io.kintsugi.origin.health.OriginHealthTracker;
 import io.vertx.core.Context;
 import io.vertx.core.Future;
+import java.util.Objects;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -45,10 +46,11 @@ public abstract sealed class AbstractOrigin permits FileOrigin, ShardOrigin {
       Consumer<OriginState> listener) {
     this.liveConfig = liveConfig;
     this.driver = driver;
-    env = VertxEnvironment.of(context.owner(), context.config());
+    var json = Objects.requireNonNull(context.config());
+    env = VertxEnvironment.of(context.owner(), json);
     var id = liveConfig.id();
     var timeout = config.operationTimeout();
-    var thresholds = HealthThresholds.parse(context.config(), liveConfig.kind());
+    var thresholds = HealthThresholds.parse(json, liveConfig.kind());
     var breakers = new CircuitBreakerGroup(context.owner(), env, id, thresholds.slowThreshold());
     ioExecutor = new OriginIoExecutor(env, context, id, "io", timeout, config.threads());
     probeExecutor = new OriginIoExecutor(env, context, id, "probe", timeout, 1);
