@@ -2,9 +2,10 @@ package io.kintsugi.cli;
 
 import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.databind.JsonNode;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import com.fasterxml.jackson.databind.node.JsonNodeFactory;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.cli.connection.HttpClients;
+import io.kintsugi.cli.connection.NodeConnection;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ConnectException;
@@ -17,44 +18,43 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
+import javax.net.ssl.SSLException;
 import org.jspecify.annotations.Nullable;
 
 /// Blocking client for a node's REST API. Returns the `data` field of successful responses and
 /// throws [CliException] for error responses.
 public final class AdminApiClient {
-  private static final ObjectMapper JSON = new ObjectMapper();
-  private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration RESPONSE_TIMEOUT = Duration.ofSeconds(60);
   private static final int SUCCESS_FROM = 200;
   private static final int SUCCESS_BELOW = 300;
+  private static final int UNAUTHORIZED = 401;
+  private static final int UNAVAILABLE = 503;
 
+  private final NodeConnection connection;
   private final URI base;
-  private final HttpClient http =
-      HttpClient.newBuilder()
-          .version(HttpClient.Version.HTTP_1_1)
-          .connectTimeout(CONNECT_TIMEOUT)
-          .build();
+  private final HttpClient http;
 
+  /// Creates a client that sends no token.
   public AdminApiClient(String url) {
-    this.base = parse(url);
+    this(new NodeConnection(NodeConnection.parseUrl(url), null, null));
   }
 
-  private static URI parse(String url) {
-    try {
-      var uri = URI.create(url.endsWith("/") ? url.substring(0, url.length() - 1) : url);
-      if (uri.getHost() == null || uri.getScheme() == null || !uri.getScheme().startsWith("http")) {
-        throw new CliException(
-            "USAGE", "invalid node URL '" + url + "'; expected http://HOST:PORT");
-      }
-      return uri;
-    } catch (IllegalArgumentException e) {
-      throw new CliException(
-          "USAGE", "invalid node URL '" + url + "'; expected http://HOST:PORT", e);
-    }
+  public AdminApiClient(NodeConnection connection) {
+    this.connection = connection;
+    this.base = connection.url();
+    this.http = HttpClients.create(base, connection.caFile());
+  }
+
+  public NodeConnection connection() {
+    return connection;
   }
 
   public URI base() {
     return base;
+  }
+
+  void close() {
+    http.shutdownNow();
   }
 
   /// Creates a request body. The API treats null fields as absent.
@@ -64,9 +64,10 @@ public final class AdminApiClient {
 
   public static JsonNode readTree(String text) {
     try {
-      return JSON.readTree(text);
-    } catch (JsonProcessingException e) {
-      throw new CliException("NOT_JSON", "invalid JSON: " + e.getOriginalMessage(), e);
+      return JsonTreeParser.parse(text);
+    } catch (IOException e) {
+      var reason = e instanceof JsonProcessingException json ? json.getOriginalMessage() : e;
+      throw new CliException("NOT_JSON", "invalid JSON: " + reason, e);
     }
   }
 
@@ -77,6 +78,19 @@ public final class AdminApiClient {
 
   public JsonNode get(String path) {
     return data(send("GET", path, null, null));
+  }
+
+  /// Returns a response body that is not JSON.
+  public String getText(String path) {
+    return send("GET", path, null, null);
+  }
+
+  /// Returns a health report, which the node sends with status 503 when it is unhealthy.
+  public JsonNode getHealth(String path) {
+    var response = exchange(request("GET", path, null, null));
+    boolean isReport =
+        response.statusCode() == UNAVAILABLE && readTree(response.body()).has("status");
+    return data(isReport ? response.body() : successfulBody("GET " + path, response));
   }
 
   public JsonNode post(String path, @Nullable JsonNode body) {
@@ -102,6 +116,11 @@ public final class AdminApiClient {
 
   private String send(
       String method, String path, @Nullable JsonNode body, @Nullable String ifMatch) {
+    return successfulBody(method + " " + path, exchange(request(method, path, body, ifMatch)));
+  }
+
+  private HttpRequest request(
+      String method, String path, @Nullable JsonNode body, @Nullable String ifMatch) {
     var publisher =
         body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(body.toString());
     var request =
@@ -114,9 +133,16 @@ public final class AdminApiClient {
     if (ifMatch != null) {
       request.header("If-Match", ifMatch);
     }
-    var response = exchange(request.build());
+    var token = connection.token();
+    if (token != null) {
+      request.header("Authorization", "Bearer " + token.reveal());
+    }
+    return request.build();
+  }
+
+  private String successfulBody(String operation, HttpResponse<String> response) {
     if (response.statusCode() < SUCCESS_FROM || response.statusCode() >= SUCCESS_BELOW) {
-      throw toException(method + " " + path, response);
+      throw toException(operation, response);
     }
     return response.body();
   }
@@ -131,6 +157,13 @@ public final class AdminApiClient {
               + base
               + "; start a node with 'bin/kintsugi dev', or set --url or KINTSUGI_URL",
           e);
+    } catch (SSLException e) {
+      throw new CliException(
+          "TLS",
+          "cannot establish TLS with %s: %s; for a private or self-signed certificate, set"
+                  .formatted(base, e.getMessage())
+              + " --ca-file or KINTSUGI_CA_FILE",
+          e);
     } catch (IOException e) {
       throw new UncheckedIOException("request to " + base + " failed: " + e.getMessage(), e);
     } catch (InterruptedException e) {
@@ -139,16 +172,19 @@ public final class AdminApiClient {
     }
   }
 
-  private static CliException toException(String operation, HttpResponse<String> response) {
+  private CliException toException(String operation, HttpResponse<String> response) {
     try {
-      var tree = JSON.readTree(response.body());
-      if (tree != null && tree.hasNonNull("message")) {
+      var tree = JsonTreeParser.parse(response.body());
+      if (tree.hasNonNull("message")) {
         var code = tree.path("code").asText("FAILED");
         var hint = tree.path("details").path("hint").asText("");
+        if (response.statusCode() == UNAUTHORIZED && connection.token() == null) {
+          hint = "No token was sent. Set KINTSUGI_TOKEN, --token-file or --profile.";
+        }
         var text = tree.get("message").asText() + " (" + code + ")";
         return new CliException(code, hint.isEmpty() ? text : text + "\n" + hint);
       }
-    } catch (JsonProcessingException e) {
+    } catch (IOException e) {
       return new CliException(
           "FAILED",
           operation + " returned HTTP " + response.statusCode() + " with a non-JSON body",

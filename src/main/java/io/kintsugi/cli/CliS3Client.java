@@ -1,5 +1,6 @@
 package io.kintsugi.cli;
 
+import io.kintsugi.cli.connection.HttpClients;
 import io.kintsugi.common.Digests;
 import io.kintsugi.common.SigV4Signer;
 import io.kintsugi.core.Secret;
@@ -20,6 +21,7 @@ import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.Map;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /// Minimal blocking S3 client for the `demo` and `mount` commands.
 public final class CliS3Client {
@@ -40,10 +42,11 @@ public final class CliS3Client {
 
   private final URI endpoint;
   private final SigV4Signer signer;
-  private final HttpClient http =
-      HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+  private final HttpClient http;
 
-  public CliS3Client(URI endpoint, String accessKey, String secretKey) {
+  /// @param caFile the certificates to trust, or null for those of the JDK
+  public CliS3Client(URI endpoint, String accessKey, String secretKey, @Nullable Path caFile) {
+    this.http = HttpClients.create(endpoint, caFile);
     this.endpoint = endpoint;
     this.signer = new SigV4Signer(new Secret(accessKey), new Secret(secretKey), null);
   }

@@ -2,25 +2,14 @@ package io.kintsugi.cli;
 
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.BuildVersion;
-import io.kintsugi.cli.command.BucketsCommand;
-import io.kintsugi.cli.command.DurabilityCommand;
-import io.kintsugi.cli.command.GcCommand;
-import io.kintsugi.cli.command.HealCommand;
-import io.kintsugi.cli.command.LoggingCommand;
-import io.kintsugi.cli.command.OriginsCommand;
-import io.kintsugi.cli.command.PolicyCommand;
-import io.kintsugi.cli.command.RebuildCatalogCommand;
-import io.kintsugi.cli.command.ScanCommand;
-import io.kintsugi.cli.command.StatusCommand;
-import io.kintsugi.cli.command.TreesCommand;
-import io.kintsugi.cli.demo.DemoCommand;
-import io.kintsugi.cli.mount.MountCommand;
-import io.kintsugi.cli.mount.UnmountCommand;
+import io.kintsugi.cli.connection.ConnectionOptions;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
+import java.util.Map;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine;
@@ -40,23 +29,7 @@ import picocli.CommandLine.ScopeType;
     commandListHeading =
         "%nCommands:%n  dev              Runs a development node in the foreground.%n",
     exitCodeListHeading = "%nExit codes:%n",
-    exitCodeList = {"0:success", "1:failed", "2:invalid usage", "3:data is lost"},
-    subcommands = {
-      StatusCommand.class,
-      ScanCommand.class,
-      HealCommand.class,
-      PolicyCommand.class,
-      BucketsCommand.class,
-      TreesCommand.class,
-      MountCommand.class,
-      UnmountCommand.class,
-      OriginsCommand.class,
-      GcCommand.class,
-      DurabilityCommand.class,
-      RebuildCatalogCommand.class,
-      LoggingCommand.class,
-      DemoCommand.class
-    })
+    exitCodeList = {"0:success", "1:failed", "2:invalid usage", "3:data is lost"})
 public final class KintsugiCli implements Callable<Integer> {
   public static final int EXIT_OK = 0;
   public static final int EXIT_FAILED = 1;
@@ -65,14 +38,39 @@ public final class KintsugiCli implements Callable<Integer> {
 
   private final PrintStream out;
   private final PrintStream err;
+  private final Map<String, String> environment;
+  private @Nullable AdminApiClient api;
+  private boolean printed;
 
   @Option(
       names = "--url",
       scope = ScopeType.INHERIT,
       paramLabel = "URL",
-      defaultValue = "${env:KINTSUGI_URL:-http://127.0.0.1:9000}",
       description = "REST address of the node (KINTSUGI_URL), default http://127.0.0.1:9000.")
-  private String url = "";
+  private @Nullable String url;
+
+  @Option(
+      names = "--token-file",
+      scope = ScopeType.INHERIT,
+      paramLabel = "FILE",
+      description =
+          "Reads the API token from a file, or - for standard input (KINTSUGI_TOKEN_FILE,"
+              + " KINTSUGI_TOKEN).")
+  private @Nullable String tokenFile;
+
+  @Option(
+      names = "--ca-file",
+      scope = ScopeType.INHERIT,
+      paramLabel = "FILE",
+      description = "Trusts only the PEM certificates in this file (KINTSUGI_CA_FILE).")
+  private @Nullable String caFile;
+
+  @Option(
+      names = "--profile",
+      scope = ScopeType.INHERIT,
+      paramLabel = "NAME",
+      description = "Uses a saved URL, token and CA (KINTSUGI_PROFILE).")
+  private @Nullable String profile;
 
   @Option(
       names = "--json",
@@ -82,7 +80,8 @@ public final class KintsugiCli implements Callable<Integer> {
 
   @CommandLine.Spec private @Nullable CommandSpec spec;
 
-  KintsugiCli(PrintStream out, PrintStream err) {
+  private KintsugiCli(PrintStream out, PrintStream err, Map<String, String> environment) {
+    this.environment = environment;
     this.out = out;
     this.err = err;
   }
@@ -93,25 +92,49 @@ public final class KintsugiCli implements Callable<Integer> {
         new PrintStream(new FileOutputStream(FileDescriptor.out), true, StandardCharsets.UTF_8);
     var err =
         new PrintStream(new FileOutputStream(FileDescriptor.err), true, StandardCharsets.UTF_8);
-    System.exit(run(out, err, args));
+    System.exit(run(out, err, System.getenv(), args));
   }
 
-  static int run(PrintStream out, PrintStream err, String... args) {
-    var commandLine = new CommandLine(new KintsugiCli(out, err));
+  /// Runs one command and returns its exit code.
+  public static int run(
+      PrintStream out, PrintStream err, Map<String, String> environment, String... args) {
+    var cli = new KintsugiCli(out, err, environment);
+    try {
+      return cli.commandLine(CommandRegistry.commandsFor(List.of(args))).execute(args);
+    } finally {
+      // The JVM delays its exit by 300 ms while the client's selector thread is running.
+      if (cli.api != null) {
+        cli.api.close();
+      }
+    }
+  }
+
+  /// Returns a parser that knows every command.
+  public static CommandLine allCommands() {
+    return new KintsugiCli(System.out, System.err, Map.of()).commandLine(CommandRegistry.COMMANDS);
+  }
+
+  private CommandLine commandLine(List<Class<?>> commands) {
+    var commandLine = new CommandLine(this);
+    commands.forEach(commandLine::addSubcommand);
     commandLine.setOut(new PrintWriter(out, true, StandardCharsets.UTF_8));
     commandLine.setErr(new PrintWriter(err, true, StandardCharsets.UTF_8));
     commandLine.setCaseInsensitiveEnumValuesAllowed(true);
-    commandLine.setExecutionExceptionHandler((failure, _, _) -> {
-      err.println("kintsugi: " + message(failure));
-      return failure instanceof CliException cliFailure && cliFailure.code().equals("USAGE")
-          ? EXIT_USAGE
-          : EXIT_FAILED;
-    });
-    return commandLine.execute(args);
+    // An object key may start with "@".
+    commandLine.setExpandAtFiles(false);
+    commandLine.setExecutionExceptionHandler((failure, _, _) -> report(failure));
+    return commandLine;
   }
 
-  private static String message(Exception failure) {
-    return failure.getMessage() == null ? failure.toString() : failure.getMessage();
+  private int report(Exception failure) {
+    var message = failure.getMessage() == null ? failure.toString() : failure.getMessage();
+    var code = failure instanceof CliException cliFailure ? cliFailure.code() : "FAILED";
+    err.println("kintsugi: " + message);
+    if (json && !printed) {
+      var error = AdminApiClient.object().put("error", true).put("code", code);
+      out.println(error.put("message", message).toPrettyString());
+    }
+    return code.equals("USAGE") ? EXIT_USAGE : EXIT_FAILED;
   }
 
   public PrintStream out() {
@@ -126,12 +149,28 @@ public final class KintsugiCli implements Callable<Integer> {
     return json;
   }
 
+  public Map<String, String> environment() {
+    return environment;
+  }
+
+  public ConnectionOptions connectionOptions() {
+    return new ConnectionOptions(url, tokenFile, caFile, profile);
+  }
+
   public AdminApiClient api() {
-    return new AdminApiClient(url);
+    if (api == null) {
+      var connection = connectionOptions().resolve(environment);
+      if (connection.exposesToken()) {
+        err.println("kintsugi: warning: sending the token unencrypted to " + connection.url());
+      }
+      api = new AdminApiClient(connection);
+    }
+    return api;
   }
 
   /// Prints `data` if `--json` is set, otherwise runs `textPrinter`. Returns [#EXIT_OK].
   public int print(JsonNode data, Runnable textPrinter) {
+    printed = true;
     if (json) {
       out.println(data.toPrettyString());
     } else {

@@ -38,6 +38,11 @@ public abstract class Subcommand {
     return printTable(data, table);
   }
 
+  /// Prints a line of text, or `data` if `--json` is set.
+  protected final int printMessage(JsonNode data, String message) {
+    return root().print(data, () -> out().println(message));
+  }
+
   /// Prints `table`, or `data` if `--json` is set.
   protected final int printTable(JsonNode data, TextTable table) {
     return root().print(data, () -> table.print(out(), ""));

@@ -29,20 +29,10 @@ import picocli.CommandLine;
 
 /// Tests the CLI's help, error messages and exit codes (F8).
 class KintsugiCliTest {
-  private record Result(int code, String out, String err) {}
-
   private record Response(int status, String body) {}
 
-  private static Result run(String... args) {
-    var out = new ByteArrayOutputStream();
-    var err = new ByteArrayOutputStream();
-    int code =
-        KintsugiCli.run(
-            new PrintStream(out, true, StandardCharsets.UTF_8),
-            new PrintStream(err, true, StandardCharsets.UTF_8),
-            args);
-    return new Result(
-        code, out.toString(StandardCharsets.UTF_8), err.toString(StandardCharsets.UTF_8));
+  private static CliResult run(String... args) {
+    return CliResult.run(Map.of(), args);
   }
 
   @Test
@@ -57,7 +47,7 @@ class KintsugiCliTest {
   @Test
   void referenceListsEveryCommandAndOption() throws Exception {
     var reference = Files.readAllLines(Path.of("docs/reference/cli.md"));
-    var root = new CommandLine(new KintsugiCli(System.out, System.err));
+    var root = KintsugiCli.allCommands();
     root.getSubcommands().forEach((name, command) -> assertDocumented(reference, name, command));
   }
 
@@ -93,8 +83,9 @@ class KintsugiCliTest {
   @Test
   void invalidValueExitsWithTwo() {
     assertThat(run("--url", "nonsense", "status").code()).isEqualTo(2);
-    assertThat(run("buckets", "b", "--layout", "six").code()).isEqualTo(2);
-    assertThat(run("trees", "put", "b", "nas:a:first").code()).isEqualTo(2);
+    assertThat(run("buckets", "set", "b", "--layout", "six").code()).isEqualTo(2);
+    assertThat(run("trees", "add", "b", "nas:a:first").code()).isEqualTo(2);
+    assertThat(run("origins", "drain", "a", "--pause", "--cancel").code()).isEqualTo(2);
     assertThat(run("demo", "/no/such/directory").code()).isEqualTo(2);
     assertThat(run("mount", "b", "/tmp", "--read-only", "--writes").code()).isEqualTo(2);
     assertThat(run("mount", "b", "/tmp", "--refresh", "soon").code()).isEqualTo(2);
@@ -138,16 +129,17 @@ class KintsugiCliTest {
   }
 
   /// Runs a command against a stub server that returns `data` for every request.
-  private static Result runWithData(String data, String... args) throws Exception {
+  private static CliResult runWithData(String data, String... args) throws Exception {
     return runWithResponse(200, "{\"success\":true,\"data\":" + data + "}", args);
   }
 
-  private static Result runWithResponse(int status, String text, String... args) throws Exception {
+  private static CliResult runWithResponse(int status, String text, String... args)
+      throws Exception {
     return runWithResponses(List.of(new Response(status, text)), args);
   }
 
   /// Returns the responses in order and then repeats the last one.
-  private static Result runWithResponses(List<Response> responses, String... args)
+  private static CliResult runWithResponses(List<Response> responses, String... args)
       throws Exception {
     var node = HttpServer.create(new InetSocketAddress(InetAddress.ofLiteral("127.0.0.1"), 0), 0);
     var requests = new AtomicInteger();
@@ -169,6 +161,15 @@ class KintsugiCliTest {
     } finally {
       node.stop(0);
     }
+  }
+
+  @Test
+  void unhealthyNodeIsReportedAndFails() throws Exception {
+    var report =
+        "{\"status\":\"unhealthy\",\"components\":{\"database\":{\"status\":\"unhealthy\"}}}";
+    var result = runWithResponse(503, report, "health");
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(result.out()).containsPattern("database +unhealthy");
   }
 
   @Test
@@ -315,7 +316,7 @@ class KintsugiCliTest {
     }
     assertThat(commands).isNotEmpty();
     for (var command : commands) {
-      var cli = new CommandLine(new KintsugiCli(System.out, System.err));
+      var cli = KintsugiCli.allCommands();
       assertThatCode(() -> cli.parseArgs(command.split(" ", -1)))
           .as(command)
           .doesNotThrowAnyException();
@@ -336,7 +337,7 @@ class KintsugiCliTest {
                    {"role": "files", "total_bytes": 9000, "free_bytes": 9000}]}
       """;
 
-  private static Result runStatus(Response durability) throws Exception {
+  private static CliResult runStatus(Response durability) throws Exception {
     var health = new Response(200, "{\"status\":\"Degraded\"}");
     return runWithResponses(List.of(health, new Response(200, ORIGINS), durability), "status");
   }

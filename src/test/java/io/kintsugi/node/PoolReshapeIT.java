@@ -81,7 +81,7 @@ class PoolReshapeIT {
       var drain = rest.post(origin(i) + "/drain", "{}");
       assertThat(drain.path("state").asText()).isEqualTo("blocked");
       assertThat(drain.path("blocked_reason").asText())
-          .contains("kintsugi buckets moving --layout %d+2".formatted(6 - i));
+          .contains("kintsugi buckets set moving --layout %d+2".formatted(6 - i));
     }
     rest.put("/admin/policy/heal", "{\"auto_heal_enabled\":false}");
     setLayout(2, 2);

@@ -9,45 +9,71 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/// `kintsugi buckets`: lists, creates and configures buckets.
-@Command(
-    name = "buckets",
-    mixinStandardHelpOptions = true,
-    description = "Lists, creates and configures buckets.")
+/// `kintsugi buckets`: lists, creates, configures and removes buckets.
+@Command(name = "buckets", mixinStandardHelpOptions = true, description = "Manages buckets.")
 public final class BucketsCommand extends Subcommand implements Callable<Integer> {
-  @Parameters(arity = "0..1", paramLabel = "BUCKET", description = "The bucket to show or change.")
-  private @Nullable String name;
-
-  @Option(
-      names = "--layout",
-      paramLabel = "K+M",
-      description = "Data and parity shards. Existing objects are re-encoded.")
-  private @Nullable String layout;
-
-  @Option(names = "--class", description = "critical, important or standard.")
-  private @Nullable String bucketClass;
-
-  @Option(names = "--strategy", description = "Placement strategy, such as RoundRobin.")
-  private @Nullable String strategy;
-
-  @Option(
-      names = "--versioning",
-      description = "Enabled (keeps overwritten and deleted objects) or Suspended.")
-  private @Nullable String versioning;
+  private static final String PATH = "/api/v1/buckets";
 
   @Override
   public Integer call() {
-    var changes = changes();
-    if (name == null && !changes.isEmpty()) {
-      throw new CliException("USAGE", "specify the bucket to change");
+    return list();
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Lists buckets (the default).")
+  int list() {
+    var data = api().get(PATH);
+    return printBuckets(data, data.path("buckets"));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows a bucket.")
+  int show(@Parameters(paramLabel = "BUCKET") String name) {
+    return printFields(api().get(bucketPath(name)));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Creates a bucket.")
+  int add(@Parameters(paramLabel = "BUCKET") String name, @Mixin BucketSettings settings) {
+    var body = settings.toJson();
+    try {
+      api().get(bucketPath(name));
+    } catch (CliException e) {
+      if (e.code().equals("NOT_FOUND")) {
+        return put(name, body);
+      }
+      throw e;
     }
-    var path = "/api/v1/buckets" + (name == null ? "" : "/" + AdminApiClient.escape(name));
-    var data = changes.isEmpty() ? api().get(path) : api().put(path, changes, null);
+    throw new CliException(
+        "CONFLICT", "bucket " + name + " already exists; change it with 'buckets set'");
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Changes a bucket's settings.")
+  int set(@Parameters(paramLabel = "BUCKET") String name, @Mixin BucketSettings settings) {
+    var body = settings.toJson();
+    // A mistyped name must not create a bucket.
+    api().get(bucketPath(name));
+    return put(name, body);
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Removes an empty bucket.")
+  int remove(@Parameters(paramLabel = "BUCKET") String name) {
+    return printMessage(api().delete(bucketPath(name)), "removed bucket " + name);
+  }
+
+  private int put(String name, JsonNode body) {
+    var data = api().put(bucketPath(name), body, null);
+    return printBuckets(data, List.of(data));
+  }
+
+  private static String bucketPath(String name) {
+    return PATH + "/" + AdminApiClient.escape(name);
+  }
+
+  private int printBuckets(JsonNode data, Iterable<JsonNode> buckets) {
     var table = new TextTable("BUCKET", "LAYOUT", "CLASS", "STRATEGY", "VERSIONING", "WARNING");
-    for (var bucket : name == null ? data.path("buckets") : List.of(data)) {
+    for (var bucket : buckets) {
       table.row(
           bucket.path("name").asText(),
           formatLayout(bucket.path("layout")),
@@ -59,28 +85,56 @@ public final class BucketsCommand extends Subcommand implements Callable<Integer
     return printTable(data, table);
   }
 
-  private JsonNode changes() {
-    var body = AdminApiClient.object();
-    if (layout != null) {
-      var parts = layout.split("\\+", -1);
-      if (parts.length != 2 || !parts[0].matches("\\d{1,2}") || !parts[1].matches("\\d{1,2}")) {
-        throw new CliException(
-            "USAGE", "invalid layout '" + layout + "'; expected K+M, such as 6+2");
+  /// The options of `add` and `set`.
+  static final class BucketSettings {
+    @Option(
+        names = "--layout",
+        paramLabel = "K+M",
+        description = "Data and parity shards. Existing objects are re-encoded.")
+    private @Nullable String layout;
+
+    @Option(names = "--class", description = "critical, important or standard.")
+    private @Nullable String bucketClass;
+
+    @Option(names = "--strategy", description = "Placement strategy, such as RoundRobin.")
+    private @Nullable String strategy;
+
+    @Option(
+        names = "--versioning",
+        description = "Enabled (keeps overwritten and deleted objects) or Suspended.")
+    private @Nullable String versioning;
+
+    @Option(
+        names = "--on-shortage",
+        description = "degrade or refuse writes when too few origins are available.")
+    private @Nullable String onShortage;
+
+    JsonNode toJson() {
+      var body = AdminApiClient.object();
+      if (layout != null) {
+        var parts = layout.split("\\+", -1);
+        if (parts.length != 2 || !parts[0].matches("\\d{1,2}") || !parts[1].matches("\\d{1,2}")) {
+          throw new CliException(
+              "USAGE", "invalid layout '" + layout + "'; expected K+M, such as 6+2");
+        }
+        body.putObject("layout")
+            .put("k", Integer.parseInt(parts[0]))
+            .put("m", Integer.parseInt(parts[1]));
       }
-      body.putObject("layout")
-          .put("k", Integer.parseInt(parts[0]))
-          .put("m", Integer.parseInt(parts[1]));
+      if (bucketClass != null) {
+        body.put("class", bucketClass);
+      }
+      if (strategy != null) {
+        body.put("strategy", strategy);
+      }
+      if (versioning != null) {
+        body.put("versioning", versioning);
+      }
+      if (onShortage != null) {
+        body.put("on_shortage", onShortage);
+      }
+      return body;
     }
-    if (bucketClass != null) {
-      body.put("class", bucketClass);
-    }
-    if (strategy != null) {
-      body.put("strategy", strategy);
-    }
-    if (versioning != null) {
-      body.put("versioning", versioning);
-    }
-    return body;
   }
 
   /// Formats a layout as `k+m`.

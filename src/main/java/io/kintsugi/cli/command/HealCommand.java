@@ -3,6 +3,7 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import java.io.PrintStream;
@@ -77,10 +78,7 @@ public final class HealCommand extends Subcommand {
   @Command(mixinStandardHelpOptions = true, description = "Lists requested and automatic heals.")
   int list(
       @Option(names = "--status", description = "Filters by status.") @Nullable String status) {
-    var data =
-        api()
-            .get(
-                "/admin/heal" + (status == null ? "" : "?status=" + AdminApiClient.escape(status)));
+    var data = api().get("/admin/heal" + new QueryString().add("status", status));
     var heals = new LinkedHashMap<String, JsonNode>();
     data.path("heals").forEach(heal -> heals.put(heal.path("heal_request_id").asText(), heal));
     // With a long queue, the running tasks are not among the newest.

@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ArgGroup;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -38,6 +39,11 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
   int list() {
     var data = api().get("/api/v1/origins");
     return printTable(data, table(data.path("origins")));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows an origin's settings and state.")
+  int show(@Parameters(paramLabel = "ORIGIN") String id) {
+    return printFields(api().get(originPath(id)));
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Probes an origin now.")
@@ -142,16 +148,11 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
       description = "Stops writes to an origin and moves its data to other origins.")
   int drain(
       @Parameters(paramLabel = "ORIGIN") String id,
-      @Option(names = "--action", description = "start (default), pause, resume, cancel or show.")
-          @Nullable String action,
+      @ArgGroup @Nullable DrainAction action,
       @Option(names = "--watch", description = "Waits until the drain ends.") boolean watch) {
     var path = originPath(id) + "/drain";
-    var data =
-        "show".equals(action)
-            ? api().get(path)
-            : api()
-                .post(
-                    path, AdminApiClient.object().put("action", action == null ? "start" : action));
+    var body = AdminApiClient.object().put("action", action == null ? "start" : action.name());
+    var data = action != null && action.status ? api().get(path) : api().post(path, body);
     if (!watch) {
       printFields(data);
       return data.hasNonNull("blocked_reason") ? KintsugiCli.EXIT_FAILED : KintsugiCli.EXIT_OK;
@@ -192,6 +193,25 @@ public final class OriginsCommand extends Subcommand implements Callable<Integer
       description = "Shows statistics for an origin or the whole pool.")
   int stats(@Parameters(paramLabel = "ORIGIN", arity = "0..1") @Nullable String id) {
     return printFields(api().get(id == null ? "/api/v1/pool/stats" : originPath(id) + "/stats"));
+  }
+
+  /// The mutually exclusive alternatives to starting a drain.
+  static final class DrainAction {
+    @Option(names = "--status", description = "Only shows progress.")
+    boolean status;
+
+    @Option(names = "--pause", description = "Pauses the drain.")
+    boolean pause;
+
+    @Option(names = "--resume", description = "Resumes a paused drain.")
+    boolean resume;
+
+    @Option(names = "--cancel", description = "Cancels the drain.")
+    boolean cancel;
+
+    String name() {
+      return cancel ? "cancel" : pause ? "pause" : resume ? "resume" : "start";
+    }
   }
 
   private static ObjectNode body(

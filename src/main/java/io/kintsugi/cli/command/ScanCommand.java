@@ -3,6 +3,7 @@ package io.kintsugi.cli.command;
 import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.TextTable;
 import io.kintsugi.cli.output.UnitFormat;
@@ -88,8 +89,9 @@ public final class ScanCommand extends Subcommand {
   }
 
   @Command(mixinStandardHelpOptions = true, description = "Lists scans, newest first.")
-  int list() {
-    var data = api().get("/admin/scan");
+  int list(
+      @Option(names = "--status", description = "Filters by status.") @Nullable String status) {
+    var data = api().get("/admin/scan" + new QueryString().add("status", status));
     var table = new TextTable("SCAN", "STATUS", "MODE", "DONE", "OBJECTS", "ISSUES");
     for (var scan : data.path("scans")) {
       var progress = scan.path("progress");

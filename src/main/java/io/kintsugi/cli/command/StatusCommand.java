@@ -53,7 +53,8 @@ public final class StatusCommand extends Subcommand implements Callable<Integer>
       if (origin.hasNonNull("total_bytes") && !origin.path("health").asText().equals("unhealthy")) {
         known++;
         if (!origin.hasNonNull("device")
-            || fileSystems.add(origin.get("device") + " " + origin.get("total_bytes"))) {
+            || fileSystems.add(
+                origin.get("device").asText() + " " + origin.get("total_bytes").asText())) {
           totalBytes += origin.path("total_bytes").asLong();
           freeBytes += origin.path("free_bytes").asLong();
         }

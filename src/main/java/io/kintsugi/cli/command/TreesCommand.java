@@ -4,6 +4,7 @@ import com.fasterxml.jackson.databind.JsonNode;
 import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
+import io.kintsugi.cli.QueryString;
 import io.kintsugi.cli.Subcommand;
 import io.kintsugi.cli.output.ProgressBar;
 import io.kintsugi.cli.output.TaskPoller;
@@ -57,8 +58,8 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
 
   @Command(
       mixinStandardHelpOptions = true,
-      description = "Creates or replaces a tree: 'put photos nas:pictures:10 disk:photos:20'.")
-  int put(
+      description = "Creates or replaces a tree: 'add photos nas:pictures:10 disk:photos:20'.")
+  int add(
       @Parameters(index = "0", paramLabel = "BUCKET") String name,
       @Parameters(index = "1..*", arity = "1..*", paramLabel = "ORIGIN[:PATH[:PRIORITY]]")
           List<String> sources,
@@ -117,6 +118,19 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
     return list();
   }
 
+  @Command(mixinStandardHelpOptions = true, description = "Shows a tree's settings.")
+  int show(@Parameters(paramLabel = "BUCKET") String name) {
+    return printFields(api().get(PATH + "/" + AdminApiClient.escape(name)));
+  }
+
+  @Command(mixinStandardHelpOptions = true, description = "Shows one file and its replicas.")
+  int file(
+      @Parameters(index = "0", paramLabel = "BUCKET") String name,
+      @Parameters(index = "1", paramLabel = "KEY") String key) {
+    var query = new QueryString().add("key", key);
+    return printFields(api().get(PATH + "/" + AdminApiClient.escape(name) + "/file" + query));
+  }
+
   @Command(
       mixinStandardHelpOptions = true,
       description = "Lists one page of files and their replicas.")
@@ -125,13 +139,7 @@ public final class TreesCommand extends Subcommand implements Callable<Integer> 
       @Parameters(index = "1", arity = "0..1", paramLabel = "PREFIX") @Nullable String prefix,
       @Option(names = "--after", description = "Starts after this key.") @Nullable String after) {
     var path = PATH + "/" + AdminApiClient.escape(name) + "/files";
-    var query = new StringJoiner("&", "?", "").setEmptyValue("");
-    if (prefix != null) {
-      query.add("prefix=" + AdminApiClient.escape(prefix));
-    }
-    if (after != null) {
-      query.add("after=" + AdminApiClient.escape(after));
-    }
+    var query = new QueryString().add("prefix", prefix).add("after", after);
     var data = api().get(path + query);
     return root()
         .print(

@@ -1,5 +1,6 @@
 package io.kintsugi.cli.demo;
 
+import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
@@ -70,8 +71,12 @@ public final class DemoCommand extends Subcommand implements Callable<Integer> {
   private int run(DemoNode node, Path directory, Path sourceDirectory, List<DemoSourceFile> files) {
     long effectiveSeed = seed == null ? System.nanoTime() & SEED_MASK : seed;
     try {
-      return new DemoScenario(out(), node, directory, files)
-          .run(sourceDirectory, effectiveSeed, beyondParity ? UNRECOVERABLE_OBJECTS : 0);
+      int code =
+          new DemoScenario(root().json() ? err() : out(), node, directory, files)
+              .run(sourceDirectory, effectiveSeed, beyondParity ? UNRECOVERABLE_OBJECTS : 0);
+      var result = AdminApiClient.object().put("seed", effectiveSeed).put("objects", files.size());
+      root().print(result.put("data_lost", code == KintsugiCli.EXIT_DATA_LOSS), () -> {});
+      return code;
     } catch (CliException e) {
       failed = true;
       err().println("kintsugi: " + e.getMessage());

@@ -46,7 +46,7 @@ final class DemoScenario {
     this.node = node;
     this.files = files;
     api = new AdminApiClient(node.httpUrl());
-    s3 = new CliS3Client(node.s3(), ACCESS_KEY, SECRET_KEY);
+    s3 = new CliS3Client(node.s3(), ACCESS_KEY, SECRET_KEY, null);
     injector = new DamageInjector(data);
     bytes = files.stream().mapToLong(DemoSourceFile::bytes).sum();
   }

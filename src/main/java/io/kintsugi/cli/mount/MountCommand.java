@@ -6,6 +6,7 @@ import io.kintsugi.cli.CliException;
 import io.kintsugi.cli.CliS3Client;
 import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
+import io.kintsugi.cli.connection.NodeConnection;
 import io.kintsugi.config.ClientConfig;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -109,11 +110,12 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
           "USAGE", "invalid --refresh '" + refresh + "'; expected a duration such as 10s or 5m");
     }
     FuseTools.requireInstalled();
-    var settings = ClientConfig.load(System.getenv());
+    var settings = ClientConfig.load(root().environment());
     var mountPoint = resolveMountPoint(settings);
     requireBucket(api());
     var endpoint = endpoint(api());
-    new CliS3Client(endpoint, settings.s3AccessKey(), settings.s3SecretKey().reveal())
+    var caFile = api().connection().caFile();
+    new CliS3Client(endpoint, settings.s3AccessKey(), settings.s3SecretKey().reveal(), caFile)
         .requireReadable(bucket);
     var gigabytes = cacheGb == null ? settings.cacheGb() : cacheGb;
     return serve(
@@ -127,7 +129,8 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
             allowOther,
             refresh,
             resolveCacheDirectory(settings),
-            gigabytes));
+            gigabytes,
+            caFile));
   }
 
   private Path resolveMountPoint(ClientConfig settings) {
@@ -188,15 +191,15 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
     }
   }
 
-  /// Defaults to the REST host and the S3 port that the node reports.
+  /// Defaults to the REST scheme and host, and the S3 port that the node reports.
   private URI endpoint(AdminApiClient api) {
     var configured = s3Url;
     if (configured != null && !configured.isEmpty()) {
-      return new AdminApiClient(configured).base();
+      return NodeConnection.parseUrl(configured);
     }
     int port = api.get("/admin/verticles").path("ports").path("s3").asInt(S3_PORT);
     var host = api.base().getHost();
-    return URI.create("http://" + host + ":" + port);
+    return URI.create(api.base().getScheme() + "://" + host + ":" + port);
   }
 
   private @Nullable Path resolveCacheDirectory(ClientConfig settings) {
@@ -233,7 +236,10 @@ public final class MountCommand extends Subcommand implements Callable<Integer> 
         }
       }
       var mode = writes ? "with writes" : "read-only";
-      out().println("mounted %s at %s, %s; Ctrl-C unmounts".formatted(bucket, mountPoint, mode));
+      var mounted = AdminApiClient.object().put("bucket", bucket).put("writes", writes);
+      printMessage(
+          mounted.put("directory", mountPoint.toString()),
+          "mounted %s at %s, %s; Ctrl-C unmounts".formatted(bucket, mountPoint, mode));
       int code = process.waitFor();
       if (code != 0) {
         throw new CliException("FAILED", "rclone exited with code " + code);

@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param refresh how long directory listings are cached, such as `10s`
 /// @param cacheDir the content cache, or null for none
+/// @param caFile the certificates to trust, or null for those of the system
 record RcloneOptions(
     URI endpoint,
     String accessKey,
@@ -24,7 +25,8 @@ record RcloneOptions(
     boolean allowOther,
     String refresh,
     @Nullable Path cacheDir,
-    int cacheGb) {
+    int cacheGb,
+    @Nullable Path caFile) {
   static final String REMOTE = "kintsugi";
 
   /// Runs rclone until stdin closes, which also happens if the parent is killed. Then sends
@@ -66,6 +68,9 @@ record RcloneOptions(
       args.addAll(List.of("--vfs-write-back", "0s"));
     } else {
       args.add("--read-only");
+    }
+    if (caFile != null) {
+      args.addAll(List.of("--ca-cert", caFile.toString()));
     }
     if (allowOther) {
       args.add("--allow-other");

@@ -1,7 +1,7 @@
 package io.kintsugi.cli.mount;
 
+import io.kintsugi.cli.AdminApiClient;
 import io.kintsugi.cli.CliException;
-import io.kintsugi.cli.KintsugiCli;
 import io.kintsugi.cli.Subcommand;
 import java.nio.file.Path;
 import java.util.concurrent.Callable;
@@ -33,7 +33,7 @@ public final class UnmountCommand extends Subcommand implements Callable<Integer
       throw new CliException(
           "FAILED", error + (lazy ? "" : "; if it is in use, retry later or use --lazy"));
     }
-    out().println("unmounted " + mountPoint);
-    return KintsugiCli.EXIT_OK;
+    return printMessage(
+        AdminApiClient.object().put("directory", mountPoint.toString()), "unmounted " + mountPoint);
   }
 }

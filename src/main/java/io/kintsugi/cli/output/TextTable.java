@@ -1,8 +1,11 @@
 package io.kintsugi.cli.output;
 
+import com.fasterxml.jackson.databind.JsonNode;
 import java.io.PrintStream;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Locale;
 import java.util.stream.Stream;
 
 /// Prints a table with aligned columns. Control characters are replaced, because cells may contain
@@ -15,6 +18,25 @@ public final class TextTable {
 
   public TextTable(String... headings) {
     rows.add(List.of(headings));
+  }
+
+  /// Returns a table with a row for each JSON object and a column for each of their fields.
+  public static TextTable ofObjects(JsonNode objects) {
+    var fields = new LinkedHashSet<String>();
+    objects.forEach(object -> object.fieldNames().forEachRemaining(fields::add));
+    var table =
+        new TextTable(
+            fields.stream()
+                .map(field -> field.replace('_', ' ').toUpperCase(Locale.ROOT))
+                .toArray(String[]::new));
+    for (var object : objects) {
+      table.row(
+          fields.stream()
+              .map(object::path)
+              .map(value -> value.isContainerNode() ? value.toString() : value.asText("-"))
+              .toArray(String[]::new));
+    }
+    return table;
   }
 
   public TextTable row(String... cells) {

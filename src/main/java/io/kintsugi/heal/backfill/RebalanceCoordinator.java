@@ -113,7 +113,7 @@ public final class RebalanceCoordinator {
     return otherProblem != null || blockedSegments == 0
         ? otherProblem
         : ("%s: %d segments cannot be drained from %s; see"
-                + " 'kintsugi origins drain ORIGIN --action show'")
+                + " 'kintsugi origins drain ORIGIN --status'")
             .formatted(BackfillBlockReason.NO_SPARE_DOMAIN, blockedSegments, draining);
   }
 

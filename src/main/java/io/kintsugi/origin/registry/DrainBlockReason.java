@@ -81,7 +81,7 @@ final class DrainBlockReason {
     // Give up data shards before parity.
     int m = Math.min(layout.m(), domains - 1);
     var fitting = new ErasureLayout(Math.min(layout.k(), domains - m), m);
-    var setLayout = "kintsugi buckets %s --layout %s".formatted(bucket, fitting);
+    var setLayout = "kintsugi buckets set %s --layout %s".formatted(bucket, fitting);
     var caveat = m < layout.m() ? ", which tolerates fewer losses" : "";
     return switch (obstacle.kind()) {
       case LAYOUT ->

@@ -25,7 +25,8 @@ class RcloneOptionsTest {
         false,
         "10s",
         cacheDir,
-        7);
+        7,
+        Path.of("/etc/kintsugi/ca.pem"));
   }
 
   @Test

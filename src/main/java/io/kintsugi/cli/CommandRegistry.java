@@ -1,0 +1,73 @@
+package io.kintsugi.cli;
+
+import io.kintsugi.cli.command.BucketsCommand;
+import io.kintsugi.cli.command.CacheCommand;
+import io.kintsugi.cli.command.CatalogCommand;
+import io.kintsugi.cli.command.CompletionCommand;
+import io.kintsugi.cli.command.DurabilityCommand;
+import io.kintsugi.cli.command.GcCommand;
+import io.kintsugi.cli.command.HealCommand;
+import io.kintsugi.cli.command.HealthCommand;
+import io.kintsugi.cli.command.LoggingCommand;
+import io.kintsugi.cli.command.MetricsCommand;
+import io.kintsugi.cli.command.OriginsCommand;
+import io.kintsugi.cli.command.PolicyCommand;
+import io.kintsugi.cli.command.PoolCommand;
+import io.kintsugi.cli.command.ProfilesCommand;
+import io.kintsugi.cli.command.RebuildCatalogCommand;
+import io.kintsugi.cli.command.ScanCommand;
+import io.kintsugi.cli.command.StatusCommand;
+import io.kintsugi.cli.command.SystemCommand;
+import io.kintsugi.cli.command.TreesCommand;
+import io.kintsugi.cli.demo.DemoCommand;
+import io.kintsugi.cli.mount.MountCommand;
+import io.kintsugi.cli.mount.UnmountCommand;
+import java.util.ArrayList;
+import java.util.List;
+import picocli.CommandLine.Command;
+
+/// Lists the top-level commands.
+///
+/// Picocli inspects every registered command by reflection, which takes longer than most commands
+/// run. An invocation therefore registers only the commands that its arguments name.
+final class CommandRegistry {
+  /// In the order of the help text.
+  static final List<Class<?>> COMMANDS =
+      List.of(
+          StatusCommand.class,
+          HealthCommand.class,
+          DurabilityCommand.class,
+          MetricsCommand.class,
+          BucketsCommand.class,
+          TreesCommand.class,
+          MountCommand.class,
+          UnmountCommand.class,
+          OriginsCommand.class,
+          PoolCommand.class,
+          ScanCommand.class,
+          HealCommand.class,
+          PolicyCommand.class,
+          GcCommand.class,
+          CacheCommand.class,
+          SystemCommand.class,
+          LoggingCommand.class,
+          CatalogCommand.class,
+          RebuildCatalogCommand.class,
+          ProfilesCommand.class,
+          CompletionCommand.class,
+          DemoCommand.class);
+
+  private CommandRegistry() {}
+
+  /// Returns the commands whose name is among `args`. Returns all commands if there is none, for
+  /// spelling suggestions, or if the top-level help may be printed.
+  static List<Class<?>> commandsFor(List<String> args) {
+    var named = new ArrayList<Class<?>>();
+    for (var command : COMMANDS) {
+      if (args.contains(command.getAnnotation(Command.class).name())) {
+        named.add(command);
+      }
+    }
+    return named.isEmpty() || args.contains("--help") || args.contains("-h") ? COMMANDS : named;
+  }
+}

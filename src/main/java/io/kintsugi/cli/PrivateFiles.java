@@ -1,0 +1,36 @@
+package io.kintsugi.cli;
+
+import java.io.IOException;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.StandardOpenOption;
+import java.nio.file.attribute.PosixFilePermissions;
+
+/// Writes files that contain secrets.
+public final class PrivateFiles {
+  private PrivateFiles() {}
+
+  /// Atomically and durably replaces `file` with one that only its owner can read.
+  public static void write(Path file, String text) throws IOException {
+    var directory = file.toAbsolutePath().resolveSibling(".");
+    var ownerOnly =
+        PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rw-------"));
+    var temporary = Files.createTempFile(directory, ".kintsugi-", ".tmp", ownerOnly);
+    try {
+      Files.writeString(temporary, text);
+      sync(temporary);
+      Files.move(temporary, file, StandardCopyOption.ATOMIC_MOVE);
+      sync(directory);
+    } finally {
+      Files.deleteIfExists(temporary);
+    }
+  }
+
+  private static void sync(Path path) throws IOException {
+    try (var channel = FileChannel.open(path, StandardOpenOption.READ)) {
+      channel.force(true);
+    }
+  }
+}

@@ -1,0 +1,148 @@
+package io.kintsugi.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.Callable;
+import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import picocli.CommandLine;
+import picocli.CommandLine.Model.ArgSpec;
+
+/// Runs every command with `--json` against a stub node (F8).
+class AllCommandsTest {
+  /// These need FUSE or start a node. Their integration tests cover them.
+  private static final Set<String> NOT_RUN = Set.of("mount", "unmount", "demo");
+
+  /// Invocations that placeholders for the required arguments do not reach.
+  private static final List<String> VARIANTS =
+      List.of(
+          "logging --set scan=debug",
+          "policy scan --set a=1",
+          "policy heal --set a=1",
+          "origins stats x",
+          "origins rebalance x",
+          "origins drain x --status",
+          "trees verify x --status");
+
+  private static final String RESPONSE = "{\"data\": {\"status\": \"healthy\"}}";
+
+  @TempDir private static Path directory;
+  private static final Map<String, CliResult> results = new LinkedHashMap<>();
+  private static final List<RecordingServer.Request> requests = new ArrayList<>();
+
+  @BeforeAll
+  static void runEveryCommand() throws Exception {
+    var invocations = new ArrayList<>(VARIANTS);
+    KintsugiCli.allCommands()
+        .getSubcommands()
+        .forEach((name, command) -> {
+          if (!NOT_RUN.contains(name)) {
+            collect(name, command, invocations);
+          }
+        });
+    try (var node = RecordingServer.http(200, RESPONSE)) {
+      var environment = Map.of("KINTSUGI_URL", node.url(), "XDG_CONFIG_HOME", directory.toString());
+      for (var invocation : invocations) {
+        results.put(
+            invocation, CliResult.run(environment, (invocation + " --json").split(" ", -1)));
+      }
+      requests.addAll(node.requests);
+    }
+  }
+
+  private static void collect(String name, CommandLine command, List<String> invocations) {
+    if (command.getSubcommands().isEmpty() || command.getCommand() instanceof Callable) {
+      var invocation = new StringBuilder(name);
+      var spec = command.getCommandSpec();
+      spec.positionalParameters().stream()
+          .filter(ArgSpec::required)
+          .forEach(parameter -> invocation.append(' ').append(placeholder(parameter)));
+      spec.options().stream()
+          .filter(option -> option.required() && option.group() == null)
+          .forEach(option ->
+              invocation
+                  .append(' ')
+                  .append(option.longestName())
+                  .append('=')
+                  .append(placeholder(option)));
+      invocations.add(invocation.toString());
+    }
+    command
+        .getSubcommands()
+        .forEach((child, subcommand) -> collect(name + " " + child, subcommand, invocations));
+  }
+
+  private static String placeholder(ArgSpec argument) {
+    if (argument.type() == Path.class) {
+      return directory.resolve("file").toString();
+    }
+    if (argument.type().isEnum()) {
+      return argument.type().getEnumConstants()[0].toString();
+    }
+    return argument.typeInfo().isMap() ? "a=1" : "1";
+  }
+
+  @Test
+  void everyCommandPrintsOneJsonDocument() {
+    assertThat(results)
+        .hasSizeGreaterThan(60)
+        .allSatisfy((invocation, result) ->
+            assertThat(result.json().isContainerNode()).as("%s: %s", invocation, result).isTrue());
+  }
+
+  @Test
+  void noCommandFailsWithUnexpectedException() {
+    assertThat(results)
+        .allSatisfy((invocation, result) ->
+            assertThat(result.json().path("code").asText())
+                .as("%s: %s", invocation, result)
+                .isNotEqualTo("FAILED"));
+  }
+
+  @Test
+  void failureIsPrintedAsJson() {
+    var result = CliResult.run(Map.of(), "status", "--json", "--url", "http://127.0.0.1:1");
+    assertThat(result.code()).isEqualTo(1);
+    assertThat(result.json().path("code").asText()).isEqualTo("NO_NODE");
+  }
+
+  @Test
+  void addDoesNotChangeExistingBucket() {
+    assertThat(Objects.requireNonNull(results.get("buckets add 1")).err())
+        .contains("already exists");
+  }
+
+  @Test
+  void bashCompletesCommandsAndOptions() throws Exception {
+    var script =
+        Files.writeString(
+            directory.resolve("completion"), CliResult.run(Map.of(), "completion").out());
+    assertThat(complete(script, "kintsugi orig")).containsExactly("origins");
+    assertThat(complete(script, "kintsugi origins dr")).containsExactly("drain");
+    assertThat(complete(script, "kintsugi scan start --wa")).containsExactly("--watch");
+  }
+
+  private static List<String> complete(Path script, String line) throws Exception {
+    var test =
+        """
+        source "$1"
+        COMP_LINE=$2; COMP_WORDS=($2); COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+        _complete_kintsugi
+        printf '%s\\n' "${COMPREPLY[@]}"
+        """;
+    var bash = new ProcessBuilder("bash", "-c", test, "bash", script.toString(), line).start();
+    return new String(bash.getInputStream().readAllBytes(), StandardCharsets.UTF_8)
+        .lines()
+        .toList();
+  }
+}
