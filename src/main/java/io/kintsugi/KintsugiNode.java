@@ -252,6 +252,10 @@ final class KintsugiNode {
               .put("orphanGraceMillis", config.gcOrphanGraceMillis())
               .put("originCount", config.shardOrigins().size())
               .put("poolStrategy", config.pool().strategy().label());
+      case "access" ->
+          json.put("postgresFile", postgresFile(config).toString())
+              .put("keyFile", keyFile(config).toString())
+              .put("dataDir", config.dataDir().toString());
       case "gc" -> json.put("compactPercent", config.compactBelowPercent());
       case "cache" ->
           json.put("folder", config.dataDir().resolve("cache").toString())

@@ -45,6 +45,7 @@ class ArchitectureTest {
           "scan",
           "heal",
           "policy",
+          "access",
           "metrics",
           "member",
           "federation",
@@ -131,12 +132,12 @@ class ArchitectureTest {
   }
 
   @Test
-  void onlyCatalogUsesDatabase() {
+  void onlySchemaOwnersUseDatabase() {
     noClasses()
         .that()
         .resideInAnyPackage(FEATURE_PACKAGES)
         .and()
-        .resideOutsideOfPackage(BASE + ".catalog..")
+        .resideOutsideOfPackages(BASE + ".catalog..", BASE + ".access..")
         .should()
         .dependOnClassesThat()
         .resideInAnyPackage(
@@ -236,7 +237,7 @@ class ArchitectureTest {
   @Test
   void everyCallIsHandledByExactlyOneFeature() throws IOException {
     var registration =
-        Pattern.compile("\\bhandle\\(\\s*(?:env,\\s*)?((?:\\w+Contract\\.)?[A-Z_]+)[,.]");
+        Pattern.compile("\\bhandle\\(\\s*(?:env,\\s*)?((?:\\w+Contract\\.)?[A-Z0-9_]+)[,.]");
     var handlers = new HashMap<String, Set<String>>();
     for (var feature : FEATURES) {
       for (var text : sources(Path.of("src/main/java/io/kintsugi", feature))) {

@@ -57,6 +57,7 @@ public record VerticleDeploymentConfig(List<Entry> entries) {
           "journal",
           "gc",
           "policy",
+          "access",
           "member",
           "cache",
           "scan",

@@ -9,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 ///
 /// @param hosts the addresses to listen on
 /// @param port the port, or 0 for any free port
+/// @param accessKey a key with all rights, or empty if only stored keys are accepted
 /// @param secretFile the file that contains the secret key, or null if `secretKey` is set
 /// @param idleMillis how long the gateway waits for an inactive client
 /// @param keepAliveMillis the interval between keep-alive bytes during slow responses
@@ -30,9 +31,10 @@ record S3GatewayConfig(
     if (port < 0 || port > 65_535) {
       throw new IllegalArgumentException("port must be 0 to 65535, not " + port);
     }
-    if (accessKey.isEmpty() || (secretFile == null) == (secretKey == null)) {
+    int secrets = (secretFile == null ? 0 : 1) + (secretKey == null ? 0 : 1);
+    if (secrets != (accessKey.isEmpty() ? 0 : 1) || "".equals(secretKey)) {
       throw new IllegalArgumentException(
-          "S3 requires accessKey and exactly one of secretFile and secretKey");
+          "A configured S3 key requires accessKey and exactly one of secretFile and secretKey");
     }
     if (idleMillis < 1 || keepAliveMillis < 1) {
       throw new IllegalArgumentException("idleMillis and quietMillis must be positive");

@@ -4,7 +4,9 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.auth.AuthenticatedRequest;
-import io.kintsugi.s3.auth.S3Credentials;
+import io.kintsugi.s3.auth.S3Authorizer;
+import io.kintsugi.s3.auth.S3KeyResolver;
+import io.kintsugi.s3.auth.SigV4Signature;
 import io.kintsugi.s3.federation.TreeCopyHandlers;
 import io.kintsugi.s3.federation.TreeHandlers;
 import io.kintsugi.s3.federation.TreeMultipartHandlers;
@@ -40,14 +42,14 @@ import java.util.Locale;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/// Authenticates S3 requests, parses their operation and routes them to a handler. It also closes
-/// idle connections.
+/// Authenticates S3 requests, parses and authorizes their operation and routes them to a handler.
+/// It also closes idle connections.
 final class S3RequestDispatcher {
   private static final Duration IDLE_CHECK_INTERVAL = Duration.ofSeconds(1);
 
   private final RuntimeEnvironment env;
   private final S3GatewayConfig config;
-  private final S3Credentials credentials;
+  private final S3KeyResolver keys;
   private final HttpRequestMetrics metrics;
   private final BucketHandlers bucketHandlers;
   private final VersioningHandlers versioningHandlers;
@@ -62,10 +64,10 @@ final class S3RequestDispatcher {
   private final TreeHandlers treeHandlers;
   private final Map<HttpConnection, ConnectionIdleTracker> connections = new HashMap<>();
 
-  S3RequestDispatcher(RuntimeEnvironment env, S3GatewayConfig config, S3Credentials credentials) {
+  S3RequestDispatcher(RuntimeEnvironment env, S3GatewayConfig config, S3KeyResolver keys) {
     this.env = env;
     this.config = config;
-    this.credentials = credentials;
+    this.keys = keys;
     metrics = new HttpRequestMetrics(env, "s3");
     federatedBuckets = new FederatedBucketCache(env);
     bucketHandlers = new BucketHandlers(env, config.region(), federatedBuckets);
@@ -122,12 +124,18 @@ final class S3RequestDispatcher {
       }
       var head =
           S3RequestHead.parse(request.method().name(), request.uri(), request.headers().entries());
-      var authenticated =
-          AuthenticatedRequest.authenticate(
-              head, credentials, config.region(), env.clock().instant());
-      var operation = S3OperationParser.parse(authenticated.head(), hostBucket(head));
-      exchange.setOperation(operation);
-      route(new S3RequestContext(exchange, authenticated), operation).onFailure(exchange::fail);
+      var signature = SigV4Signature.parse(head);
+      keys.resolve(signature.accessKey())
+          .compose(credentials -> {
+            var authenticated =
+                AuthenticatedRequest.authenticate(
+                    head, signature, credentials, config.region(), env.clock().instant());
+            var operation = S3OperationParser.parse(authenticated.head(), hostBucket(head));
+            exchange.setOperation(operation);
+            S3Authorizer.authorize(authenticated.principal(), operation);
+            return route(new S3RequestContext(exchange, authenticated), operation);
+          })
+          .onFailure(exchange::fail);
     } catch (RuntimeException e) {
       exchange.fail(e);
     }

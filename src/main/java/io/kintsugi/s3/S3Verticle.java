@@ -2,6 +2,7 @@ package io.kintsugi.s3;
 
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.s3.auth.S3Credentials;
+import io.kintsugi.s3.auth.S3KeyResolver;
 import io.kintsugi.web.HttpListeners;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
@@ -35,8 +36,9 @@ public final class S3Verticle extends VerticleBase {
 
   private Future<Integer> listen(S3GatewayConfig config, String secret) {
     var env = VertxEnvironment.of(vertx, config());
-    var dispatcher =
-        new S3RequestDispatcher(env, config, new S3Credentials(config.accessKey(), secret));
+    var configuredKey =
+        config.accessKey().isEmpty() ? null : new S3Credentials(config.accessKey(), secret);
+    var dispatcher = new S3RequestDispatcher(env, config, new S3KeyResolver(env, configuredKey));
     return new HttpListeners(
             vertx,
             options(),

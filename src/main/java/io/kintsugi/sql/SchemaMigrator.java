@@ -4,6 +4,7 @@ import io.kintsugi.sql.DatabaseSetupException.Code;
 import java.sql.SQLException;
 import org.flywaydb.core.Flyway;
 import org.flywaydb.core.api.FlywayException;
+import org.flywaydb.core.api.configuration.FluentConfiguration;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,11 +24,21 @@ public final class SchemaMigrator {
   }
 
   static int migrate(PgConnectionConfig address, String location) {
+    return migrate(address, flyway(address, location));
+  }
+
+  /// Creates a feature's own schema if necessary and applies the migrations in `db/<schema>`.
+  public static int migrateSchema(PgConnectionConfig address, String schema) {
+    return migrate(address, flyway(address, "classpath:db/" + schema).schemas(schema));
+  }
+
+  private static int migrate(PgConnectionConfig address, FluentConfiguration flyway) {
     try {
-      var result = flyway(address, location).migrate();
+      var result = flyway.load().migrate();
       LOG.info(
-          "Schema is up to date database={} applied={} version={}",
+          "Schema is up to date database={} schema={} applied={} version={}",
           address,
+          flyway.getSchemas().length == 0 ? "catalog" : flyway.getSchemas()[0],
           result.migrationsExecuted,
           result.targetSchemaVersion == null
               ? result.initialSchemaVersion
@@ -59,7 +70,7 @@ public final class SchemaMigrator {
     return String.valueOf(failure.getSQLState()).matches("(08|28|3D|533|57P).*");
   }
 
-  private static Flyway flyway(PgConnectionConfig address, String location) {
+  private static FluentConfiguration flyway(PgConnectionConfig address, String location) {
     return Flyway.configure()
         .dataSource(address.jdbcUrl(), address.user(), address.password())
         .locations(location)
@@ -71,7 +82,6 @@ public final class SchemaMigrator {
         .connectRetriesInterval(CONNECT_DELAY_SECONDS)
         // Wait indefinitely, since the session of a killed node may still hold the lock.
         .lockRetryCount(-1)
-        .loggers("slf4j")
-        .load();
+        .loggers("slf4j");
   }
 }

@@ -49,7 +49,9 @@ public record ErrorResponse(
           withFailureMessage(RestErrorCode.INVALID_REQUEST, failure, detailsOf(failure));
       case VALIDATION_ERROR ->
           withFailureMessage(RestErrorCode.VALIDATION_ERROR, failure, fieldListDetails(failure));
-      case AUTH_ERROR -> withFailureMessage(RestErrorCode.AUTH_ERROR, failure, detailsOf(failure));
+      case AUTH_ERROR ->
+          withFailureMessage(RestErrorCode.AUTH_ERROR, failure, detailsOf(failure))
+              .withHeader("WWW-Authenticate", "Bearer");
       case FORBIDDEN -> withFailureMessage(RestErrorCode.FORBIDDEN, failure, detailsOf(failure));
       case NOT_FOUND -> withFailureMessage(RestErrorCode.NOT_FOUND, failure, detailsOf(failure));
       case CONFLICT -> withFailureMessage(RestErrorCode.CONFLICT, failure, detailsOf(failure));
@@ -61,8 +63,7 @@ public record ErrorResponse(
               detailsOf(failure),
               Map.of());
       case QUEUE_FULL -> retryable(RestErrorCode.QUEUE_FULL, failure, failure.text());
-      case RATE_LIMIT_EXCEEDED ->
-          retryable(RestErrorCode.RATE_LIMIT_EXCEEDED, failure, failure.text());
+      case RATE_LIMIT_EXCEEDED -> rateLimited(failure);
       case CORRUPT -> withFailureMessage(RestErrorCode.CORRUPT, failure, detailsOf(failure));
       case STORAGE_ERROR ->
           withFailureMessage(RestErrorCode.STORAGE_ERROR, failure, detailsOf(failure));
@@ -89,6 +90,18 @@ public record ErrorResponse(
   private static ErrorResponse retryable(
       RestErrorCode code, KintsugiException failure, String message) {
     return new ErrorResponse(code.status(), code, message, detailsOf(failure), RETRY_SOON);
+  }
+
+  /// Moves the waiting time from the details to the Retry-After header.
+  private static ErrorResponse rateLimited(KintsugiException failure) {
+    var response = retryable(RestErrorCode.RATE_LIMIT_EXCEEDED, failure, failure.text());
+    var limit = failure.detail("limit");
+    var retryAfter = failure.detail("retry_after");
+    if (limit == null || retryAfter == null) {
+      return response;
+    }
+    response.details().put("limit", Long.parseLong(limit)).remove("retry_after");
+    return response.withHeader("Retry-After", retryAfter);
   }
 
   private static RestErrorCode unavailableCode(KintsugiException failure) {

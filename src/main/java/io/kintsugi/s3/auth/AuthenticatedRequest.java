@@ -1,6 +1,7 @@
 package io.kintsugi.s3.auth;
 
 import io.kintsugi.common.Digests;
+import io.kintsugi.contract.access.Principal;
 import io.kintsugi.s3.protocol.S3ErrorCode;
 import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3RequestHead;
@@ -12,28 +13,42 @@ import org.jspecify.annotations.Nullable;
 /// @param head includes the headers that a presigned URL carried in its query
 /// @param signer computes the expected chunk signatures, or null if chunks are not signed
 public record AuthenticatedRequest(
-    S3RequestHead head, PayloadSigningMode payload, @Nullable ChunkSigner signer) {
+    Principal principal,
+    S3RequestHead head,
+    PayloadSigningMode payload,
+    @Nullable ChunkSigner signer) {
   /// Verifies the signature without reading the body. Throws [S3GatewayException] if it is invalid.
   public static AuthenticatedRequest authenticate(
-      S3RequestHead head, S3Credentials credentials, String region, Instant now) {
-    var signature = SigV4Signature.parse(head);
+      S3RequestHead head,
+      SigV4Signature signature,
+      S3Credentials credentials,
+      String region,
+      Instant now) {
     if (!Digests.constantTimeEquals(credentials.accessKey(), signature.accessKey())) {
-      throw S3GatewayException.of(
-          S3ErrorCode.INVALID_ACCESS_KEY_ID,
-          S3ErrorCode.INVALID_ACCESS_KEY_ID.defaultMessage(),
-          "AWSAccessKeyId",
-          signature.accessKey());
+      throw invalidAccessKey(signature.accessKey());
     }
     signature.checkRegion(region);
     signature.checkTime(now);
     var payload = PayloadSigningMode.of(head, signature.presigned());
     var key = credentials.signingKey(signature.date(), signature.region());
     signature.checkSignature(head, payload.headerValue(), key);
+    if (credentials.principal().hasExpiredAt(now)) {
+      throw S3GatewayException.of(S3ErrorCode.ACCESS_DENIED, "The access key has expired.");
+    }
     return new AuthenticatedRequest(
+        credentials.principal(),
         signature.presigned() ? SigV4Signature.withQueryHeaders(head) : head,
         payload,
         payload instanceof PayloadSigningMode.Streaming(var signed, _) && signed
             ? new ChunkSigner(key, signature.timestamp(), signature.scope(), signature.signature())
             : null);
+  }
+
+  static S3GatewayException invalidAccessKey(String accessKey) {
+    return S3GatewayException.of(
+        S3ErrorCode.INVALID_ACCESS_KEY_ID,
+        S3ErrorCode.INVALID_ACCESS_KEY_ID.defaultMessage(),
+        "AWSAccessKeyId",
+        accessKey);
   }
 }

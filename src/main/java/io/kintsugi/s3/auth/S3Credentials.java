@@ -1,15 +1,16 @@
 package io.kintsugi.s3.auth;
 
 import io.kintsugi.common.SigV4;
+import io.kintsugi.contract.access.Principal;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/// The gateway's access key and secret, with a cache of derived signing keys. The secret is never
-/// exposed.
+/// An access key with its rights, its secret and a cache of derived signing keys. The secret is
+/// never exposed.
 public final class S3Credentials {
   private static final int MAX_CACHED_KEYS = 64;
 
-  private final String accessKey;
+  private final Principal principal;
   private final String secret;
   private final Map<String, byte[]> signingKeys =
       new LinkedHashMap<>() {
@@ -19,13 +20,22 @@ public final class S3Credentials {
         }
       };
 
+  /// Creates the credentials of the configured key, which has all rights.
   public S3Credentials(String accessKey, String secret) {
-    this.accessKey = accessKey;
+    this(Principal.administrator(accessKey), secret);
+  }
+
+  S3Credentials(Principal principal, String secret) {
+    this.principal = principal;
     this.secret = secret;
   }
 
   String accessKey() {
-    return accessKey;
+    return principal.credentialId();
+  }
+
+  Principal principal() {
+    return principal;
   }
 
   byte[] signingKey(String date, String region) {
@@ -35,6 +45,6 @@ public final class S3Credentials {
 
   @Override
   public String toString() {
-    return "Credentials[" + accessKey + "]";
+    return "Credentials[" + accessKey() + "]";
   }
 }

@@ -1,5 +1,6 @@
 package io.kintsugi.s3.handler;
 
+import io.kintsugi.contract.access.GrantLevel;
 import io.kintsugi.contract.catalog.CatalogContract;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.s3.http.BufferedRequestBody;
@@ -11,6 +12,7 @@ import io.kintsugi.s3.protocol.S3GatewayException;
 import io.kintsugi.s3.protocol.S3Operation;
 import io.kintsugi.s3.protocol.XmlRequestParser;
 import io.kintsugi.s3.protocol.XmlWriter;
+import io.kintsugi.web.auth.AccessPolicy;
 import io.vertx.core.Future;
 import java.util.Map;
 
@@ -46,6 +48,10 @@ public final class BucketHandlers {
               creationTimes.put(bucket.name(), bucket.created());
             }
           }
+          var principal = context.authenticated().principal();
+          creationTimes
+              .keySet()
+              .removeIf(name -> !AccessPolicy.allows(principal, GrantLevel.READ, name));
           creationTimes.forEach((name, created) ->
               xml.open("Bucket").put("Name", name).put("CreationDate", created).close());
           context.exchange().respond(200, xml);

@@ -47,12 +47,12 @@ class SigV4SignatureTest {
   }
 
   private static void assertAccepted(S3RequestHead head) {
-    assertThatCode(() -> AuthenticatedRequest.authenticate(head, CREDENTIALS, REGION, SIGNED_AT))
+    assertThatCode(() -> authenticate(head, CREDENTIALS, REGION, SIGNED_AT))
         .doesNotThrowAnyException();
   }
 
   private static void assertRejected(S3RequestHead head, Instant now, S3ErrorCode code) {
-    assertThatThrownBy(() -> AuthenticatedRequest.authenticate(head, CREDENTIALS, REGION, now))
+    assertThatThrownBy(() -> authenticate(head, CREDENTIALS, REGION, now))
         .isInstanceOfSatisfying(
             S3GatewayException.class, e -> assertThat(e.code()).isEqualTo(code));
   }
@@ -112,9 +112,8 @@ class SigV4SignatureTest {
   @Test
   void acceptsPresignedUrlUntilExpiry() {
     assertAccepted(presigned());
-    assertThatCode(() ->
-            AuthenticatedRequest.authenticate(
-                presigned(), CREDENTIALS, REGION, SIGNED_AT.plusSeconds(86_400)))
+    assertThatCode(
+            () -> authenticate(presigned(), CREDENTIALS, REGION, SIGNED_AT.plusSeconds(86_400)))
         .doesNotThrowAnyException();
     assertRejected(presigned(), SIGNED_AT.plusSeconds(86_401), S3ErrorCode.ACCESS_DENIED);
     assertRejected(presigned(), SIGNED_AT.minusSeconds(901), S3ErrorCode.ACCESS_DENIED);
@@ -150,9 +149,7 @@ class SigV4SignatureTest {
 
   @Test
   void allowsFifteenMinutesOfClockSkew() {
-    assertThatCode(() ->
-            AuthenticatedRequest.authenticate(
-                getObject(), CREDENTIALS, REGION, SIGNED_AT.plusSeconds(900)))
+    assertThatCode(() -> authenticate(getObject(), CREDENTIALS, REGION, SIGNED_AT.plusSeconds(900)))
         .doesNotThrowAnyException();
     assertRejected(getObject(), SIGNED_AT.plusSeconds(901), S3ErrorCode.REQUEST_TIME_TOO_SKEWED);
     assertRejected(getObject(), SIGNED_AT.minusSeconds(901), S3ErrorCode.REQUEST_TIME_TOO_SKEWED);
@@ -195,11 +192,9 @@ class SigV4SignatureTest {
         S3RequestHead.parse("GET", "/", Map.of("host", "h", "authorization", "AWS a:b").entrySet());
     assertRejected(signatureV2, SIGNED_AT, S3ErrorCode.INVALID_REQUEST);
     var other = new S3Credentials("OTHER", "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY");
-    assertThatThrownBy(
-            () -> AuthenticatedRequest.authenticate(getObject(), other, REGION, SIGNED_AT))
+    assertThatThrownBy(() -> authenticate(getObject(), other, REGION, SIGNED_AT))
         .hasMessage(S3ErrorCode.INVALID_ACCESS_KEY_ID.defaultMessage());
-    assertThatThrownBy(() ->
-            AuthenticatedRequest.authenticate(getObject(), CREDENTIALS, "eu-west-1", SIGNED_AT))
+    assertThatThrownBy(() -> authenticate(getObject(), CREDENTIALS, "eu-west-1", SIGNED_AT))
         .hasMessageContaining("expecting 'eu-west-1'");
   }
 
@@ -207,11 +202,16 @@ class SigV4SignatureTest {
   void neverExposesSecret() {
     var secret = "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY";
     var forged = head("GET", "/", "host;x-amz-content-sha256;x-amz-date", "0".repeat(64), Map.of());
-    assertThatThrownBy(
-            () -> AuthenticatedRequest.authenticate(forged, CREDENTIALS, REGION, SIGNED_AT))
+    assertThatThrownBy(() -> authenticate(forged, CREDENTIALS, REGION, SIGNED_AT))
         .isInstanceOfSatisfying(
             S3GatewayException.class,
             e -> assertThat(e.text() + e.elements()).doesNotContain(secret));
     assertThat(CREDENTIALS.toString()).doesNotContain(secret);
+  }
+
+  private static AuthenticatedRequest authenticate(
+      S3RequestHead head, S3Credentials credentials, String region, Instant now) {
+    return AuthenticatedRequest.authenticate(
+        head, SigV4Signature.parse(head), credentials, region, now);
   }
 }

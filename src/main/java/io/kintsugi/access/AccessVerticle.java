@@ -1,0 +1,108 @@
+package io.kintsugi.access;
+
+import static java.nio.charset.StandardCharsets.US_ASCII;
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.format.KeyRing;
+import io.kintsugi.sql.FeatureDatabase;
+import io.vertx.core.Future;
+import io.vertx.core.VerticleBase;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Migrates the `access` schema and registers the [AccessContract] handlers.
+///
+/// Configuration:
+/// - `postgres` (a URI) or `postgresFile` (a file containing it)
+/// - `keyFile`: holds the cluster key, which encrypts S3 secrets
+/// - `dataDir`: holds the copy of the initial credentials
+/// - `adminToken`: an optional token of the built-in user, which is never stored
+/// - `auditRetentionDays`: how long audit entries are kept (400)
+public final class AccessVerticle extends VerticleBase {
+  private static final Logger LOG = LoggerFactory.getLogger(AccessVerticle.class);
+  private static final int POOL_SIZE = 3;
+  private static final int DEFAULT_AUDIT_RETENTION_DAYS = 400;
+  private static final Duration PURGE_INTERVAL = Duration.ofHours(1);
+
+  /// Covers a revocation on another node whose event was lost.
+  private static final Duration REVOCATION_CHECK_INTERVAL = Duration.ofSeconds(10);
+
+  /// An expired credential stays listed for a while, to explain why a client stopped working.
+  private static final Duration EXPIRED_CREDENTIAL_RETENTION = Duration.ofDays(30);
+
+  private @Nullable FeatureDatabase database;
+
+  @Override
+  public Future<?> start() {
+    return vertx
+        .fileSystem()
+        .readFile(requireSetting("keyFile"))
+        .map(content -> KeyRing.of(ClusterKey.parse(content.toString(US_ASCII).strip())))
+        .compose(keys ->
+            FeatureDatabase.open(vertx, config(), "access", POOL_SIZE)
+                .compose(db -> registerHandlers(db, keys)));
+  }
+
+  @Override
+  public Future<?> stop() {
+    return database == null ? Future.succeededFuture() : database.close();
+  }
+
+  private String requireSetting(String name) {
+    return requireNonNull(config().getString(name), name + " is missing");
+  }
+
+  private Future<Void> registerHandlers(FeatureDatabase db, KeyRing keys) {
+    database = db;
+    var env = VertxEnvironment.of(vertx, config());
+    var bus = env.bus();
+    var users = new UserRepository(db);
+    var credentials = new CredentialRepository(db);
+    var audit = new AuditRepository(db);
+    var issuer = new CredentialIssuer(keys, env.clock());
+    var initial =
+        new InitialCredentialStore(vertx, Path.of(requireSetting("dataDir")), credentials, issuer);
+    var resolver =
+        new CredentialResolver(credentials, issuer, initial, config().getString("adminToken"));
+    var handler = new AccessRequestHandler(bus, users, credentials, issuer, initial);
+    return initial
+        .load()
+        .compose(_ -> {
+          bus.handle(AccessContract.FIND_TOKEN, resolver::findToken);
+          bus.handle(AccessContract.FIND_S3_KEY, resolver::findS3Key);
+          bus.handle(AccessContract.CREATE_USER, users::create);
+          bus.handle(AccessContract.LIST_USERS, _ -> users.list());
+          bus.handle(AccessContract.REMOVE_USER, handler::removeUser);
+          bus.handle(AccessContract.CREATE_CREDENTIAL, handler::createCredential);
+          bus.handle(AccessContract.LIST_CREDENTIALS, credentials::list);
+          bus.handle(AccessContract.SET_GRANTS, handler::setGrants);
+          bus.handle(AccessContract.REMOVE_CREDENTIAL, handler::removeCredential);
+          bus.handle(AccessContract.CREATE_INITIAL_CREDENTIALS.at(env.node()), initial::create);
+          bus.handle(AccessContract.RECORD_AUDIT_ENTRY, audit::record);
+          bus.handle(AccessContract.LIST_AUDIT_ENTRIES, audit::list);
+          bus.subscribe(AccessContract.CREDENTIALS_CHANGED, _ -> initial.checkRevocations());
+          env.every(REVOCATION_CHECK_INTERVAL, initial::checkRevocations);
+          env.every(PURGE_INTERVAL, () -> purge(credentials, audit, env.clock().instant()));
+          return bus.registered();
+        });
+  }
+
+  private void purge(CredentialRepository credentials, AuditRepository audit, Instant now) {
+    int retentionDays = config().getInteger("auditRetentionDays", DEFAULT_AUDIT_RETENTION_DAYS);
+    credentials
+        .removeExpiredBefore(now.minus(EXPIRED_CREDENTIAL_RETENTION))
+        .compose(_ -> audit.removeBefore(now.minus(Duration.ofDays(retentionDays))))
+        .onFailure(cause ->
+            LOG.warn(
+                "Cannot purge expired credentials and audit entries cause=\"{}\"",
+                KintsugiException.from(cause).text()));
+  }
+}

@@ -1,0 +1,90 @@
+package io.kintsugi.access;
+
+import io.kintsugi.contract.access.AccessContract.AuditEntry;
+import io.kintsugi.contract.access.AccessContract.AuditPage;
+import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.sql.FeatureDatabase;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import java.time.Instant;
+import java.time.ZoneOffset;
+
+/// Stores the audit log.
+final class AuditRepository {
+  private static final int MAX_PAGE_SIZE = 1_000;
+
+  private final FeatureDatabase db;
+
+  AuditRepository(FeatureDatabase db) {
+    this.db = db;
+  }
+
+  /// An outcome is final, because the two records of one call can arrive in either order.
+  Future<EmptyResponse> record(AuditEntry entry) {
+    return db.query(
+            """
+            INSERT INTO audit_entry (id, time, node, user_name, credential_id, protocol, client,
+                                     action, target, outcome)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10)
+            ON CONFLICT (id) DO UPDATE SET target = excluded.target, outcome = excluded.outcome
+            WHERE audit_entry.outcome IS NULL
+            """,
+            entry.id(),
+            entry.time().atOffset(ZoneOffset.UTC),
+            entry.node(),
+            entry.user(),
+            entry.credentialId(),
+            entry.protocol(),
+            entry.client(),
+            entry.action(),
+            entry.target(),
+            entry.outcome())
+        .map(new EmptyResponse());
+  }
+
+  Future<AuditPage> list(ListAuditEntries request) {
+    int limit = request.limit();
+    if (limit < 1 || limit > MAX_PAGE_SIZE) {
+      throw AccessValidator.invalid("limit", "must be 1 to " + MAX_PAGE_SIZE);
+    }
+    if (request.user() != null) {
+      AccessValidator.requireUserName("user", request.user());
+    }
+    var since = request.since() == null ? Instant.EPOCH : request.since();
+    return db.query(
+            """
+            SELECT * FROM audit_entry
+            WHERE seq < $1 AND time >= $2 AND ($3::text IS NULL OR user_name = $3)
+            ORDER BY seq DESC LIMIT $4
+            """,
+            request.cursor() == null ? Long.MAX_VALUE : request.cursor(),
+            since.atOffset(ZoneOffset.UTC),
+            request.user(),
+            limit + 1L)
+        .map(rows -> {
+          var page = rows.stream().limit(limit).toList();
+          return new AuditPage(
+              page.stream().map(AuditRepository::toEntry).toList(),
+              rows.size() > limit ? page.getLast().getLong("seq") : null);
+        });
+  }
+
+  Future<?> removeBefore(Instant cutoff) {
+    return db.query("DELETE FROM audit_entry WHERE time < $1", cutoff.atOffset(ZoneOffset.UTC));
+  }
+
+  private static AuditEntry toEntry(Row row) {
+    return new AuditEntry(
+        row.getString("id"),
+        row.getOffsetDateTime("time").toInstant(),
+        row.getString("node"),
+        row.getString("user_name"),
+        row.getString("credential_id"),
+        row.getString("protocol"),
+        row.getString("client"),
+        row.getString("action"),
+        row.getString("target"),
+        row.getString("outcome"));
+  }
+}

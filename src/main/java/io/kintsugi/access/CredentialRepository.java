@@ -1,0 +1,163 @@
+package io.kintsugi.access;
+
+import io.kintsugi.contract.access.AccessContract.Credential;
+import io.kintsugi.contract.access.AccessContract.CredentialList;
+import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.RemoveCredential;
+import io.kintsugi.contract.access.AccessContract.SetGrants;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.sql.FeatureDatabase;
+import io.vertx.core.Future;
+import io.vertx.core.json.JsonObject;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.HashMap;
+import java.util.Map;
+import java.util.Optional;
+
+/// Stores tokens and S3 keys.
+final class CredentialRepository {
+  private static final String INSERT =
+      "INSERT INTO credential (id, kind, user_name, description, secret, permissions, grants,"
+          + " created, expires) SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9";
+
+  private final FeatureDatabase db;
+
+  CredentialRepository(FeatureDatabase db) {
+    this.db = db;
+  }
+
+  /// Returns false if the user does not exist.
+  Future<Boolean> insert(StoredCredential stored) {
+    return insert(
+        "WITH owner AS (SELECT FROM app_user WHERE name = $3 FOR KEY SHARE) "
+            + INSERT
+            + " FROM owner",
+        stored);
+  }
+
+  /// Returns false if this database has had an initial credential of the same kind.
+  Future<Boolean> insertInitial(StoredCredential stored) {
+    return insert(
+        "WITH claimed AS (INSERT INTO bootstrap VALUES ($2) ON CONFLICT DO NOTHING RETURNING kind) "
+            + INSERT
+            + " FROM claimed",
+        stored);
+  }
+
+  private Future<Boolean> insert(String sql, StoredCredential stored) {
+    var credential = stored.credential();
+    var expires = credential.expires();
+    return db.query(
+            sql,
+            credential.id(),
+            credential.kind().label(),
+            credential.user(),
+            credential.description(),
+            stored.protectedSecret(),
+            UserRepository.toLabels(credential.permissions()),
+            toJson(credential.grants()),
+            credential.created().atOffset(ZoneOffset.UTC),
+            expires == null ? null : expires.atOffset(ZoneOffset.UTC))
+        .map(rows -> rows.rowCount() == 1);
+  }
+
+  Future<Optional<StoredCredential>> findToken(String sha256) {
+    return db.query("SELECT * FROM credential WHERE secret = $1 AND kind = 'token'", sha256)
+        .map(CredentialRepository::first);
+  }
+
+  Future<Optional<StoredCredential>> find(CredentialKind kind, String id) {
+    if (!AccessValidator.isCredentialId(id)) {
+      return Future.succeededFuture(Optional.empty());
+    }
+    return db.query("SELECT * FROM credential WHERE id = $1 AND kind = $2", id, kind.label())
+        .map(CredentialRepository::first);
+  }
+
+  Future<CredentialList> list(ListCredentials request) {
+    if (request.user() != null) {
+      AccessValidator.requireUserName("user", request.user());
+    }
+    return db.query(
+            "SELECT * FROM credential WHERE kind = $1 AND ($2::text IS NULL OR user_name = $2)"
+                + " ORDER BY user_name, created, id",
+            request.kind().label(),
+            request.user())
+        .map(rows ->
+            new CredentialList(rows.stream().map(CredentialRepository::toCredential).toList()));
+  }
+
+  Future<Credential> setGrants(SetGrants request) {
+    AccessValidator.requireGrants(request.grants());
+    return db.query(
+            "UPDATE credential SET grants = $3 WHERE id = $1 AND kind = $2 RETURNING *",
+            requireId(request.kind(), request.id()),
+            request.kind().label(),
+            toJson(request.grants()))
+        .map(rows -> first(rows).orElseThrow(() -> notFound(request.kind())).credential());
+  }
+
+  Future<Credential> remove(RemoveCredential request) {
+    return db.query(
+            "DELETE FROM credential WHERE id = $1 AND kind = $2 RETURNING *",
+            requireId(request.kind(), request.id()),
+            request.kind().label())
+        .map(rows -> first(rows).orElseThrow(() -> notFound(request.kind())).credential());
+  }
+
+  Future<?> removeExpiredBefore(Instant cutoff) {
+    return db.query("DELETE FROM credential WHERE expires < $1", cutoff.atOffset(ZoneOffset.UTC));
+  }
+
+  private static String requireId(CredentialKind kind, String id) {
+    if (!AccessValidator.isCredentialId(id)) {
+      throw notFound(kind);
+    }
+    return id;
+  }
+
+  /// Omits the id, because the caller may have passed the secret by mistake.
+  private static KintsugiException notFound(CredentialKind kind) {
+    return KintsugiException.of(
+        FailureCode.NOT_FOUND,
+        kind == CredentialKind.TOKEN
+            ? "No token has this id. List the tokens to find their ids."
+            : "No S3 key has this access key");
+  }
+
+  private static Optional<StoredCredential> first(RowSet<Row> rows) {
+    return rows.stream()
+        .findFirst()
+        .map(row -> new StoredCredential(toCredential(row), row.getString("secret")));
+  }
+
+  private static Credential toCredential(Row row) {
+    var grants = new HashMap<String, GrantLevel>();
+    for (var grant : row.getJsonObject("grants")) {
+      grants.put(grant.getKey(), LabeledEnum.parse(GrantLevel.class, (String) grant.getValue()));
+    }
+    var expires = row.getOffsetDateTime("expires");
+    return new Credential(
+        row.getString("id"),
+        LabeledEnum.parse(CredentialKind.class, row.getString("kind")),
+        row.getString("user_name"),
+        row.getString("description"),
+        UserRepository.readPermissions(row),
+        grants,
+        row.getOffsetDateTime("created").toInstant(),
+        expires == null ? null : expires.toInstant());
+  }
+
+  private static JsonObject toJson(Map<String, GrantLevel> grants) {
+    var json = new JsonObject();
+    grants.forEach((bucket, level) -> json.put(bucket, level.label()));
+    return json;
+  }
+}

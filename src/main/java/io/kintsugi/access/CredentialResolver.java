@@ -1,0 +1,76 @@
+package io.kintsugi.access;
+
+import io.kintsugi.common.Digests;
+import io.kintsugi.contract.access.AccessContract.FindS3Key;
+import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.contract.access.AccessContract.S3Key;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/// Resolves the credentials that gateways receive. The configured and the initial administrator
+/// token are accepted while the database is down, so that an operator can diagnose the outage.
+final class CredentialResolver {
+  private static final Logger LOG = LoggerFactory.getLogger(CredentialResolver.class);
+  private static final long INITIAL_TOKEN_LOOKUP_SECONDS = 1;
+
+  private final CredentialRepository repository;
+  private final CredentialIssuer issuer;
+  private final InitialCredentialStore initialCredentials;
+  private final @Nullable String configuredTokenHash;
+
+  CredentialResolver(
+      CredentialRepository repository,
+      CredentialIssuer issuer,
+      InitialCredentialStore initialCredentials,
+      @Nullable String configuredToken) {
+    this.repository = repository;
+    this.issuer = issuer;
+    this.initialCredentials = initialCredentials;
+    configuredTokenHash = configuredToken == null ? null : Digests.sha256Hex(configuredToken);
+  }
+
+  Future<Principal> findToken(FindToken request) {
+    if (configuredTokenHash != null
+        && Digests.constantTimeEquals(configuredTokenHash, request.sha256())) {
+      return Future.succeededFuture(Principal.administrator("configured"));
+    }
+    var lookup = repository.findToken(request.sha256());
+    var initial = initialCredentials.findToken(request.sha256());
+    if (initial.isPresent()) {
+      lookup = lookup.timeout(INITIAL_TOKEN_LOOKUP_SECONDS, TimeUnit.SECONDS).otherwise(initial);
+    }
+    return lookup.map(
+        found -> found.orElseThrow(CredentialResolver::unknown).credential().toPrincipal());
+  }
+
+  Future<S3Key> findS3Key(FindS3Key request) {
+    return repository
+        .find(CredentialKind.S3_KEY, request.accessKey())
+        .map(found -> decrypt(found.orElseThrow(CredentialResolver::unknown)));
+  }
+
+  private S3Key decrypt(StoredCredential stored) {
+    try {
+      return new S3Key(stored.credential().toPrincipal(), issuer.decryptS3Secret(stored));
+    } catch (IllegalArgumentException e) {
+      LOG.warn(
+          "Cannot decrypt an S3 secret; restore the cluster key or replace the S3 key"
+              + " accessKey={} cause=\"{}\"",
+          stored.credential().id(),
+          e.getMessage());
+      throw unknown();
+    }
+  }
+
+  private static KintsugiException unknown() {
+    return KintsugiException.of(
+        FailureCode.AUTH_ERROR, "The credential is not valid or has been revoked");
+  }
+}

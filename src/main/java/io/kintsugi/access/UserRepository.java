@@ -1,0 +1,90 @@
+package io.kintsugi.access;
+
+import io.kintsugi.contract.access.AccessContract.CreateUser;
+import io.kintsugi.contract.access.AccessContract.User;
+import io.kintsugi.contract.access.AccessContract.UserList;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.contract.model.LabeledEnum;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.sql.FeatureDatabase;
+import io.vertx.core.Future;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import java.util.Arrays;
+import java.util.List;
+
+/// Creates, lists and removes users.
+final class UserRepository {
+  private final FeatureDatabase db;
+
+  UserRepository(FeatureDatabase db) {
+    this.db = db;
+  }
+
+  Future<User> create(CreateUser request) {
+    AccessValidator.requireUserName("name", request.name());
+    return db.query(
+            "INSERT INTO app_user (name, permissions) VALUES ($1, $2)"
+                + " ON CONFLICT DO NOTHING RETURNING *",
+            request.name(),
+            toLabels(request.permissions()))
+        .map(rows -> {
+          if (rows.size() == 0) {
+            throw KintsugiException.of(
+                FailureCode.CONFLICT, "User " + request.name() + " already exists");
+          }
+          return toUser(rows.iterator().next());
+        });
+  }
+
+  Future<User> get(String name) {
+    AccessValidator.requireUserName("user", name);
+    return db.query("SELECT * FROM app_user WHERE name = $1", name)
+        .map(rows -> requireUser(rows, name));
+  }
+
+  Future<UserList> list() {
+    return db.query("SELECT * FROM app_user ORDER BY name")
+        .map(rows -> new UserList(rows.stream().map(UserRepository::toUser).toList()));
+  }
+
+  Future<User> remove(String name) {
+    AccessValidator.requireUserName("name", name);
+    if (name.equals(Principal.ADMIN_USER)) {
+      throw KintsugiException.of(
+          FailureCode.CONFLICT,
+          "Cannot remove the built-in user admin. Remove its tokens and keys instead.");
+    }
+    return db.query("DELETE FROM app_user WHERE name = $1 RETURNING *", name)
+        .map(rows -> requireUser(rows, name));
+  }
+
+  private static User requireUser(RowSet<Row> rows, String name) {
+    if (rows.size() == 0) {
+      throw notFound(name);
+    }
+    return toUser(rows.iterator().next());
+  }
+
+  static KintsugiException notFound(String name) {
+    return KintsugiException.of(FailureCode.NOT_FOUND, "User " + name + " does not exist");
+  }
+
+  private static User toUser(Row row) {
+    return new User(
+        row.getString("name"), readPermissions(row), row.getOffsetDateTime("created").toInstant());
+  }
+
+  static String[] toLabels(List<Permission> permissions) {
+    return permissions.stream().distinct().sorted().map(Permission::label).toArray(String[]::new);
+  }
+
+  /// Ignores permissions that only a newer version knows.
+  static List<Permission> readPermissions(Row row) {
+    return Arrays.stream(row.getArrayOfStrings("permissions"))
+        .flatMap(label -> LabeledEnum.find(Permission.class, label).stream())
+        .toList();
+  }
+}

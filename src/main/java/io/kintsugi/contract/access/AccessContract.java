@@ -1,0 +1,228 @@
+package io.kintsugi.contract.access;
+
+import io.kintsugi.contract.model.EmptyResponse;
+import io.kintsugi.core.bus.RpcMethod;
+import io.kintsugi.core.bus.Topic;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Bus API for users, credentials and the audit log. It does not depend on the catalog.
+///
+/// Calls that need the database fail with UNAVAILABLE while it is down. All calls can be repeated,
+/// except that each [#CREATE_CREDENTIAL] issues another credential.
+public final class AccessContract {
+  /// Every generated token starts with this, so that scanners and logs can recognize one.
+  public static final String TOKEN_PREFIX = "kst_";
+
+  private static final long LOOKUP_TIMEOUT_MILLIS = 5_000;
+  private static final long AUDIT_TIMEOUT_MILLIS = 2_000;
+
+  /// Tells gateways to drop their cached credentials early.
+  public static final Topic<CredentialsChanged> CREDENTIALS_CHANGED =
+      new Topic<>("access.event.credentials-changed.v1", CredentialsChanged.class);
+
+  /// Fails with AUTH_ERROR for an unknown token. The caller checks the expiry.
+  public static final RpcMethod<FindToken, Principal> FIND_TOKEN =
+      new RpcMethod<>(
+          "access.call.find-token.v1", FindToken.class, Principal.class, LOOKUP_TIMEOUT_MILLIS);
+
+  /// Fails with AUTH_ERROR for an unknown key. The caller checks the expiry.
+  public static final RpcMethod<FindS3Key, S3Key> FIND_S3_KEY =
+      new RpcMethod<>(
+          "access.call.find-s3-key.v1", FindS3Key.class, S3Key.class, LOOKUP_TIMEOUT_MILLIS);
+
+  /// Fails with CONFLICT if the user exists.
+  public static final RpcMethod<CreateUser, User> CREATE_USER =
+      new RpcMethod<>("access.call.create-user.v1", CreateUser.class, User.class);
+
+  public static final RpcMethod<ListUsers, UserList> LIST_USERS =
+      new RpcMethod<>("access.call.list-users.v1", ListUsers.class, UserList.class);
+
+  /// Also removes the user's credentials. Fails with CONFLICT for the built-in user.
+  public static final RpcMethod<RemoveUser, User> REMOVE_USER =
+      new RpcMethod<>("access.call.remove-user.v1", RemoveUser.class, User.class);
+
+  public static final RpcMethod<CreateCredential, IssuedCredential> CREATE_CREDENTIAL =
+      new RpcMethod<>(
+          "access.call.create-credential.v1", CreateCredential.class, IssuedCredential.class);
+  public static final RpcMethod<ListCredentials, CredentialList> LIST_CREDENTIALS =
+      new RpcMethod<>(
+          "access.call.list-credentials.v1", ListCredentials.class, CredentialList.class);
+  public static final RpcMethod<SetGrants, Credential> SET_GRANTS =
+      new RpcMethod<>("access.call.set-grants.v1", SetGrants.class, Credential.class);
+  public static final RpcMethod<RemoveCredential, Credential> REMOVE_CREDENTIAL =
+      new RpcMethod<>("access.call.remove-credential.v1", RemoveCredential.class, Credential.class);
+
+  /// Issues the administrator's first credentials, once per database. Addressed to a node.
+  public static final RpcMethod<CreateInitialCredentials, InitialCredentials>
+      CREATE_INITIAL_CREDENTIALS =
+          new RpcMethod<>(
+              "access.call.create-initial-credentials.v1",
+              CreateInitialCredentials.class,
+              InitialCredentials.class);
+
+  /// Adds an entry, or sets the target and outcome of the entry with the same id.
+  public static final RpcMethod<AuditEntry, EmptyResponse> RECORD_AUDIT_ENTRY =
+      new RpcMethod<>(
+          "access.call.record-audit-entry.v1",
+          AuditEntry.class,
+          EmptyResponse.class,
+          AUDIT_TIMEOUT_MILLIS);
+
+  public static final RpcMethod<ListAuditEntries, AuditPage> LIST_AUDIT_ENTRIES =
+      new RpcMethod<>("access.call.list-audit-entries.v1", ListAuditEntries.class, AuditPage.class);
+
+  public record CredentialsChanged() {}
+
+  /// Identifies a token without revealing it.
+  ///
+  /// @param sha256 the hash of the token in lower-case hexadecimal
+  public record FindToken(String sha256) {}
+
+  public record FindS3Key(String accessKey) {}
+
+  public record S3Key(Principal principal, String secretKey) {
+    @Override
+    public String toString() {
+      return "S3Key[" + principal + "]";
+    }
+  }
+
+  /// A person or application that owns credentials.
+  ///
+  /// @param permissions the most that the user's tokens can have
+  public record User(String name, List<Permission> permissions, Instant created) {
+    public User {
+      permissions = List.copyOf(permissions);
+    }
+  }
+
+  public record CreateUser(String name, List<Permission> permissions) {
+    public CreateUser {
+      permissions = List.copyOf(permissions);
+    }
+  }
+
+  public record ListUsers() {}
+
+  public record UserList(List<User> users) {
+    public UserList {
+      users = List.copyOf(users);
+    }
+  }
+
+  public record RemoveUser(String name) {}
+
+  /// A token or S3 key, without its secret.
+  ///
+  /// @param id the token id or the S3 access key
+  /// @param permissions always empty for an S3 key
+  public record Credential(
+      String id,
+      CredentialKind kind,
+      String user,
+      String description,
+      List<Permission> permissions,
+      Map<String, GrantLevel> grants,
+      Instant created,
+      @Nullable Instant expires) {
+    public Credential {
+      permissions = List.copyOf(permissions);
+      grants = Map.copyOf(grants);
+    }
+
+    public Principal toPrincipal() {
+      return new Principal(user, id, permissions, grants, expires);
+    }
+  }
+
+  /// Issues a token or S3 key. Fails with NOT_FOUND for an unknown user.
+  ///
+  /// @param permissions a subset of the user's permissions, or null for all of them
+  /// @param expires null for a credential that does not expire
+  public record CreateCredential(
+      CredentialKind kind,
+      String user,
+      String description,
+      @Nullable List<Permission> permissions,
+      Map<String, GrantLevel> grants,
+      @Nullable Instant expires) {
+    public CreateCredential {
+      permissions = permissions == null ? null : List.copyOf(permissions);
+      grants = Map.copyOf(grants);
+    }
+  }
+
+  /// A new credential with its token or S3 secret key.
+  public record IssuedCredential(Credential credential, String secret) {
+    @Override
+    public String toString() {
+      return "IssuedCredential[" + credential + "]";
+    }
+  }
+
+  public record ListCredentials(CredentialKind kind, @Nullable String user) {}
+
+  public record CredentialList(List<Credential> credentials) {
+    public CredentialList {
+      credentials = List.copyOf(credentials);
+    }
+  }
+
+  /// Replaces all grants of a credential.
+  public record SetGrants(CredentialKind kind, String id, Map<String, GrantLevel> grants) {
+    public SetGrants {
+      grants = Map.copyOf(grants);
+    }
+  }
+
+  public record RemoveCredential(CredentialKind kind, String id) {}
+
+  /// Selects the credentials to issue, which are those that the configuration does not supply.
+  public record CreateInitialCredentials(boolean token, boolean s3Key) {}
+
+  /// A field is null if its credential was not requested or has been issued before.
+  public record InitialCredentials(
+      @Nullable String token, @Nullable String accessKey, @Nullable String secretKey) {
+    @Override
+    public String toString() {
+      return "InitialCredentials[accessKey=" + accessKey + "]";
+    }
+  }
+
+  /// One administrative call. Request and response bodies are not recorded.
+  ///
+  /// @param protocol `rest` or `grpc`
+  /// @param client the caller's network address
+  /// @param action the name of the operation
+  /// @param outcome `OK` or an error code; null while the call runs or if the node stopped in it
+  public record AuditEntry(
+      String id,
+      Instant time,
+      String node,
+      String user,
+      String credentialId,
+      String protocol,
+      String client,
+      String action,
+      String target,
+      @Nullable String outcome) {}
+
+  /// Lists entries, newest first.
+  ///
+  /// @param cursor the `nextCursor` of the previous page
+  /// @param limit 1 to 1000
+  public record ListAuditEntries(
+      @Nullable String user, @Nullable Instant since, @Nullable Long cursor, int limit) {}
+
+  /// A page of the audit log. The cursor is null on the last page.
+  public record AuditPage(List<AuditEntry> entries, @Nullable Long nextCursor) {
+    public AuditPage {
+      entries = List.copyOf(entries);
+    }
+  }
+
+  private AccessContract() {}
+}

@@ -1,0 +1,40 @@
+package io.kintsugi.contract.access;
+
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// An authenticated caller and the rights of the credential that it presented.
+///
+/// @param credentialId the token id or S3 access key; never a secret
+/// @param grants levels by bucket name or [#ALL_BUCKETS]
+/// @param expires null if the credential does not expire
+public record Principal(
+    String user,
+    String credentialId,
+    List<Permission> permissions,
+    Map<String, GrantLevel> grants,
+    @Nullable Instant expires) {
+  /// The built-in user, who owns the configured and initial credentials.
+  public static final String ADMIN_USER = "admin";
+
+  public static final String ALL_BUCKETS = "*";
+
+  /// The name under which the block store is granted.
+  public static final String BLOCK_STORE = ".blocks";
+
+  public Principal {
+    permissions = List.copyOf(permissions);
+    grants = Map.copyOf(grants);
+  }
+
+  /// Returns the built-in user with all rights.
+  public static Principal administrator(String credentialId) {
+    return new Principal(ADMIN_USER, credentialId, List.of(Permission.ADMIN), Map.of(), null);
+  }
+
+  public boolean hasExpiredAt(Instant now) {
+    return expires != null && !now.isBefore(expires);
+  }
+}

@@ -1,0 +1,103 @@
+package io.kintsugi.sql;
+
+import static java.util.Objects.requireNonNull;
+
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.VertxException;
+import io.vertx.core.json.JsonObject;
+import io.vertx.pgclient.PgException;
+import io.vertx.sqlclient.Pool;
+import io.vertx.sqlclient.Row;
+import io.vertx.sqlclient.RowSet;
+import io.vertx.sqlclient.SqlConnection;
+import io.vertx.sqlclient.Tuple;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Map;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
+
+/// The connection pool of a feature that owns a PostgreSQL schema next to the catalog.
+///
+/// The schema has its own migrations in `db/<schema>` and its own migration history. It is not
+/// journaled and is unaffected by the catalog's fence. Statements use unqualified table names.
+public final class FeatureDatabase {
+  private static final Duration READ_TIMEOUT = Duration.ofMinutes(1);
+
+  private final Pool pool;
+
+  private FeatureDatabase(Pool pool) {
+    this.pool = pool;
+  }
+
+  /// Creates and migrates the schema, then opens the pool. The caller must close the result.
+  ///
+  /// @param config the verticle's configuration, with `postgres` (a URI) or `postgresFile`
+  public static Future<FeatureDatabase> open(
+      Vertx vertx, JsonObject config, String schema, int poolSize) {
+    return vertx
+        .executeBlocking(() -> migrate(config, schema))
+        .map(address ->
+            new FeatureDatabase(
+                PgPoolFactory.open(
+                    vertx,
+                    requireNonNull(address),
+                    poolSize,
+                    Map.of("search_path", schema),
+                    READ_TIMEOUT,
+                    SqlConnection::close)));
+  }
+
+  private static PgConnectionConfig migrate(JsonObject config, String schema) throws IOException {
+    var file = config.getString("postgresFile");
+    var uri = file == null ? config.getString("postgres") : Files.readString(Path.of(file)).strip();
+    if (uri == null) {
+      throw new IllegalArgumentException(
+          "Cannot open schema " + schema + ": set 'postgres' or 'postgresFile'");
+    }
+    var address = PgConnectionConfig.parse(uri);
+    SchemaMigrator.migrateSchema(address, schema);
+    return address;
+  }
+
+  /// Runs one statement. Fails with UNAVAILABLE if the database cannot be reached.
+  public Future<RowSet<Row>> query(String sql, @Nullable Object... parameters) {
+    return pool.preparedQuery(sql)
+        .execute(Tuple.from(Arrays.asList(parameters)))
+        .recover(FeatureDatabase::translateFailure);
+  }
+
+  /// Commits if the work succeeds and rolls back otherwise. Fails like [#query].
+  @SuppressWarnings("NullAway") // The client declares a nullable result for all transactions.
+  public <T> Future<T> inTransaction(Function<SqlConnection, Future<T>> work) {
+    return pool.withTransaction(work).recover(FeatureDatabase::translateFailure);
+  }
+
+  public Future<Void> close() {
+    return pool.close();
+  }
+
+  private static <T> Future<T> translateFailure(Throwable cause) {
+    boolean unavailable =
+        switch (cause) {
+          // Connection, resource, shutdown, login and read-only errors.
+          case PgException pg ->
+              "FATAL".equals(pg.getSeverity())
+                  || String.valueOf(pg.getSqlState()).matches("(08|53|57|58|28|3D|25006).*");
+          case IOException _, TimeoutException _, VertxException _ -> true;
+          default -> false;
+        };
+    return Future.failedFuture(
+        unavailable
+            ? KintsugiException.of(FailureCode.UNAVAILABLE, "The database is unavailable")
+                .withCause(cause)
+            : cause);
+  }
+}

@@ -1,0 +1,121 @@
+package io.kintsugi.web.auth;
+
+import io.kintsugi.common.Digests;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.core.RuntimeEnvironment;
+import io.kintsugi.web.LocalAccessPolicy;
+import io.vertx.core.Future;
+import io.vertx.core.Vertx;
+import io.vertx.core.http.HttpHeaders;
+import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.json.JsonObject;
+import java.util.EnumMap;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/// Authenticates bearer tokens and applies their rate limits, for REST, gRPC and the dashboard.
+///
+/// In development mode a loopback caller without a token is the administrator. A token that is
+/// presented is always verified. A long-lived connection must authenticate again periodically to
+/// notice a revocation. Each verticle instance creates its own authenticator.
+public final class TokenAuthenticator {
+  private static final String SCHEME = "Bearer ";
+  private static final Principal LOOPBACK_ADMIN = Principal.administrator("loopback");
+
+  private final RuntimeEnvironment env;
+  private final boolean trustsLoopback;
+  private final CredentialCache<Principal> tokens;
+  private final TokenRateLimiter rateLimiter;
+  private final Map<RateLimitClass, Integer> limits = new EnumMap<>(RateLimitClass.class);
+
+  /// Creates the authenticator of the calling verticle.
+  ///
+  /// @param config the verticle's configuration. Loopback is trusted only if `mode` is `dev`;
+  ///   `rateLimits` maps a [RateLimitClass] to its requests per minute.
+  public TokenAuthenticator(Vertx vertx, RuntimeEnvironment env, JsonObject config) {
+    this.env = env;
+    trustsLoopback = "dev".equals(config.getString("mode"));
+    tokens =
+        CredentialCache.create(
+            env, sha256 -> env.bus().request(AccessContract.FIND_TOKEN, new FindToken(sha256)));
+    rateLimiter =
+        vertx
+            .sharedData()
+            .<String, TokenRateLimiter>getLocalMap("kintsugi.rate-limiters")
+            .computeIfAbsent(env.node(), _ -> new TokenRateLimiter(env::nanos));
+    var configured = config.getJsonObject("rateLimits", new JsonObject());
+    for (var limitClass : RateLimitClass.values()) {
+      int perMinute = configured.getInteger(limitClass.label(), limitClass.defaultPerMinute());
+      if (perMinute < 1) {
+        throw new IllegalArgumentException(
+            "rateLimits." + limitClass.label() + " must be at least 1, not " + perMinute);
+      }
+      limits.put(limitClass, perMinute);
+    }
+  }
+
+  /// Authenticates an HTTP request. Fails like [#authenticateToken], or with FORBIDDEN if a request
+  /// that relies on loopback trust has a foreign Host or Origin.
+  public Future<Principal> authenticate(HttpServerRequest request) {
+    var authorization = request.getHeader(HttpHeaders.AUTHORIZATION);
+    boolean local = trustsLoopback && LocalAccessPolicy.isLocal(request);
+    if (authorization == null && local) {
+      try {
+        LocalAccessPolicy.requireLocalHostAndOrigin(
+            request.authority(), request.getHeader(HttpHeaders.ORIGIN));
+      } catch (KintsugiException failure) {
+        return Future.failedFuture(failure);
+      }
+    }
+    return authenticate(authorization, local);
+  }
+
+  /// Authenticates the value of an Authorization header. Fails like [#authenticateToken].
+  ///
+  /// @param local whether the caller is a program on this host, as opposed to a foreign web page
+  public Future<Principal> authenticate(@Nullable String authorization, boolean local) {
+    if (authorization == null && local && trustsLoopback) {
+      return Future.succeededFuture(LOOPBACK_ADMIN);
+    }
+    if (authorization == null
+        || !authorization.regionMatches(true, 0, SCHEME, 0, SCHEME.length())) {
+      return Future.failedFuture(
+          KintsugiException.of(
+              FailureCode.AUTH_ERROR,
+              "This call requires a token. Add the header Authorization: Bearer <token>"));
+    }
+    return authenticateToken(authorization.substring(SCHEME.length()).strip());
+  }
+
+  /// Fails with AUTH_ERROR if the token is unknown, revoked or expired, and with UNAVAILABLE or
+  /// TIMEOUT if it cannot be verified.
+  public Future<Principal> authenticateToken(String token) {
+    return tokens
+        .get(Digests.sha256Hex(token))
+        .map(principal -> {
+          if (principal.hasExpiredAt(env.clock().instant())) {
+            throw KintsugiException.of(
+                FailureCode.AUTH_ERROR, "The token expired at " + principal.expires());
+          }
+          return principal;
+        });
+  }
+
+  /// Counts a call against the token's rate limit and checks its permission. Throws
+  /// RATE_LIMIT_EXCEEDED, whose `retry_after` detail is in seconds, or FORBIDDEN.
+  public void authorize(Principal principal, Permission permission, RateLimitClass limitClass) {
+    if (!principal.equals(LOOPBACK_ADMIN)) {
+      rateLimiter.acquire(
+          principal.credentialId(),
+          limitClass,
+          limits.getOrDefault(limitClass, limitClass.defaultPerMinute()),
+          env.clock().instant());
+    }
+    AccessPolicy.require(principal, permission);
+  }
+}

@@ -1,0 +1,5 @@
+/// Authentication, authorization, rate limits and auditing, shared by all gateways.
+@NullMarked
+package io.kintsugi.web.auth;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,301 @@
+package io.kintsugi.access;
+
+import static io.kintsugi.contract.access.CredentialKind.S3_KEY;
+import static io.kintsugi.contract.access.CredentialKind.TOKEN;
+import static io.kintsugi.contract.access.Permission.ADMIN;
+import static io.kintsugi.contract.access.Permission.METRICS_WRITE;
+import static io.kintsugi.contract.access.Permission.MONITORING_READ;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import io.kintsugi.common.Digests;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.AuditEntry;
+import io.kintsugi.contract.access.AccessContract.AuditPage;
+import io.kintsugi.contract.access.AccessContract.CreateCredential;
+import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
+import io.kintsugi.contract.access.AccessContract.CreateUser;
+import io.kintsugi.contract.access.AccessContract.FindS3Key;
+import io.kintsugi.contract.access.AccessContract.FindToken;
+import io.kintsugi.contract.access.AccessContract.InitialCredentials;
+import io.kintsugi.contract.access.AccessContract.IssuedCredential;
+import io.kintsugi.contract.access.AccessContract.ListAuditEntries;
+import io.kintsugi.contract.access.AccessContract.ListCredentials;
+import io.kintsugi.contract.access.AccessContract.RemoveCredential;
+import io.kintsugi.contract.access.AccessContract.RemoveUser;
+import io.kintsugi.contract.access.AccessContract.S3Key;
+import io.kintsugi.contract.access.AccessContract.SetGrants;
+import io.kintsugi.contract.access.CredentialKind;
+import io.kintsugi.contract.access.GrantLevel;
+import io.kintsugi.contract.access.Permission;
+import io.kintsugi.contract.access.Principal;
+import io.kintsugi.core.FailureCode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.format.ClusterKey;
+import io.kintsugi.sql.PgConnectionConfig;
+import io.kintsugi.sql.TestPostgres;
+import io.kintsugi.testing.TestBusClient;
+import io.vertx.core.DeploymentOptions;
+import io.vertx.core.Vertx;
+import io.vertx.core.json.JsonObject;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.security.SecureRandom;
+import java.sql.SQLException;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import org.assertj.core.api.ThrowableAssert.ThrowingCallable;
+import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests the access verticle alone, through its contract and with a real database (E7).
+class AccessVerticleIT {
+  private static final String CONFIGURED_TOKEN = "configured-admin-token";
+  private static final Map<String, GrantLevel> GRANTS = Map.of("backups", GrantLevel.WRITE);
+
+  private final Vertx vertx = Vertx.vertx();
+  private final TestBusClient client = TestBusClient.deploy(vertx);
+  private PgConnectionConfig database = TestPostgres.freshDatabase();
+  private String deployment = "";
+  private Path data = Path.of("");
+
+  @BeforeEach
+  void start(@TempDir Path directory) throws IOException {
+    data = directory;
+    writeClusterKey();
+    deploy();
+  }
+
+  @AfterEach
+  void stop() {
+    vertx.close().await();
+  }
+
+  @Test
+  void credentialsWorkUntilTheyOrTheirUserAreRemoved() {
+    createUser("app", MONITORING_READ, METRICS_WRITE);
+    var token = issue(TOKEN, "app", null);
+    var narrowToken = issue(TOKEN, "app", List.of(METRICS_WRITE));
+    var key = issue(S3_KEY, "app", null);
+
+    assertThat(findToken(token.secret()).permissions())
+        .containsExactly(MONITORING_READ, METRICS_WRITE);
+    assertThat(findToken(narrowToken.secret()).permissions()).containsExactly(METRICS_WRITE);
+    assertThat(findKey(key.credential().id()))
+        .isEqualTo(
+            new S3Key(
+                new Principal("app", key.credential().id(), List.of(), GRANTS, null),
+                key.secret()));
+    assertThat(
+            client
+                .request(AccessContract.LIST_CREDENTIALS, new ListCredentials(TOKEN, "app"))
+                .credentials())
+        .containsExactlyInAnyOrder(token.credential(), narrowToken.credential());
+
+    var changed = Map.of("*", GrantLevel.READ);
+    client.request(
+        AccessContract.SET_GRANTS, new SetGrants(S3_KEY, key.credential().id(), changed));
+    assertThat(findKey(key.credential().id()).principal().grants()).isEqualTo(changed);
+
+    remove(TOKEN, token.credential().id());
+    assertFails(FailureCode.AUTH_ERROR, () -> findToken(token.secret()));
+    assertThat(findToken(narrowToken.secret()).user()).isEqualTo("app");
+
+    client.request(AccessContract.REMOVE_USER, new RemoveUser("app"));
+    assertFails(FailureCode.AUTH_ERROR, () -> findToken(narrowToken.secret()));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(key.credential().id()));
+  }
+
+  @Test
+  void invalidRequestsAreRejected() {
+    createUser("app", MONITORING_READ);
+    var token = issue(TOKEN, "app", null);
+    var id = token.credential().id();
+
+    assertFails(FailureCode.CONFLICT, () -> createUser("app"));
+    assertFails(FailureCode.INVALID_REQUEST, () -> createUser("A\0"));
+    assertFails(FailureCode.NOT_FOUND, () -> issue(TOKEN, "nobody", null));
+    assertFails(FailureCode.INVALID_REQUEST, () -> issue(TOKEN, "app", List.of(ADMIN)));
+    assertFails(
+        FailureCode.CONFLICT,
+        () -> client.request(AccessContract.REMOVE_USER, new RemoveUser("admin")));
+    assertFails(
+        FailureCode.INVALID_REQUEST,
+        () ->
+            client.request(
+                AccessContract.SET_GRANTS,
+                new SetGrants(TOKEN, id, Map.of("logs-*", GrantLevel.READ))));
+    assertFails(FailureCode.NOT_FOUND, () -> remove(S3_KEY, id));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(id));
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey("\0"));
+    assertThatThrownBy(() -> remove(TOKEN, token.secret())).hasMessageNotContaining(token.secret());
+  }
+
+  @Test
+  void secretsAreUnreadableWithoutTheClusterKey() throws Exception {
+    var initial = createInitial();
+    var accessKey = requireNonNull(initial.accessKey());
+    var rows = query(database, "SELECT string_agg(c::text, ' ') FROM access.credential c");
+    var file = Files.readString(data.resolve(InitialCredentialStore.FILE_NAME));
+
+    for (var stored : List.of(rows, file, initial.toString(), findKey(accessKey).toString())) {
+      assertThat(stored)
+          .contains(accessKey)
+          .doesNotContain(requireNonNull(initial.token()), requireNonNull(initial.secretKey()));
+    }
+    assertThat(query(database, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"))
+        .isEqualTo("0");
+
+    writeClusterKey();
+    restart();
+    assertFails(FailureCode.AUTH_ERROR, () -> findKey(accessKey));
+  }
+
+  @Test
+  void initialCredentialsSurviveDatabaseLossUnlessRevoked() {
+    var initial = createInitial();
+    var token = requireNonNull(initial.token());
+    var accessKey = requireNonNull(initial.accessKey());
+    var none = new InitialCredentials(null, null, null);
+    assertThat(createInitial()).isEqualTo(none);
+
+    database = TestPostgres.freshDatabase();
+    restart();
+    assertThat(createInitial()).isEqualTo(none);
+    assertThat(findToken(token).permissions()).containsExactly(ADMIN);
+    assertThat(findKey(accessKey).secretKey()).isEqualTo(initial.secretKey());
+
+    remove(TOKEN, findToken(token).credentialId());
+    assertThat(createInitial()).isEqualTo(none);
+
+    database = TestPostgres.freshDatabase();
+    restart();
+    assertFails(FailureCode.AUTH_ERROR, () -> findToken(token));
+    var replacement = createInitial();
+    assertThat(findToken(requireNonNull(replacement.token())).user()).isEqualTo("admin");
+    assertThat(replacement.accessKey()).isNull();
+  }
+
+  @Test
+  void onlyConfiguredAndInitialTokensWorkWhileTheDatabaseIsDown() throws SQLException {
+    var initial = requireNonNull(createInitial().token());
+    var other = issue(TOKEN, "admin", null).secret();
+
+    var name = database.database();
+    var server = database.withDatabase("postgres");
+    query(server, "ALTER DATABASE " + name + " ALLOW_CONNECTIONS false");
+    query(
+        server,
+        "SELECT count(pg_terminate_backend(pid, 5000)) FROM pg_stat_activity WHERE datname = '%s'"
+            .formatted(name));
+
+    assertThat(findToken(CONFIGURED_TOKEN).permissions()).containsExactly(ADMIN);
+    assertThat(findToken(initial).permissions()).containsExactly(ADMIN);
+    assertThatThrownBy(() -> findToken(other))
+        .isInstanceOfSatisfying(
+            KintsugiException.class, e -> assertThat(e.code().status()).isEqualTo(503));
+  }
+
+  @Test
+  void auditLogIsPagedNewestFirstAndKeepsOutcomes() {
+    var first = auditEntry(1, "ann", "OK");
+    var second = auditEntry(2, "bob", "CONFLICT");
+    var third = auditEntry(3, "ann", null);
+    for (var entry :
+        List.of(auditEntry(1, "ann", null), first, second, auditEntry(2, "bob", null), third)) {
+      client.request(AccessContract.RECORD_AUDIT_ENTRY, entry);
+    }
+
+    var page = listAudit(new ListAuditEntries(null, null, null, 2));
+    assertThat(page.entries()).containsExactly(third, second);
+    assertThat(listAudit(new ListAuditEntries(null, null, page.nextCursor(), 2)))
+        .isEqualTo(new AuditPage(List.of(first), null));
+    assertThat(listAudit(new ListAuditEntries("ann", second.time(), null, 10)).entries())
+        .containsExactly(third);
+  }
+
+  private static AuditEntry auditEntry(int number, String user, @Nullable String outcome) {
+    var time = Instant.ofEpochSecond(number);
+    return new AuditEntry("e" + number, time, "n", user, "t", "rest", "::1", "a", "/x", outcome);
+  }
+
+  private AuditPage listAudit(ListAuditEntries request) {
+    return client.request(AccessContract.LIST_AUDIT_ENTRIES, request);
+  }
+
+  private void writeClusterKey() throws IOException {
+    Files.writeString(data.resolve("key"), ClusterKey.generate(new SecureRandom()).revealHex());
+  }
+
+  private void deploy() {
+    var config =
+        new JsonObject()
+            .put("postgres", database.revealUri())
+            .put("keyFile", data.resolve("key").toString())
+            .put("dataDir", data.toString())
+            .put("adminToken", CONFIGURED_TOKEN);
+    deployment =
+        vertx
+            .deployVerticle(new AccessVerticle(), new DeploymentOptions().setConfig(config))
+            .await();
+  }
+
+  private void restart() {
+    vertx.undeploy(deployment).await();
+    deploy();
+  }
+
+  private InitialCredentials createInitial() {
+    return client.request(
+        AccessContract.CREATE_INITIAL_CREDENTIALS.at("node-1"),
+        new CreateInitialCredentials(true, true));
+  }
+
+  private void createUser(String name, Permission... permissions) {
+    client.request(AccessContract.CREATE_USER, new CreateUser(name, List.of(permissions)));
+  }
+
+  private IssuedCredential issue(
+      CredentialKind kind, String user, @Nullable List<Permission> permissions) {
+    return client.request(
+        AccessContract.CREATE_CREDENTIAL,
+        new CreateCredential(kind, user, "test", permissions, GRANTS, null));
+  }
+
+  private void remove(CredentialKind kind, String id) {
+    client.request(AccessContract.REMOVE_CREDENTIAL, new RemoveCredential(kind, id));
+  }
+
+  private Principal findToken(String token) {
+    return client.request(AccessContract.FIND_TOKEN, new FindToken(Digests.sha256Hex(token)));
+  }
+
+  private S3Key findKey(String accessKey) {
+    return client.request(AccessContract.FIND_S3_KEY, new FindS3Key(accessKey));
+  }
+
+  private static void assertFails(FailureCode code, ThrowingCallable call) {
+    assertThatThrownBy(call)
+        .isInstanceOfSatisfying(KintsugiException.class, e -> assertThat(e.code()).isEqualTo(code));
+  }
+
+  /// Returns the first value of the result, or an empty string if there is no result.
+  private static String query(PgConnectionConfig address, String sql) throws SQLException {
+    try (var connection = address.connect();
+        var statement = connection.createStatement()) {
+      if (!statement.execute(sql)) {
+        return "";
+      }
+      try (var rows = statement.getResultSet()) {
+        rows.next();
+        return rows.getString(1);
+      }
+    }
+  }
+}

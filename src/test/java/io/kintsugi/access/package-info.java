@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.access;
+
+import org.jspecify.annotations.NullMarked;

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.web.auth;
+
+import org.jspecify.annotations.NullMarked;
