@@ -5,6 +5,8 @@ import io.kintsugi.core.FailureReason;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.diagnostics.TraceContext;
+import io.kintsugi.rest.openapi.ApiContract;
+import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
@@ -23,17 +25,19 @@ import io.vertx.core.http.HttpServerResponse;
 import io.vertx.core.http.HttpVersion;
 import io.vertx.core.json.JsonObject;
 import io.vertx.ext.web.RoutingContext;
+import io.vertx.ext.web.handler.BodyHandler;
 import io.vertx.ext.web.handler.HttpException;
+import io.vertx.openapi.contract.Path;
 import java.io.IOException;
 import java.util.Locale;
 import java.util.Map;
-import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/// The stages shared by all REST requests: request id, access check, dispatch, response encoding
-/// and metrics. Converts every failure to an error response with a stable code.
+/// The stages shared by all REST requests: request id, access check, validation, dispatch, response
+/// encoding and metrics. Converts every failure to an error response with a stable code.
 final class RestRequestPipeline {
   private static final Logger LOG = LoggerFactory.getLogger(RestRequestPipeline.class);
   private static final String JSON = "application/json";
@@ -93,11 +97,10 @@ final class RestRequestPipeline {
         nanos / 1_000);
   }
 
-  void checkAccess(RoutingContext context, RestRoute route) {
+  void checkAccess(RoutingContext context, ApiOperation operation) {
     var request = context.request();
-    context.put(BODY_LIMIT_KEY, route.bodyType().limitBytes());
     try {
-      if (route.access() == RestRoute.Access.LOCAL) {
+      if (!operation.isPublic()) {
         if (!LocalAccessPolicy.isLocal(request)) {
           throw KintsugiException.of(
               FailureCode.AUTH_ERROR, "Only local clients may call this endpoint without a token");
@@ -115,22 +118,20 @@ final class RestRequestPipeline {
     failAndClose(context, ErrorResponse.of(failure));
   }
 
-  /// Invokes the route for the request's method, or responds with 405.
-  void dispatch(RoutingContext context, Map<String, RestRoute> byMethod) {
-    var method = context.request().method().name();
-    var route = byMethod.get(method.equals("HEAD") ? "GET" : method);
-    if (route == null) {
-      var allowed = String.join(", ", new TreeMap<>(byMethod).keySet());
-      fail(
-          context,
-          ErrorResponse.of(
-                  METHOD_NOT_ALLOWED,
-                  RestErrorCode.INVALID_REQUEST,
-                  "Method " + method + " is not allowed for this path. Allowed: " + allowed)
-              .withDetail("allow", allowed)
-              .withHeader("Allow", allowed));
-      return;
+  /// Buffers a JSON or binary body, up to the limit of its type.
+  void readBody(RoutingContext context, RestRoute.BodyType bodyType) {
+    context.put(BODY_LIMIT_KEY, bodyType.limitBytes());
+    // BodyHandler would decode a form, which is curl's default content type.
+    var headers = context.request().headers();
+    var type = headers.get(HttpHeaders.CONTENT_TYPE);
+    if (type != null && type.toLowerCase(Locale.ROOT).contains("form")) {
+      headers.set(HttpHeaders.CONTENT_TYPE, "application/octet-stream");
     }
+    BodyHandler.create(false).setBodyLimit(bodyType.limitBytes()).handle(context);
+  }
+
+  /// Validates the request against the operation and invokes the route's handler.
+  void dispatch(RoutingContext context, ApiOperation operation, RestRoute route) {
     if (route.bodyType() == RestRoute.BodyType.JSON && !isJson(context)) {
       fail(
           context,
@@ -140,17 +141,25 @@ final class RestRequestPipeline {
               "The body must be JSON. Add the header Content-Type: application/json"));
       return;
     }
-    var request = new RestRequest(context);
+    RestRequest request;
+    try {
+      request = new RestRequest(context, operation, route.bodyType());
+    } catch (KintsugiException failure) {
+      failDispatch(context, route, ErrorResponse.of(failure));
+      return;
+    }
     invokeHandler(route, request)
         .onSuccess(reply -> send(context, reply))
-        .onFailure(cause -> {
-          var response = mapAndLogFailure(context, request.logContext(), cause);
-          if (route.bodyType() == RestRoute.BodyType.STREAM && !context.request().isEnded()) {
-            failAndClose(context, response);
-          } else {
-            fail(context, response);
-          }
-        });
+        .onFailure(cause ->
+            failDispatch(context, route, mapAndLogFailure(context, request.logContext(), cause)));
+  }
+
+  private void failDispatch(RoutingContext context, RestRoute route, ErrorResponse response) {
+    if (route.bodyType() == RestRoute.BodyType.STREAM && !context.request().isEnded()) {
+      failAndClose(context, response);
+    } else {
+      fail(context, response);
+    }
   }
 
   private static Future<RestResponse> invokeHandler(RestRoute route, RestRequest request) {
@@ -200,11 +209,29 @@ final class RestRequestPipeline {
     return response;
   }
 
-  void onUnknownPath(RoutingContext context, Iterable<RestRoute> routes) {
-    var path = context.request().path();
-    var served = new java.util.ArrayList<String>();
-    routes.forEach(route -> served.add(route.path()));
-    var suggestions = String.join(", ", PathSuggester.suggest(path == null ? "" : path, served));
+  /// Responds with 405 if the path has operations for other methods, and otherwise with 404.
+  void onUnknownOperation(RoutingContext context, ApiContract contract) {
+    var path = context.normalizedPath();
+    var known = contract.routing().findPath(path);
+    if (known != null) {
+      var allowed =
+          known.getOperations().stream()
+              .map(operation -> operation.getHttpMethod().name())
+              .sorted()
+              .collect(Collectors.joining(", "));
+      var method = context.request().method().name();
+      fail(
+          context,
+          ErrorResponse.of(
+                  METHOD_NOT_ALLOWED,
+                  RestErrorCode.INVALID_REQUEST,
+                  "Method " + method + " is not allowed for this path. Allowed: " + allowed)
+              .withDetail("allow", allowed)
+              .withHeader("Allow", allowed));
+      return;
+    }
+    var served = contract.routing().getPaths().stream().map(Path::getName).toList();
+    var suggestions = String.join(", ", PathSuggester.suggest(path, served));
     fail(
         context,
         ErrorResponse.of(

@@ -2,6 +2,8 @@ package io.kintsugi.rest;
 
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.VertxEnvironment;
+import io.kintsugi.rest.openapi.ApiContract;
+import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.rest.resource.BlockResource;
 import io.kintsugi.rest.resource.BucketResource;
 import io.kintsugi.rest.resource.CatalogResource;
@@ -25,17 +27,18 @@ import io.kintsugi.web.HttpListeners;
 import io.kintsugi.web.HttpRequestMetrics;
 import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
-import io.vertx.core.http.HttpHeaders;
+import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.json.JsonArray;
 import io.vertx.ext.web.Router;
-import io.vertx.ext.web.RoutingContext;
-import io.vertx.ext.web.handler.BodyHandler;
+import io.vertx.ext.web.openapi.router.RouterBuilder;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -53,8 +56,11 @@ public final class RestVerticle extends VerticleBase {
         config().getJsonArray("hosts", JsonArray.of("127.0.0.1", "::1")).stream()
             .map(String.class::cast)
             .toList();
-    return StaticPageResource.load(vertx, version)
-        .compose(pages -> listen(env, hosts, routes(env, version, pages)))
+    return ApiContract.load(vertx)
+        .compose(contract -> {
+          var pages = new StaticPageResource(vertx, contract, version);
+          return listen(env, hosts, contract, routes(env, version, pages));
+        })
         .onSuccess(port -> {
           vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports").put("rest", port);
           LOG.info("REST API listening: port={} hosts={}", port, hosts);
@@ -85,9 +91,9 @@ public final class RestVerticle extends VerticleBase {
   }
 
   private Future<Integer> listen(
-      RuntimeEnvironment env, List<String> hosts, List<RestRoute> routes) {
+      RuntimeEnvironment env, List<String> hosts, ApiContract contract, List<RestRoute> routes) {
     var pipeline = new RestRequestPipeline(env, new HttpRequestMetrics(env, "rest"));
-    var router = router(env, pipeline, routes);
+    var router = router(env, pipeline, contract, routes);
     var options =
         new HttpServerOptions()
             .setIdleTimeout(IDLE_SECONDS)
@@ -97,46 +103,68 @@ public final class RestVerticle extends VerticleBase {
         .listen(config().getInteger("port", DEFAULT_PORT));
   }
 
+  /// Builds the router from the OpenAPI contract.
+  ///
+  /// The builder's own validation stage is off, because it runs before the access check and the
+  /// body limit, and stops at the first error. The pipeline applies the same schemas after them.
   private Router router(
-      RuntimeEnvironment env, RestRequestPipeline pipeline, List<RestRoute> routes) {
-    var router = Router.router(vertx);
+      RuntimeEnvironment env,
+      RestRequestPipeline pipeline,
+      ApiContract contract,
+      List<RestRoute> routes) {
     var memoryLimiter =
         new BlockMemoryLimiter(
             env,
             config().getLong("blockBudgetBytes", BlockMemoryLimiter.defaultBudgetBytes()),
             pipeline::rejectBeforeBody);
-    router.route().handler(pipeline::onRequestStart).failureHandler(pipeline::onRouterFailure);
-    var byPath = new LinkedHashMap<String, Map<String, RestRoute>>();
-    for (var route : routes) {
-      byPath
-          .computeIfAbsent(route.pattern(), _ -> new LinkedHashMap<>())
-          .put(route.method(), route);
+    var builder =
+        RouterBuilder.create(vertx, contract.routing()).rootHandler(pipeline::onRequestStart);
+    bind(contract, routes)
+        .forEach((operation, route) -> {
+          var stages = Objects.requireNonNull(builder.getRoute(operation.id()));
+          stages.setDoSecurity(false).setDoValidation(false);
+          stages.addHandler(context -> pipeline.checkAccess(context, operation));
+          if (route.bodyType() == RestRoute.BodyType.BYTES) {
+            stages.addHandler(memoryLimiter::admit);
+          }
+          if (route.bodyType() != RestRoute.BodyType.STREAM) {
+            stages.addHandler(context -> pipeline.readBody(context, route.bodyType()));
+          }
+          stages.addHandler(context -> pipeline.dispatch(context, operation, route));
+        });
+    var router = builder.createRouter();
+    for (var route : router.getRoutes()) {
+      if (route.methods() != null && route.methods().contains(HttpMethod.GET)) {
+        route.method(HttpMethod.HEAD);
+      }
     }
-    byPath.forEach((pattern, byMethod) -> {
-      var first = byMethod.values().iterator().next();
-      router.route(pattern).handler(context -> pipeline.checkAccess(context, first));
-      if (first.bodyType() == RestRoute.BodyType.BYTES) {
-        router.route(pattern).handler(memoryLimiter::admit);
-      }
-      if (first.bodyType() != RestRoute.BodyType.STREAM) {
-        router.route(pattern).handler(RestVerticle::disableFormDecoding);
-        router
-            .route(pattern)
-            .handler(BodyHandler.create(false).setBodyLimit(first.bodyType().limitBytes()));
-      }
-      router.route(pattern).handler(context -> pipeline.dispatch(context, byMethod));
-    });
-    router.route().last().handler(context -> pipeline.onUnknownPath(context, routes));
+    router
+        .route()
+        .last()
+        .handler(context -> pipeline.onUnknownOperation(context, contract))
+        .failureHandler(pipeline::onRouterFailure);
     return router;
   }
 
-  /// Keeps BodyHandler from decoding raw bodies as forms, which is curl's default content type.
-  private static void disableFormDecoding(RoutingContext context) {
-    var headers = context.request().headers();
-    var type = headers.get(HttpHeaders.CONTENT_TYPE);
-    if (type != null && type.toLowerCase(Locale.ROOT).contains("form")) {
-      headers.set(HttpHeaders.CONTENT_TYPE, "application/octet-stream");
+  /// Pairs each operation with its route, and fails if either lacks a counterpart.
+  static Map<ApiOperation, RestRoute> bind(ApiContract contract, List<RestRoute> routes) {
+    var unbound =
+        new TreeMap<>(
+            routes.stream()
+                .collect(
+                    Collectors.toMap(
+                        route -> route.method() + " " + route.path(), route -> route)));
+    var bound = new LinkedHashMap<ApiOperation, RestRoute>();
+    for (var operation : contract.operations()) {
+      var route = unbound.remove(operation.method() + " " + operation.path());
+      if (route == null) {
+        throw new IllegalStateException("No route implements operation " + operation.id());
+      }
+      bound.put(operation, route);
     }
-    context.next();
+    if (!unbound.isEmpty()) {
+      throw new IllegalStateException("The OpenAPI document lacks " + unbound.keySet());
+    }
+    return bound;
   }
 }

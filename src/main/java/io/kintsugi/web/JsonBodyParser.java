@@ -5,20 +5,22 @@ import com.fasterxml.jackson.core.JsonProcessingException;
 import com.fasterxml.jackson.core.StreamReadConstraints;
 import com.fasterxml.jackson.core.StreamReadFeature;
 import com.fasterxml.jackson.databind.DeserializationFeature;
-import com.fasterxml.jackson.databind.JsonNode;
 import com.fasterxml.jackson.databind.json.JsonMapper;
-import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.vertx.core.buffer.Buffer;
+import io.vertx.core.json.JsonArray;
+import io.vertx.core.json.JsonObject;
 import java.io.IOException;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /// Parses a request body as a single JSON object, rejecting duplicate fields and trailing data.
 public final class JsonBodyParser {
   public static final long MAX_BODY_BYTES = 1 << 20;
 
   private static final int MAX_DEPTH = 32;
+  private static final int MAX_QUOTED_LENGTH = 64;
   private static final JsonMapper MAPPER =
       JsonMapper.builder(
               JsonFactory.builder()
@@ -27,31 +29,51 @@ public final class JsonBodyParser {
                       StreamReadConstraints.builder().maxNestingDepth(MAX_DEPTH).build())
                   .build())
           .enable(DeserializationFeature.FAIL_ON_TRAILING_TOKENS)
-          .enable(DeserializationFeature.USE_BIG_DECIMAL_FOR_FLOATS)
           .build();
 
   private JsonBodyParser() {}
 
   /// Treats an empty body as an empty object. Throws INVALID_REQUEST for malformed input.
-  public static ObjectNode parse(Buffer body) {
+  public static JsonObject parse(Buffer body) {
     if (body.length() == 0) {
-      return MAPPER.createObjectNode();
+      return new JsonObject();
     }
-    JsonNode tree;
+    Object tree;
     try {
-      tree = MAPPER.readTree(body.getBytes());
+      tree = wrap(MAPPER.readValue(body.getBytes(), Object.class));
     } catch (JsonProcessingException e) {
       throw syntaxError(e);
     } catch (IOException e) {
       throw KintsugiException.of(FailureCode.INVALID_REQUEST, "The body is not UTF-8 encoded JSON")
           .withCause(e);
     }
-    if (tree instanceof ObjectNode object) {
+    if (tree instanceof JsonObject object) {
       return object;
     }
     throw KintsugiException.of(
-        FailureCode.INVALID_REQUEST,
-        "The body must be a JSON object, not " + JsonFieldReader.describe(tree));
+        FailureCode.INVALID_REQUEST, "The body must be a JSON object, not " + describe(tree));
+  }
+
+  /// Wraps a map or list in its Vert.x type.
+  private static @Nullable Object wrap(@Nullable Object value) {
+    return new JsonArray().add(value).getValue(0);
+  }
+
+  /// Describes a value of the wrong type for an error message.
+  public static String describe(@Nullable Object value) {
+    return value instanceof String ? "the text " + quote(value) : quote(value);
+  }
+
+  /// Renders a value for an error message, without the content of lists and objects.
+  public static String quote(@Nullable Object value) {
+    return switch (value) {
+      case String text when text.length() > MAX_QUOTED_LENGTH ->
+          "'" + text.substring(0, MAX_QUOTED_LENGTH) + "...'";
+      case String text -> "'" + text + "'";
+      case JsonArray _ -> "a list";
+      case JsonObject _ -> "an object";
+      case null, default -> String.valueOf(value);
+    };
   }
 
   private static KintsugiException syntaxError(JsonProcessingException e) {

@@ -6,25 +6,33 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 
 /// Collects validation errors by field, so that one response can report all of them.
-final class ValidationErrors {
+public final class ValidationErrors {
+  private static final int MAX_FIELDS = 100;
+
   private final Map<String, String> byField = new LinkedHashMap<>();
 
-  void add(String field, String message) {
-    byField.merge(field, message, (a, b) -> a + "; " + b);
+  public void add(String field, String message) {
+    if (byField.size() < MAX_FIELDS) {
+      byField.merge(field, message, (a, b) -> a + "; " + b);
+    }
   }
 
-  boolean isEmpty() {
+  public boolean isEmpty() {
     return byField.isEmpty();
   }
 
-  /// Returns INVALID_REQUEST for one invalid field and VALIDATION_ERROR for several.
-  KintsugiException toBodyFailure() {
-    return failure(
-        byField.size() == 1 ? FailureCode.INVALID_REQUEST : FailureCode.VALIDATION_ERROR);
+  /// Throws INVALID_REQUEST for one invalid field and VALIDATION_ERROR for several.
+  public void throwIfBodyInvalid() throws KintsugiException {
+    if (!isEmpty()) {
+      throw failure(
+          byField.size() == 1 ? FailureCode.INVALID_REQUEST : FailureCode.VALIDATION_ERROR);
+    }
   }
 
-  KintsugiException toQueryFailure() {
-    return failure(FailureCode.VALIDATION_ERROR);
+  public void throwIfQueryInvalid() throws KintsugiException {
+    if (!isEmpty()) {
+      throw failure(FailureCode.VALIDATION_ERROR);
+    }
   }
 
   private KintsugiException failure(FailureCode code) {

@@ -193,7 +193,7 @@ class RestErrorsTest extends RestFixture {
             "INVALID_REQUEST",
             "priority, newest, keep_both"),
         bad("GET", "/admin/scan?limit=0", null, 400, "VALIDATION_ERROR", "limit"),
-        bad("GET", "/admin/scan?colour=red", null, 400, "VALIDATION_ERROR", "status, after, limit"),
+        bad("GET", "/admin/scan?colour=red", null, 400, "VALIDATION_ERROR", "status, limit, after"),
         bad("GET", "/metrics/system?period=soon", null, 400, "VALIDATION_ERROR", "period"),
         bad("GET", "/api/v1/origins/missing", null, 404, "NOT_FOUND", "missing"),
         bad("GET", "/admin/scna", null, 404, "NOT_FOUND", "/admin/scan"),

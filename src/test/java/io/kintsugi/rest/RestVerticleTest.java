@@ -1,19 +1,21 @@
 package io.kintsugi.rest;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 
 import io.kintsugi.contract.ScanContract;
 import io.kintsugi.core.LogCapture;
-import io.kintsugi.core.VertxEnvironment;
-import io.kintsugi.rest.resource.StaticPageResource;
+import io.kintsugi.rest.openapi.ApiContract;
+import io.kintsugi.rest.support.RestRoute;
 import io.vertx.core.DeploymentOptions;
-import io.vertx.core.json.JsonObject;
+import io.vertx.core.Future;
 import java.net.InetAddress;
 import java.net.ServerSocket;
-import java.util.HashSet;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.regex.Pattern;
 import org.junit.jupiter.api.DisplayName;
 import org.junit.jupiter.api.Test;
 
@@ -97,14 +99,41 @@ class RestVerticleTest extends RestFixture {
   }
 
   @Test
-  @DisplayName("F4: the routes match the OpenAPI document")
-  void routesMatchOpenApiDocument() {
-    var env = VertxEnvironment.of(vertx, new JsonObject());
-    var pages = StaticPageResource.load(vertx, "0.1.0").await();
-    var served = new HashSet<String>();
-    RestVerticle.routes(env, "0.1.0", pages)
-        .forEach(route -> served.add(route.method() + " " + route.path()));
-    assertThat(openApi.operations()).isEqualTo(served);
+  @DisplayName("F4: a route without an operation, or the reverse, is refused")
+  void refusesRoutesThatDifferFromOpenApiDocument() {
+    var contract = ApiContract.load(vertx).await();
+    var routes = new ArrayList<RestRoute>();
+    for (var operation : contract.operations()) {
+      routes.add(
+          new RestRoute(
+              operation.method(),
+              operation.path(),
+              RestRoute.BodyType.JSON,
+              _ -> Future.failedFuture("unused")));
+    }
+    assertThatThrownBy(() -> RestVerticle.bind(contract, routes.subList(1, routes.size())))
+        .hasMessageStartingWith("No route implements operation");
+    routes.add(RestRoute.get("/undocumented", _ -> Future.failedFuture("unused")));
+    assertThatThrownBy(() -> RestVerticle.bind(contract, routes))
+        .hasMessageContaining("GET /undocumented");
+  }
+
+  @Test
+  void servesViewerFromOwnPort() {
+    var links =
+        Pattern.compile("(?:src|href)=\"((?!data:)[^\"]+)\"")
+            .matcher(client.get("/docs").response().body())
+            .results()
+            .map(link -> link.group(1))
+            .toList();
+    assertThat(links).hasSize(2);
+    for (var link : links) {
+      assertThat(client.get(link).response().body())
+          .as(link)
+          .contains("swagger-ui")
+          .hasSizeGreaterThan(100_000);
+    }
+    assertThat(client.get("/docs/..%2F..%2Flogback.xml").status()).isEqualTo(400);
   }
 
   @Test
@@ -118,7 +147,10 @@ class RestVerticleTest extends RestFixture {
         continue;
       }
       var path =
-          template.replace("{id}", "disk-1").replace("{name}", "user-uploads")
+          template
+                  .replace("{id}", "disk-1")
+                  .replace("{name}", "user-uploads")
+                  .replace("{file}", "swagger-ui.css")
               + (template.endsWith("/file") ? "?key=a.jpg" : "");
       var body =
           switch (template) {

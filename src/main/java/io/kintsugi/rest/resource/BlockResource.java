@@ -20,8 +20,6 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints to store, read, list and delete content-addressed blocks by CID.
 public final class BlockResource {
-  private static final int DEFAULT_PAGE_SIZE = 100;
-  private static final int MAX_PAGE_SIZE = 1_000;
 
   private final CidBlockStore blocks;
 
@@ -33,7 +31,7 @@ public final class BlockResource {
     return List.of(
         RestRoute.get("/api/v1/blocks", this::list).withBinaryBody(),
         RestRoute.post("/api/v1/blocks", this::post).withBinaryBody(),
-        RestRoute.get("/api/v1/blocks/count", this::count),
+        RestRoute.get("/api/v1/blocks/count", _ -> count()),
         RestRoute.get("/api/v1/blocks/{cid}", this::get).withBinaryBody(),
         RestRoute.put("/api/v1/blocks/{cid}", this::put).withBinaryBody(),
         RestRoute.delete("/api/v1/blocks/{cid}", this::delete).withBinaryBody());
@@ -80,7 +78,6 @@ public final class BlockResource {
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
-    httpRequest.requireNoQuery();
     var cid = cid(httpRequest);
     if (httpRequest.isHead()) {
       return blocks
@@ -108,7 +105,6 @@ public final class BlockResource {
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
-    httpRequest.requireNoQuery();
     var cid = cid(httpRequest);
     return blocks
         .delete(cid)
@@ -119,10 +115,7 @@ public final class BlockResource {
   private Future<RestResponse> list(RestRequest httpRequest) {
     record ListQuery(@Nullable String after, int max) {}
     var request =
-        httpRequest.query(query ->
-            new ListQuery(
-                query.text("after"),
-                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)));
+        httpRequest.query(query -> new ListQuery(query.text("after"), query.requiredInt("limit")));
     return blocks
         .list(
             request.after() == null ? null : parse("after", request.after()).toBase32(),
@@ -134,8 +127,7 @@ public final class BlockResource {
         });
   }
 
-  private Future<RestResponse> count(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> count() {
     return blocks.count().map(count -> RestResponse.data(new JsonObject().put("count", count)));
   }
 

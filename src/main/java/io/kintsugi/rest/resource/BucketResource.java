@@ -17,7 +17,6 @@ import io.kintsugi.contract.origin.PlacementStrategy;
 import io.kintsugi.core.FailureCode;
 import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.rest.support.ApiEnumValues;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
@@ -34,8 +33,6 @@ import org.jspecify.annotations.Nullable;
 
 /// REST endpoints for bucket settings and the durability report.
 public final class BucketResource {
-  private static final int MAX_DATA_SHARDS = 16;
-  private static final int MAX_PARITY_SHARDS = 8;
 
   private final RuntimeEnvironment env;
 
@@ -45,15 +42,14 @@ public final class BucketResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/api/v1/buckets", this::list),
+        RestRoute.get("/api/v1/buckets", _ -> list()),
         RestRoute.get("/api/v1/buckets/{name}", this::get),
         RestRoute.put("/api/v1/buckets/{name}", this::put),
         RestRoute.delete("/api/v1/buckets/{name}", this::delete),
-        RestRoute.get("/api/v1/durability", this::durability));
+        RestRoute.get("/api/v1/durability", _ -> durability()));
   }
 
-  private Future<RestResponse> list(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> list() {
     return env.bus()
         .request(CatalogContract.LIST_BUCKETS, new ListBuckets())
         .map(all -> {
@@ -63,7 +59,6 @@ public final class BucketResource {
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     return env.bus()
         .request(CatalogContract.GET_BUCKET, new GetBucket(httpRequest.bucket()))
         .map(bucket -> toResponse(RestResponse.OK, bucket));
@@ -94,25 +89,15 @@ public final class BucketResource {
     return new UpdateBucket(
         name,
         layout(body.object("layout")),
-        body.choice("class", ApiEnumValues.BUCKET_CLASSES),
+        body.text("class"),
         body.choice("strategy", PlacementStrategy.class),
-        body.choice("on_shortage", ApiEnumValues.ON_SHORTAGE),
+        body.text("on_shortage"),
         ifMatch,
-        body.choice("versioning", ApiEnumValues.VERSIONING));
+        body.text("versioning"));
   }
 
   private static @Nullable ErasureLayout layout(@Nullable JsonFieldReader body) {
-    if (body == null) {
-      return null;
-    }
-    var k = body.intValue("k", 1, MAX_DATA_SHARDS);
-    var m = body.intValue("m", 0, MAX_PARITY_SHARDS);
-    for (var name : List.of("k", "m")) {
-      if (!body.has(name)) {
-        body.reject(name, "is missing; a layout needs k data shards and m parity shards");
-      }
-    }
-    return k == null || m == null ? null : new ErasureLayout(k, m);
+    return body == null ? null : new ErasureLayout(body.requiredInt("k"), body.requiredInt("m"));
   }
 
   /// Creates the bucket, then applies the settings that creation does not accept. A retry completes
@@ -131,15 +116,13 @@ public final class BucketResource {
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     var name = httpRequest.bucket();
     return env.bus()
         .request(CatalogContract.DELETE_BUCKET, new DeleteBucket(name))
         .map(_ -> RestResponse.data(new JsonObject().put("name", name).put("deleted", true)));
   }
 
-  private Future<RestResponse> durability(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> durability() {
     var report = env.bus().request(CatalogContract.GET_DURABILITY, new GetDurability());
     var origins = env.bus().request(OriginContract.LIST_ORIGINS, new ListOrigins());
     return Future.all(report, origins)

@@ -27,12 +27,11 @@ public final class CatalogResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/admin/catalog", this::get),
+        RestRoute.get("/admin/catalog", _ -> get()),
         RestRoute.post("/admin/catalog/rebuild", this::rebuild));
   }
 
-  private Future<RestResponse> get(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> get() {
     return env.bus()
         .request(JournalContract.GET_JOURNAL, new GetJournal())
         .map(view -> RestResponse.data(toJson(view)));

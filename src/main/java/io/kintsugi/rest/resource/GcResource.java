@@ -24,11 +24,10 @@ public final class GcResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/api/v1/gc", this::get), RestRoute.post("/api/v1/gc/run", this::run));
+        RestRoute.get("/api/v1/gc", _ -> get()), RestRoute.post("/api/v1/gc/run", this::run));
   }
 
-  private Future<RestResponse> get(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> get() {
     return env.bus()
         .request(GcContract.GET_GC_REPORT, new GetGcReport())
         .map(status -> RestResponse.data(toJson(status)));

@@ -15,7 +15,6 @@ import io.kintsugi.contract.model.HealStatus;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.rest.support.ApiEnumValues;
 import io.kintsugi.rest.support.JsonNumbers;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -35,9 +34,6 @@ import org.jspecify.annotations.Nullable;
 public final class HealResource {
 
   private static final int DEFAULT_RETRIES = 3;
-  private static final int MAX_RETRIES = 100;
-  private static final int DEFAULT_PAGE_SIZE = 100;
-  private static final int MAX_PAGE_SIZE = 1_000;
 
   private final RuntimeEnvironment env;
 
@@ -65,14 +61,14 @@ public final class HealResource {
     var object = body.requiredText("object");
     var version = body.text("version_id");
     var mode = Objects.requireNonNullElse(body.choice("mode", HealMode.class), HealMode.ON_DEMAND);
-    var priority = ApiEnumValues.priority(body, "priority");
+    var priority = Priority.parse(Objects.requireNonNullElse(body.text("priority"), ""));
     var defaultPriority = mode == HealMode.EMERGENCY ? Priority.EMERGENCY : Priority.NORMAL;
-    var retries = body.intValue("max_retries", 0, MAX_RETRIES);
+    var retries = body.intValue("max_retries");
     return new RequestHeal(
         bucket,
         object,
         version,
-        priority == null ? defaultPriority : priority,
+        priority.orElse(defaultPriority),
         mode,
         retries == null ? DEFAULT_RETRIES : retries);
   }
@@ -93,7 +89,7 @@ public final class HealResource {
             new ListHeals(
                 query.choice("status", HealStatus.class),
                 query.text("after"),
-                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)));
+                query.requiredInt("limit")));
     var page = env.bus().request(HealContract.LIST_HEALS, request);
     return listTasks(request)
         .compose(tasks ->
@@ -136,7 +132,6 @@ public final class HealResource {
   private Function<RestRequest, Future<RestResponse>> handlerById(
       RpcMethod<HealId, HealRequest> call) {
     return httpRequest -> {
-      httpRequest.requireNoInput();
       return env.bus()
           .request(call, new HealId(httpRequest.taskId()))
           .map(heal -> RestResponse.data(toJson(heal)));

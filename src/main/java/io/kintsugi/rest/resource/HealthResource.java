@@ -70,14 +70,13 @@ public final class HealthResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/status/health", this::status),
-        RestRoute.get("/api/v1/health", this::components).withPublicAccess(),
-        RestRoute.get("/livez", this::alive).withPublicAccess(),
-        RestRoute.get("/readyz", this::ready).withPublicAccess());
+        RestRoute.get("/status/health", _ -> status()),
+        RestRoute.get("/api/v1/health", this::components),
+        RestRoute.get("/livez", _ -> alive()),
+        RestRoute.get("/readyz", _ -> ready()));
   }
 
-  private Future<RestResponse> status(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> status() {
     return checkAll().map(snapshot -> RestResponse.data(status(snapshot)));
   }
 
@@ -119,7 +118,6 @@ public final class HealthResource {
   }
 
   private Future<RestResponse> components(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     return checkAll()
         .map(snapshot -> {
           var worst = snapshot.worst();
@@ -158,14 +156,12 @@ public final class HealthResource {
     return components;
   }
 
-  private Future<RestResponse> alive(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> alive() {
     return Future.succeededFuture(
         new RestResponse.RawJson(RestResponse.OK, new JsonObject().put("status", "alive")));
   }
 
-  private Future<RestResponse> ready(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> ready() {
     var node = tryRequest(MemberContract.GET_NODE, new GetNode());
     var cluster = tryRequest(CatalogOriginContract.GET_CLUSTER, new GetCluster());
     var journal =

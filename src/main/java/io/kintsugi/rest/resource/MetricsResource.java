@@ -11,6 +11,7 @@ import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.kintsugi.web.DurationFormat;
+import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonObject;
@@ -39,24 +40,27 @@ public final class MetricsResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.get("/metrics/system", this::system),
-        RestRoute.get("/metrics/prometheus", this::prometheus),
-        RestRoute.get("/metrics", this::prometheus));
+        RestRoute.get("/metrics/prometheus", _ -> prometheus()),
+        RestRoute.get("/metrics", _ -> prometheus()));
   }
 
   private Future<RestResponse> system(RestRequest httpRequest) {
-    var request =
-        httpRequest.query(query ->
-            new MetricsQuery(
-                new QueryMetrics(
-                    query.durationMillis("period", HOUR_MILLIS), query.list("metrics")),
-                Objects.requireNonNullElse(
-                    query.choice("format", List.of("json", "csv")), "json")));
+    var request = httpRequest.query(MetricsResource::readQuery);
     return env.bus()
         .request(MetricsContract.QUERY_METRICS, request.query())
         .map(values ->
             request.format().equals("csv")
                 ? RestResponse.text(CSV, csv(values))
                 : RestResponse.data(json(request.query().periodMillis(), values)));
+  }
+
+  private static MetricsQuery readQuery(JsonFieldReader query) {
+    long periodMillis = Objects.requireNonNullElse(query.durationMillis("period"), HOUR_MILLIS);
+    if (periodMillis == 0) {
+      query.reject("period", "must be longer than zero");
+    }
+    List<String> names = Objects.requireNonNullElse(query.texts("metrics"), List.of());
+    return new MetricsQuery(new QueryMetrics(periodMillis, names), query.requiredText("format"));
   }
 
   private static JsonObject json(long periodMillis, MetricValues values) {
@@ -125,8 +129,7 @@ public final class MetricsResource {
     return text.toString();
   }
 
-  private Future<RestResponse> prometheus(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> prometheus() {
     return health
         .checkComponents()
         .compose(components -> env.bus().request(MetricsContract.SCRAPE, scrapeRequest(components)))

@@ -8,22 +8,19 @@ import io.kintsugi.contract.MemberContract.GetNode;
 import io.kintsugi.contract.MemberContract.LogLevels;
 import io.kintsugi.contract.MemberContract.SetLogLevel;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.rest.support.ApiEnumValues;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
-import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.ResponseEnvelope;
 import io.vertx.core.Future;
 import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
-import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 
 /// REST endpoints for this node's verticles, cache statistics and log levels.
 public final class NodeResource {
-  private static final String FEATURE = "[a-z0-9]{1,32}";
 
   private final RuntimeEnvironment env;
 
@@ -33,14 +30,13 @@ public final class NodeResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/admin/verticles", this::verticles),
-        RestRoute.get("/api/v1/cache", this::cache),
-        RestRoute.get("/admin/logging", this::levels),
+        RestRoute.get("/admin/verticles", _ -> verticles()),
+        RestRoute.get("/api/v1/cache", _ -> cache()),
+        RestRoute.get("/admin/logging", _ -> levels()),
         RestRoute.put("/admin/logging", this::setLevels));
   }
 
-  private Future<RestResponse> verticles(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> verticles() {
     return env.bus()
         .request(MemberContract.GET_NODE, new GetNode())
         .map(node -> {
@@ -67,8 +63,7 @@ public final class NodeResource {
         });
   }
 
-  private Future<RestResponse> cache(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> cache() {
     return env.bus()
         .request(CacheContract.GET_CACHE, new GetCache())
         .map(view ->
@@ -85,15 +80,14 @@ public final class NodeResource {
                     .put("damaged", view.damaged())));
   }
 
-  private Future<RestResponse> levels(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> levels() {
     return env.bus()
         .request(MemberContract.GET_LOG_LEVELS, new GetLogLevels())
         .map(NodeResource::toResponse);
   }
 
   private Future<RestResponse> setLevels(RestRequest httpRequest) {
-    var requested = httpRequest.body(NodeResource::readLevels);
+    var requested = httpRequest.body(body -> Objects.requireNonNull(body.textMap("levels")));
     Future<Void> applied = Future.succeededFuture();
     for (var request : requested.entrySet()) {
       applied =
@@ -107,23 +101,6 @@ public final class NodeResource {
     return applied
         .compose(_ -> env.bus().request(MemberContract.GET_LOG_LEVELS, new GetLogLevels()))
         .map(NodeResource::toResponse);
-  }
-
-  private static Map<String, String> readLevels(JsonFieldReader body) {
-    var levels = body.object("levels");
-    if (levels == null) {
-      if (!body.has("levels")) {
-        body.reject("levels", "is missing; expected an object such as {\"scan\": \"debug\"}");
-      }
-      return Map.of();
-    }
-    var requested = levels.choices(ApiEnumValues.LOG_LEVELS);
-    for (var feature : requested.keySet()) {
-      if (!feature.matches(FEATURE)) {
-        levels.reject(feature, "is not the name of a feature");
-      }
-    }
-    return requested;
   }
 
   private static RestResponse toResponse(LogLevels levels) {

@@ -19,12 +19,10 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.time.Instant;
 import java.time.format.DateTimeParseException;
-import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /// REST handlers to read an origin's health details and to override its health manually.
 final class OriginHealthResource {
-  private static final List<String> STATES = List.of("healthy", "unhealthy", "measured");
   private static final String MEASURED = "measured";
 
   private final RuntimeEnvironment env;
@@ -34,7 +32,6 @@ final class OriginHealthResource {
   }
 
   Future<RestResponse> get(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     return env.bus()
         .request(
             OriginHealthContract.GET_ORIGIN_HEALTH,
@@ -51,12 +48,9 @@ final class OriginHealthResource {
   }
 
   private ForceHealth parseRequest(JsonFieldReader fields, String id) {
-    var state = fields.choice("state", STATES);
+    var state = fields.requiredText("state");
     var until = fields.text("until");
     var forMillis = fields.durationMillis("for");
-    if (!fields.has("state")) {
-      fields.reject("state", "is missing");
-    }
     boolean measured = MEASURED.equals(state);
     if (measured && (until != null || forMillis != null)) {
       fields.reject(until == null ? "for" : "until", "cannot be combined with 'measured'");
@@ -68,7 +62,7 @@ final class OriginHealthResource {
     }
     var end =
         forMillis == null ? instant(fields, until) : env.clock().instant().plusMillis(forMillis);
-    return new ForceHealth(id, state == null ? null : HealthStatus.fromLabel(state), end);
+    return new ForceHealth(id, HealthStatus.fromLabel(state), end);
   }
 
   private static @Nullable Instant instant(JsonFieldReader fields, @Nullable String text) {

@@ -1,6 +1,5 @@
 package io.kintsugi.rest.resource;
 
-import io.kintsugi.contract.model.LabeledEnum;
 import io.kintsugi.contract.origin.DrainAction;
 import io.kintsugi.contract.origin.DrainState;
 import io.kintsugi.contract.origin.OriginContract.PlacementRequest;
@@ -38,7 +37,6 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints to add, update, drain, rebalance and remove origins at runtime, and to configure
 /// the pool. Credentials are write-only.
 public final class OriginRegistryResource {
-  private static final int MAX_PORT = 65_535;
 
   private final RuntimeEnvironment env;
 
@@ -58,9 +56,9 @@ public final class OriginRegistryResource {
         RestRoute.post(
             "/api/v1/origins/{id}/rebalance",
             httpRequest -> rebalance(httpRequest, httpRequest.pathParam("id"))),
-        RestRoute.get("/api/v1/pool", this::pool),
+        RestRoute.get("/api/v1/pool", _ -> pool()),
         RestRoute.patch("/api/v1/pool", this::changePool),
-        RestRoute.get("/api/v1/pool/stats", this::poolStats),
+        RestRoute.get("/api/v1/pool/stats", _ -> poolStats()),
         RestRoute.post("/api/v1/pool/rebalance", httpRequest -> rebalance(httpRequest, null)),
         RestRoute.get("/api/v1/pool/explain", this::explain));
   }
@@ -80,13 +78,11 @@ public final class OriginRegistryResource {
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     return findOrigin(httpRequest.pathParam("id"))
         .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
   }
 
   private Future<RestResponse> stats(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     return findOrigin(httpRequest.pathParam("id"))
         .map(view -> RestResponse.data(PoolJsonMapper.stats(view)));
   }
@@ -129,34 +125,23 @@ public final class OriginRegistryResource {
   private static OriginChange readChange(JsonFieldReader body, boolean creating) {
     return new OriginChange(
         readSettings(body, creating),
-        body.intValue("priority", 0, Integer.MAX_VALUE),
+        body.intValue("priority"),
         body.text("domain"),
         body.flag("enabled"),
         body.flag("read_enabled"),
         body.flag("write_enabled"),
-        body.sizeBytes("reserve_bytes", 0),
-        body.sizeBytes("capacity", 0),
-        body.number("cost_per_gb", 0, Double.MAX_VALUE),
-        body.sizeBytes("size_threshold", -1),
-        body.number("weight", 0, Double.MAX_VALUE),
+        body.sizeBytes("reserve_bytes"),
+        body.sizeBytes("capacity"),
+        body.number("cost_per_gb"),
+        body.sizeBytes("size_threshold"),
+        body.number("weight"),
         readCredentials(body));
   }
 
   private static Map<String, String> readSettings(JsonFieldReader body, boolean creating) {
     var settings = new HashMap<String, String>();
     for (var name : OriginKind.allSettings()) {
-      var value =
-          switch (name) {
-            case "port" -> {
-              var port = body.intValue(name, 1, MAX_PORT);
-              yield port == null ? null : port.toString();
-            }
-            case "encrypt", "path_style" -> {
-              var flag = body.flag(name);
-              yield flag == null ? null : flag.toString();
-            }
-            default -> body.scalar(name);
-          };
+      var value = body.text(name);
       if (value != null && creating && value.isEmpty()) {
         body.reject(name, "must not be empty");
       }
@@ -168,28 +153,12 @@ public final class OriginRegistryResource {
   }
 
   private static @Nullable OriginCredentials readCredentials(JsonFieldReader body) {
-    var credentials = body.object("credentials");
-    if (credentials == null) {
-      return null;
-    }
-    var values = new HashMap<String, String>();
-    for (var kind : OriginKind.values()) {
-      for (var name : kind.credentialNames()) {
-        var value = credentials.text(name);
-        if (value != null) {
-          values.put(name, value);
-        }
-      }
-    }
-    return new OriginCredentials(values);
+    var values = body.textMap("credentials");
+    return values == null ? null : new OriginCredentials(values);
   }
 
   private Future<RestResponse> remove(RestRequest httpRequest) {
-    boolean force =
-        "true"
-            .equals(
-                httpRequest.query(q ->
-                    Objects.requireNonNullElse(q.choice("force", List.of("true", "false")), "")));
+    boolean force = httpRequest.query(query -> Boolean.TRUE.equals(query.flag("force")));
     return env.bus()
         .request(
             OriginRegistryContract.REMOVE_ORIGIN,
@@ -215,7 +184,6 @@ public final class OriginRegistryResource {
   }
 
   private Future<RestResponse> drainStatus(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     var id = httpRequest.pathParam("id");
     return findOrigin(id)
         .map(view ->
@@ -236,23 +204,20 @@ public final class OriginRegistryResource {
   private Future<RestResponse> rebalance(RestRequest httpRequest, @Nullable String id) {
     var action =
         httpRequest.body(body ->
-            Objects.requireNonNullElse(body.choice("action", List.of("start", "cancel")), "start"));
+            Objects.requireNonNullElse(
+                body.choice("action", DrainAction.class), DrainAction.START));
     return env.bus()
-        .request(
-            OriginRegistryContract.REBALANCE,
-            new Rebalance(id, LabeledEnum.parse(DrainAction.class, action)))
+        .request(OriginRegistryContract.REBALANCE, new Rebalance(id, action))
         .map(view -> RestResponse.data(PoolJsonMapper.toJson(view)));
   }
 
-  private Future<RestResponse> pool(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> pool() {
     return env.bus()
         .request(OriginRegistryContract.GET_POOL, new OriginRegistryContract.GetPool())
         .map(pool -> RestResponse.data(PoolJsonMapper.toJson(pool)));
   }
 
-  private Future<RestResponse> poolStats(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> poolStats() {
     return env.bus()
         .request(OriginRegistryContract.GET_POOL, new OriginRegistryContract.GetPool())
         .map(pool -> RestResponse.data(PoolJsonMapper.stats(pool)));
@@ -263,10 +228,10 @@ public final class OriginRegistryResource {
         httpRequest.body(body ->
             new OriginRegistryContract.ChangePool(
                 body.choice("strategy", PlacementStrategy.class),
-                body.intValue("replication_factor", 1, Integer.MAX_VALUE),
+                body.intValue("replication_factor"),
                 body.durationMillis("health_check_interval"),
                 body.flag("auto_failover"),
-                body.intValue("min_healthy_backends", 1, Integer.MAX_VALUE)));
+                body.intValue("min_healthy_backends")));
     return env.bus()
         .request(OriginRegistryContract.CHANGE_POOL, change)
         .map(config -> RestResponse.data(PoolJsonMapper.toJson(config)));
@@ -276,11 +241,11 @@ public final class OriginRegistryResource {
     var request =
         httpRequest.query(query ->
             new PlacementRequest(
-                (int) query.longValue("count", 1, PoolJsonMapper.MAX_EXPLAIN_COUNT, 1),
+                query.requiredInt("count"),
                 List.of(),
                 query.choice("strategy", PlacementStrategy.class),
-                query.longValue("size", 0, Long.MAX_VALUE >> 1, 0),
-                query.longValue("key", 0, Long.MAX_VALUE, 0)));
+                query.requiredLong("size"),
+                query.requiredLong("key")));
     return env.bus()
         .request(OriginRegistryContract.EXPLAIN_PLACEMENT, request)
         .map(found -> RestResponse.data(PoolJsonMapper.toJson(found)));

@@ -41,27 +41,25 @@ public final class OriginResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/api/v1/origins", this::list),
+        RestRoute.get("/api/v1/origins", _ -> list()),
         RestRoute.post("/api/v1/origins/{id}/check", this::check),
         RestRoute.get("/api/v1/origins/{id}/health", health::get),
         RestRoute.post("/api/v1/origins/{id}/health", health::setOverride),
         RestRoute.post("/api/v1/origins/{id}/replace", this::replace),
         RestRoute.post("/api/v1/origins/{id}/leave-safe-mode", this::leaveSafeMode),
-        RestRoute.get("/api/v1/outages", this::listOutages),
+        RestRoute.get("/api/v1/outages", _ -> listOutages()),
         RestRoute.post("/api/v1/origins/{id}/mark-lost", httpRequest -> setLost(httpRequest, true)),
         RestRoute.post(
             "/api/v1/origins/{id}/unmark-lost", httpRequest -> setLost(httpRequest, false)));
   }
 
-  private Future<RestResponse> listOutages(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> listOutages() {
     return env.bus()
         .request(OutageContract.GET_OUTAGES, new GetOutages())
         .map(report -> RestResponse.data(toJson(report)));
   }
 
   private Future<RestResponse> setLost(RestRequest httpRequest, boolean lost) {
-    httpRequest.requireNoInput();
     return env.bus()
         .request(OutageContract.SET_LOST, new SetLost(httpRequest.pathParam("id"), lost))
         .map(report -> RestResponse.data(toJson(report)));
@@ -89,8 +87,7 @@ public final class OriginResource {
         .map(OriginContract.Origins::origins);
   }
 
-  private Future<RestResponse> list(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> list() {
     var files = env.bus().request(OriginFileReadContract.LIST_FILE_ORIGINS, new ListFileOrigins());
     return Future.all(origins(), files)
         .map(all -> {
@@ -133,7 +130,6 @@ public final class OriginResource {
   }
 
   private Future<RestResponse> check(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     var id = httpRequest.pathParam("id");
     return env.bus()
         .request(OriginContract.CHECK_ORIGIN, new CheckOrigin(id))
@@ -145,7 +141,6 @@ public final class OriginResource {
 
   /// Forces an origin out of safe mode.
   private Future<RestResponse> leaveSafeMode(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     var id = httpRequest.pathParam("id");
     return describe(id).compose(_ -> reviewSafeMode(id, true)).compose(_ -> describe(id));
   }
@@ -155,7 +150,6 @@ public final class OriginResource {
   }
 
   private Future<RestResponse> replace(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     return env.bus()
         .request(OriginContract.REPLACE_ORIGIN, new ReplaceOrigin(httpRequest.pathParam("id")))
         .map(origin -> RestResponse.data(PoolJsonMapper.toJson(origin)));

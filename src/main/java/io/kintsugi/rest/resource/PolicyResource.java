@@ -10,7 +10,6 @@ import io.kintsugi.contract.PolicyContract.ScanPolicy;
 import io.kintsugi.contract.model.Priority;
 import io.kintsugi.contract.model.ScanMode;
 import io.kintsugi.core.RuntimeEnvironment;
-import io.kintsugi.rest.support.ApiEnumValues;
 import io.kintsugi.rest.support.JsonNumbers;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -31,7 +30,6 @@ import org.jspecify.annotations.Nullable;
 public final class PolicyResource {
   private static final List<String> BUCKET_CLASS_FIELDS =
       List.of("critical_buckets", "important_buckets", "standard_buckets");
-  private static final long MAX_BANDWIDTH_MBPS = 1_000_000;
   private static final long MILLIS_PER_SECOND = 1_000;
   private static final String REBUILD_AFTER = "rebuild_after";
   private static final String NEVER = "never";
@@ -44,16 +42,13 @@ public final class PolicyResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get(
-            "/admin/policy/scan", httpRequest -> get(httpRequest).map(p -> toResponse(p.scan()))),
+        RestRoute.get("/admin/policy/scan", _ -> get().map(p -> toResponse(p.scan()))),
         RestRoute.put("/admin/policy/scan", this::putScan),
-        RestRoute.get(
-            "/admin/policy/heal", httpRequest -> get(httpRequest).map(p -> toResponse(p.heal()))),
+        RestRoute.get("/admin/policy/heal", _ -> get().map(p -> toResponse(p.heal()))),
         RestRoute.put("/admin/policy/heal", this::putHeal));
   }
 
-  private Future<Policies> get(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<Policies> get() {
     return env.bus().request(PolicyContract.GET_POLICIES, new GetPolicies());
   }
 
@@ -70,9 +65,9 @@ public final class PolicyResource {
         version(body, ifMatch),
         body.choice("default_scan_mode", ScanMode.class),
         duration(body, "default_scan_interval"),
-        body.number("deep_scan_probability", 0, 1),
-        body.longValue("bandwidth_limit_mbps", 0, MAX_BANDWIDTH_MBPS),
-        body.intValue("concurrent_scanners", 1, Integer.MAX_VALUE),
+        body.number("deep_scan_probability"),
+        body.longValue("bandwidth_limit_mbps"),
+        body.intValue("concurrent_scanners"),
         body.flag("skip_system_objects"),
         body.texts("priority_buckets"));
   }
@@ -88,13 +83,13 @@ public final class PolicyResource {
   private static ChangeHealPolicy readHeal(JsonFieldReader body, @Nullable Long ifMatch) {
     return new ChangeHealPolicy(
         version(body, ifMatch),
-        body.intValue("max_concurrent_heals", 1, Integer.MAX_VALUE),
+        body.intValue("max_concurrent_heals"),
         duration(body, "emergency_heal_timeout"),
         body.flag("auto_heal_enabled"),
         body.flag("heal_verification_required"),
         readPriorityMapping(body.object("priority_mapping")),
         rebuildAfter(body),
-        body.longValue("throttle_mbps", 0, MAX_BANDWIDTH_MBPS));
+        body.longValue("throttle_mbps"));
   }
 
   /// Zero and `never` both disable the automatic rebuild.
@@ -105,7 +100,7 @@ public final class PolicyResource {
 
   /// A `version` field is equivalent to If-Match.
   private static @Nullable Long version(JsonFieldReader body, @Nullable Long ifMatch) {
-    var version = body.longValue("version", 1, Long.MAX_VALUE);
+    var version = body.longValue("version");
     if (version != null && ifMatch != null && !version.equals(ifMatch)) {
       body.reject("version", "does not match If-Match");
     }
@@ -119,7 +114,7 @@ public final class PolicyResource {
 
   private static @Nullable Long mergeSecondsField(
       JsonFieldReader body, String name, @Nullable Long millis) {
-    var seconds = body.number(name + "_seconds", 0, Long.MAX_VALUE / (double) MILLIS_PER_SECOND);
+    var seconds = body.number(name + "_seconds");
     if (seconds == null) {
       return millis;
     }
@@ -137,9 +132,9 @@ public final class PolicyResource {
     }
     var mapping = new TreeMap<String, Priority>();
     for (var name : BUCKET_CLASS_FIELDS) {
-      var priority = ApiEnumValues.priority(body, name);
-      if (priority != null) {
-        mapping.put(name, priority);
+      var label = body.text(name);
+      if (label != null) {
+        mapping.put(name, Priority.parse(label).orElseThrow());
       }
     }
     return mapping;

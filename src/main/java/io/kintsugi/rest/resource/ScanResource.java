@@ -18,7 +18,6 @@ import io.kintsugi.contract.model.ScanState;
 import io.kintsugi.contract.model.ScanStrategy;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.core.bus.RpcMethod;
-import io.kintsugi.rest.support.ApiEnumValues;
 import io.kintsugi.rest.support.JsonNumbers;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -35,8 +34,6 @@ import java.util.function.Function;
 /// REST endpoints to start, inspect, pause, resume and cancel scans.
 public final class ScanResource {
   private static final int ISSUES_PER_PAGE = 1_000;
-  private static final int DEFAULT_PAGE_SIZE = 100;
-  private static final int MAX_PAGE_SIZE = 1_000;
 
   private final RuntimeEnvironment env;
 
@@ -60,37 +57,20 @@ public final class ScanResource {
   }
 
   private static StartScan readStart(JsonFieldReader body) {
-    var priority = ApiEnumValues.priority(body, "priority");
-    var strategy = body.object("strategy");
-    if (strategy == null) {
-      if (!body.has("strategy")) {
-        body.reject("strategy", "is missing; for a full scan use {\"type\": \"Full\"}");
-      }
-      return new StartScan(ScanStrategy.FULL, null, List.of(), false, null, Priority.NORMAL);
-    }
-    var type = strategy.choice("type", ScanStrategy.class);
-    if (!strategy.has("type")) {
-      strategy.reject(
-          "type",
-          "is missing; expected one of "
-              + String.join(", ", LabeledEnum.labels(ScanStrategy.class)));
-    }
+    var priority = Priority.parse(Objects.requireNonNullElse(body.text("priority"), ""));
+    var strategy = Objects.requireNonNull(body.object("strategy"));
     var mode = strategy.choice("mode", ScanMode.class);
     var scope = strategy.object("scope");
     var buckets = scope == null ? null : scope.texts("buckets");
     var system = scope == null ? null : scope.flag("include_system_objects");
-    var maxObjects = scope == null ? null : scope.longValue("max_objects", 1, Long.MAX_VALUE);
-    if (type != null && type != ScanStrategy.FULL) {
-      // Let the scanner reject other strategies, rather than failing here on their specific fields.
-      strategy.allowUnknownFields();
-    }
+    var maxObjects = scope == null ? null : scope.longValue("max_objects");
     return new StartScan(
-        Objects.requireNonNullElse(type, ScanStrategy.FULL),
+        LabeledEnum.parse(ScanStrategy.class, strategy.requiredText("type")),
         mode,
         buckets == null ? List.of() : buckets,
         Boolean.TRUE.equals(system),
         maxObjects,
-        priority == null ? Priority.NORMAL : priority);
+        priority.orElse(Priority.NORMAL));
   }
 
   private static RestResponse startedResponse(ScanStarted scan) {
@@ -109,7 +89,7 @@ public final class ScanResource {
             new ListScans(
                 query.choice("status", ScanState.class),
                 query.text("after"),
-                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, DEFAULT_PAGE_SIZE)));
+                query.requiredInt("limit")));
     return env.bus()
         .request(ScanContract.LIST_SCANS, request)
         .map(page -> {
@@ -120,7 +100,7 @@ public final class ScanResource {
   }
 
   private Future<RestResponse> status(RestRequest httpRequest) {
-    long after = httpRequest.query(query -> query.longValue("issues_after", 0, Long.MAX_VALUE, 0));
+    long after = httpRequest.query(query -> query.requiredLong("issues_after"));
     var id = httpRequest.taskId();
     var bus = env.bus();
     return bus.request(ScanContract.GET_SCAN, new ScanId(id))
@@ -134,7 +114,6 @@ public final class ScanResource {
   private Function<RestRequest, Future<RestResponse>> controlHandler(
       RpcMethod<ScanId, ScanStatus> call) {
     return httpRequest -> {
-      httpRequest.requireNoInput();
       return env.bus()
           .request(call, new ScanId(httpRequest.taskId()))
           .map(scan -> RestResponse.data(toJson(scan)));

@@ -1,45 +1,71 @@
 package io.kintsugi.rest.resource;
 
+import io.kintsugi.rest.openapi.ApiContract;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
 import io.kintsugi.rest.support.RestRoute;
 import io.vertx.core.Future;
 import io.vertx.core.Vertx;
-import io.vertx.core.json.JsonObject;
 import java.util.List;
 
-/// Serves the index page and the OpenAPI document.
+/// Serves the index page, the OpenAPI document and Swagger UI as its viewer.
 public final class StaticPageResource {
-  private static final String OPENAPI = "openapi/openapi.json";
+  private static final String HTML = "text/html; charset=utf-8";
 
-  private final JsonObject openapi;
+  /// The version must match the WebJar in the POM.
+  private static final String VIEWER_FILES = "META-INF/resources/webjars/swagger-ui/5.35.1/";
+
+  private static final String VIEWER_PAGE =
+      """
+      <!doctype html>
+      <html lang="en">
+      <meta charset="utf-8">
+      <meta name="viewport" content="width=device-width, initial-scale=1">
+      <title>Kintsugi API</title>
+      <link rel="icon" href="data:,">
+      <link rel="stylesheet" href="/docs/swagger-ui.css">
+      <div id="viewer"></div>
+      <script src="/docs/swagger-ui-bundle.js"></script>
+      <script>
+      SwaggerUIBundle({url: "/openapi.json", dom_id: "#viewer", deepLinking: true,
+        showExtensions: true, defaultModelsExpandDepth: 0, validatorUrl: null});
+      </script>
+      </html>
+      """;
+
+  private final Vertx vertx;
+  private final ApiContract contract;
   private final String version;
 
-  private StaticPageResource(JsonObject openapi, String version) {
-    this.openapi = openapi;
+  public StaticPageResource(Vertx vertx, ApiContract contract, String version) {
+    this.vertx = vertx;
+    this.contract = contract;
     this.version = version;
-  }
-
-  public static Future<StaticPageResource> load(Vertx vertx, String version) {
-    return vertx
-        .fileSystem()
-        .readFile(OPENAPI)
-        .map(text -> new StaticPageResource(new JsonObject(text), version));
   }
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/", this::indexPage),
+        RestRoute.get("/", _ -> indexPage()),
         RestRoute.get(
             "/openapi.json",
-            httpRequest -> {
-              httpRequest.requireNoInput();
-              return Future.succeededFuture(new RestResponse.RawJson(RestResponse.OK, openapi));
-            }));
+            _ ->
+                Future.succeededFuture(
+                    new RestResponse.RawJson(RestResponse.OK, contract.document()))),
+        RestRoute.get("/docs", _ -> Future.succeededFuture(RestResponse.text(HTML, VIEWER_PAGE))),
+        RestRoute.get("/docs/{file}", this::viewerFile));
   }
 
-  private Future<RestResponse> indexPage(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  /// The OpenAPI document restricts the file name to the two that the page needs.
+  private Future<RestResponse> viewerFile(RestRequest httpRequest) {
+    var file = httpRequest.pathParam("file");
+    var type = file.endsWith(".css") ? "text/css" : "text/javascript";
+    return vertx
+        .fileSystem()
+        .readFile(VIEWER_FILES + file)
+        .map(content -> RestResponse.text(type + "; charset=utf-8", content.toString()));
+  }
+
+  private Future<RestResponse> indexPage() {
     var page =
         """
         <!doctype html>
@@ -54,11 +80,11 @@ public final class StaticPageResource {
         <li><a href="/api/v1/origins">Origins</a></li>
         <li><a href="/admin/scan">Scans</a> and <a href="/admin/heal">heals</a></li>
         <li><a href="/metrics/prometheus">Metrics</a></li>
-        <li><a href="/openapi.json">OpenAPI document</a></li>
+        <li><a href="/docs">API reference</a> and its <a href="/openapi.json">OpenAPI document</a></li>
         </ul>
         </html>
         """
             .formatted(version);
-    return Future.succeededFuture(RestResponse.text("text/html; charset=utf-8", page));
+    return Future.succeededFuture(RestResponse.text(HTML, page));
   }
 }

@@ -36,7 +36,7 @@ public final class SystemResource {
   public List<RestRoute> routes() {
     return List.of(
         RestRoute.post("/admin/system/start", this::start),
-        RestRoute.post("/admin/system/stop", this::stop));
+        RestRoute.post("/admin/system/stop", _ -> stop()));
   }
 
   private Future<RestResponse> start(RestRequest httpRequest) {
@@ -52,16 +52,16 @@ public final class SystemResource {
     var scanner = body.object("scanner");
     var heal = body.object("heal");
     return new StartSystem(
-        positiveInt(coordinator, "event_buffer_size"),
-        positiveInt(coordinator, "max_concurrent_operations"),
+        intValue(coordinator, "event_buffer_size"),
+        intValue(coordinator, "max_concurrent_operations"),
         scanner == null ? null : scanner.choice("default_scan_mode", ScanMode.class),
         scanner == null ? null : scanner.durationMillis("scan_interval"),
-        positiveInt(heal, "max_workers"),
-        positiveInt(heal, "queue_capacity"));
+        intValue(heal, "max_workers"),
+        intValue(heal, "queue_capacity"));
   }
 
-  private static @Nullable Integer positiveInt(@Nullable JsonFieldReader fields, String name) {
-    return fields == null ? null : fields.intValue(name, 1, Integer.MAX_VALUE);
+  private static @Nullable Integer intValue(@Nullable JsonFieldReader fields, String name) {
+    return fields == null ? null : fields.intValue(name);
   }
 
   private static KintsugiException withRequestFieldNames(KintsugiException failure) {
@@ -81,8 +81,7 @@ public final class SystemResource {
     return new KintsugiException(failure.code(), text, details);
   }
 
-  private Future<RestResponse> stop(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> stop() {
     return env.bus()
         .request(PolicyContract.STOP_SYSTEM, new StopSystem())
         .map(SystemResource::toResponse);

@@ -27,7 +27,6 @@ import io.vertx.core.json.JsonArray;
 import io.vertx.core.json.JsonObject;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
@@ -40,7 +39,6 @@ public final class TreeContentResource {
       List.of("Content-MD5", "Content-Digest", "Repr-Digest");
   private static final Pattern RANGE = Pattern.compile("bytes=(\\d{0,18})-(\\d{0,18})");
   private static final int PARTIAL_CONTENT = 206;
-  private static final int MAX_PAGE_SIZE = 1000;
 
   private final RuntimeEnvironment env;
 
@@ -57,11 +55,7 @@ public final class TreeContentResource {
   }
 
   private static String requireKey(RestRequest httpRequest) {
-    var key = httpRequest.query(query -> Objects.requireNonNullElse(query.text("key"), ""));
-    if (key.isEmpty()) {
-      throw KintsugiException.of(
-          FailureCode.VALIDATION_ERROR, "key is missing", "key", "is missing");
-    }
+    var key = httpRequest.query(query -> query.requiredText("key"));
     httpRequest.addLogContext("object", key);
     return key;
   }
@@ -228,11 +222,8 @@ public final class TreeContentResource {
   private Future<RestResponse> pending(RestRequest httpRequest) {
     var name = httpRequest.bucket();
     var request =
-        httpRequest.query(query ->
-            new ListWriteIntents(
-                name,
-                query.text("after"),
-                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, MAX_PAGE_SIZE)));
+        httpRequest.query(
+            query -> new ListWriteIntents(name, query.text("after"), query.requiredInt("limit")));
     return env.bus()
         .request(TreeWriteContract.LIST_PENDING, request)
         .map(found -> {

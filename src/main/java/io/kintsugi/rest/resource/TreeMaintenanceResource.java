@@ -32,7 +32,6 @@ public final class TreeMaintenanceResource {
   private static final String OFF = "off";
 
   private static final long BYTES_PER_MEGABYTE = 1_000_000;
-  private static final int MAX_BANDWIDTH_MBPS = 1_000_000;
 
   private final RuntimeEnvironment env;
 
@@ -47,7 +46,6 @@ public final class TreeMaintenanceResource {
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     var name = httpRequest.bucket();
     return env.bus()
         .request(TreeMaintenanceContract.GET_MAINTENANCE_STATUS, new GetMaintenanceStatus(name))
@@ -55,7 +53,6 @@ public final class TreeMaintenanceResource {
   }
 
   private Future<RestResponse> verify(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     var name = httpRequest.bucket();
     return env.bus()
         .request(TreeMaintenanceContract.VERIFY_TREE, new VerifyTree(name))
@@ -66,7 +63,7 @@ public final class TreeMaintenanceResource {
   static @Nullable MaintenancePolicy readPolicy(JsonFieldReader body, boolean writes) {
     var mirror = body.choice("mirror", MirrorMode.class);
     var intervalMillis = body.durationMillis("verify", OFF, MaintenancePolicy.NEVER);
-    var megabytes = body.intValue("bandwidth_limit_mbps", 0, MAX_BANDWIDTH_MBPS);
+    var megabytes = body.intValue("bandwidth_limit_mbps");
     if (mirror == null && intervalMillis == null && megabytes == null) {
       return null;
     }

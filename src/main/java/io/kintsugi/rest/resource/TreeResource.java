@@ -13,8 +13,6 @@ import io.kintsugi.contract.TreeContract.PutTree;
 import io.kintsugi.contract.TreeContract.Source;
 import io.kintsugi.contract.TreeContract.Tree;
 import io.kintsugi.contract.TreeContract.UnreachableOrigin;
-import io.kintsugi.core.FailureCode;
-import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.RuntimeEnvironment;
 import io.kintsugi.rest.support.RestRequest;
 import io.kintsugi.rest.support.RestResponse;
@@ -33,10 +31,7 @@ import org.jspecify.annotations.Nullable;
 /// REST endpoints to manage federated buckets and to list their files and replicas.
 public final class TreeResource {
 
-  private static final int MAX_PRIORITY = 1_000_000;
   private static final int DEFAULT_PRIORITY = 100;
-  private static final int MAX_PAGE_SIZE = 1000;
-  private static final int MAX_REPLICATION_FACTOR = 16;
 
   private final RuntimeEnvironment env;
 
@@ -46,7 +41,7 @@ public final class TreeResource {
 
   public List<RestRoute> routes() {
     return List.of(
-        RestRoute.get("/api/v1/trees", this::list),
+        RestRoute.get("/api/v1/trees", _ -> list()),
         RestRoute.get("/api/v1/trees/{name}", this::get),
         RestRoute.put("/api/v1/trees/{name}", this::put),
         RestRoute.delete("/api/v1/trees/{name}", this::delete),
@@ -54,8 +49,7 @@ public final class TreeResource {
         RestRoute.get("/api/v1/trees/{name}/file", this::getFile));
   }
 
-  private Future<RestResponse> list(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
+  private Future<RestResponse> list() {
     return env.bus()
         .request(TreeContract.LIST_TREES, new ListTrees())
         .map(found -> {
@@ -65,7 +59,6 @@ public final class TreeResource {
   }
 
   private Future<RestResponse> get(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     return env.bus()
         .request(TreeContract.GET_TREE, new GetTree(httpRequest.bucket()))
         .map(tree -> toResponse(RestResponse.OK, tree));
@@ -83,11 +76,8 @@ public final class TreeResource {
 
   private static PutTree parseRequest(String name, JsonFieldReader body, @Nullable Long ifMatch) {
     var sources = new ArrayList<Source>();
-    if (!body.has("sources")) {
-      body.reject("sources", "is missing; expected a list of {origin, path} objects");
-    }
     for (var source : body.objects("sources")) {
-      var priority = source.intValue("priority", 0, MAX_PRIORITY);
+      var priority = source.intValue("priority");
       sources.add(
           new Source(
               source.requiredText("origin"),
@@ -98,7 +88,7 @@ public final class TreeResource {
         Objects.requireNonNullElse(
             body.choice("conflicts", ConflictPolicy.class), ConflictPolicy.PRIORITY);
     boolean writes = Boolean.TRUE.equals(body.flag("writes"));
-    var copies = body.intValue("replication_factor", 1, MAX_REPLICATION_FACTOR);
+    var copies = body.intValue("replication_factor");
     var maintenance = TreeMaintenanceResource.readPolicy(body, writes);
     boolean partialListings = Boolean.TRUE.equals(body.flag("partial_listings"));
     return new PutTree(
@@ -106,7 +96,6 @@ public final class TreeResource {
   }
 
   private Future<RestResponse> delete(RestRequest httpRequest) {
-    httpRequest.requireNoInput();
     var name = httpRequest.bucket();
     return env.bus()
         .request(TreeContract.DELETE_TREE, new DeleteTree(name))
@@ -122,7 +111,7 @@ public final class TreeResource {
                 Objects.requireNonNullElse(query.text("prefix"), ""),
                 query.text("delimiter"),
                 query.text("after"),
-                (int) query.longValue("limit", 1, MAX_PAGE_SIZE, MAX_PAGE_SIZE)));
+                query.requiredInt("limit")));
     return env.bus()
         .request(TreeContract.LIST_ENTRIES, request)
         .map(page -> RestResponse.data(toJson(page)));
@@ -130,11 +119,7 @@ public final class TreeResource {
 
   private Future<RestResponse> getFile(RestRequest httpRequest) {
     var name = httpRequest.bucket();
-    var key = httpRequest.query(query -> Objects.requireNonNullElse(query.text("key"), ""));
-    if (key.isEmpty()) {
-      throw KintsugiException.of(
-          FailureCode.VALIDATION_ERROR, "key is missing", "key", "is missing");
-    }
+    var key = httpRequest.query(query -> query.requiredText("key"));
     httpRequest.addLogContext("object", key);
     return env.bus()
         .request(TreeContract.FIND_ENTRY, new FindEntry(name, key))

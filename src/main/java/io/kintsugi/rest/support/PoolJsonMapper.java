@@ -16,7 +16,6 @@ import java.util.TreeMap;
 
 /// Converts origins, the pool and their statistics to REST response bodies.
 public final class PoolJsonMapper {
-  public static final int MAX_EXPLAIN_COUNT = 1000;
 
   private PoolJsonMapper() {}
 

@@ -1,26 +1,38 @@
 package io.kintsugi.rest.support;
 
-import com.fasterxml.jackson.databind.node.ObjectNode;
+import io.kintsugi.core.KintsugiException;
+import io.kintsugi.rest.openapi.ApiOperation;
 import io.kintsugi.web.JsonBodyParser;
 import io.kintsugi.web.JsonFieldReader;
 import io.kintsugi.web.LocalAccessPolicy;
-import io.kintsugi.web.QueryParameterReader;
 import io.vertx.core.buffer.Buffer;
 import io.vertx.core.http.HttpMethod;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.json.JsonObject;
 import io.vertx.ext.web.RoutingContext;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/// Gives a route handler validated access to the path, query and body of an HTTP request.
+/// An HTTP request whose path, query and body conform to its operation in the OpenAPI document.
 public final class RestRequest {
   private final RoutingContext context;
+  private final JsonObject path;
+  private final JsonObject query;
+  private final JsonObject body;
   private final Map<String, String> logContext = new LinkedHashMap<>();
 
-  public RestRequest(RoutingContext context) {
+  /// Throws INVALID_REQUEST or VALIDATION_ERROR if the request violates the operation's schemas.
+  public RestRequest(RoutingContext context, ApiOperation operation, RestRoute.BodyType bodyType)
+      throws KintsugiException {
     this.context = context;
+    path = operation.validatePath(context.pathParams());
+    query = operation.validateQuery(context.queryParams());
+    body =
+        bodyType == RestRoute.BodyType.JSON
+            ? operation.validateBody(JsonBodyParser.parse(bytes(context)))
+            : new JsonObject();
   }
 
   /// Adds a `task`, `bucket` or `object` field to the line logged if the request fails.
@@ -47,8 +59,7 @@ public final class RestRequest {
   }
 
   public String pathParam(String name) {
-    var value = context.pathParam(name);
-    return value == null ? "" : value;
+    return path.getString(name, "");
   }
 
   public @Nullable String header(String name) {
@@ -59,28 +70,22 @@ public final class RestRequest {
     return LocalAccessPolicy.isLocal(context.request());
   }
 
-  public <T> T query(Function<QueryParameterReader, T> reader) {
-    return QueryParameterReader.read(context.queryParams(), reader);
+  /// Reads the query parameters, with the defaults of the OpenAPI document applied.
+  public <T> T query(Function<JsonFieldReader, T> reader) {
+    return JsonFieldReader.readQuery(query, reader);
   }
 
-  public void requireNoQuery() {
-    QueryParameterReader.requireEmpty(context.queryParams());
-  }
-
-  /// Parses the JSON body. Rejects query parameters.
+  /// Reads the JSON body.
   public <T> T body(Function<JsonFieldReader, T> reader) {
-    requireNoQuery();
-    return JsonFieldReader.read(json(), reader);
+    return JsonFieldReader.read(body, reader);
   }
 
-  /// Rejects query parameters and body fields.
-  public void requireNoInput() {
-    body(_ -> true);
-  }
-
-  /// Returns the raw body. Rejects query parameters.
+  /// Returns the raw body.
   public Buffer bytes() {
-    requireNoQuery();
+    return bytes(context);
+  }
+
+  private static Buffer bytes(RoutingContext context) {
     var buffer = context.body().buffer();
     return buffer == null ? Buffer.buffer() : buffer;
   }
@@ -92,10 +97,5 @@ public final class RestRequest {
 
   public boolean isHead() {
     return context.request().method().equals(HttpMethod.HEAD);
-  }
-
-  private ObjectNode json() {
-    Buffer buffer = context.body().buffer();
-    return JsonBodyParser.parse(buffer == null ? Buffer.buffer() : buffer);
   }
 }

@@ -4,14 +4,12 @@ import io.kintsugi.web.JsonBodyParser;
 import io.vertx.core.Future;
 import java.util.function.Function;
 
-/// Binds an HTTP method and path to a handler. All routes of one path must have the same access
-/// level and body type.
+/// Binds a handler to the operation of the OpenAPI document that has this method and path.
 ///
 /// @param path may contain `{name}` parameters
 public record RestRoute(
     String method,
     String path,
-    Access access,
     BodyType bodyType,
     Function<RestRequest, Future<RestResponse>> handler) {
   public enum BodyType {
@@ -32,47 +30,31 @@ public record RestRoute(
     }
   }
 
-  public enum Access {
-    /// Any client. Only for endpoints that reveal nothing but a status.
-    PUBLIC,
-    /// Local programs and pages served by this node.
-    LOCAL
-  }
-
   public static RestRoute get(String path, Function<RestRequest, Future<RestResponse>> handler) {
-    return new RestRoute("GET", path, Access.LOCAL, BodyType.JSON, handler);
+    return new RestRoute("GET", path, BodyType.JSON, handler);
   }
 
   public static RestRoute put(String path, Function<RestRequest, Future<RestResponse>> handler) {
-    return new RestRoute("PUT", path, Access.LOCAL, BodyType.JSON, handler);
+    return new RestRoute("PUT", path, BodyType.JSON, handler);
   }
 
   public static RestRoute post(String path, Function<RestRequest, Future<RestResponse>> handler) {
-    return new RestRoute("POST", path, Access.LOCAL, BodyType.JSON, handler);
+    return new RestRoute("POST", path, BodyType.JSON, handler);
   }
 
   public static RestRoute patch(String path, Function<RestRequest, Future<RestResponse>> handler) {
-    return new RestRoute("PATCH", path, Access.LOCAL, BodyType.JSON, handler);
+    return new RestRoute("PATCH", path, BodyType.JSON, handler);
   }
 
   public static RestRoute delete(String path, Function<RestRequest, Future<RestResponse>> handler) {
-    return new RestRoute("DELETE", path, Access.LOCAL, BodyType.JSON, handler);
-  }
-
-  public RestRoute withPublicAccess() {
-    return new RestRoute(method, path, Access.PUBLIC, bodyType, handler);
+    return new RestRoute("DELETE", path, BodyType.JSON, handler);
   }
 
   public RestRoute withBinaryBody() {
-    return new RestRoute(method, path, access, BodyType.BYTES, handler);
+    return new RestRoute(method, path, BodyType.BYTES, handler);
   }
 
   public RestRoute withStreamingBody() {
-    return new RestRoute(method, path, access, BodyType.STREAM, handler);
-  }
-
-  /// Returns the path in Vert.x router syntax.
-  public String pattern() {
-    return path.replaceAll("\\{(\\w+)}", ":$1");
+    return new RestRoute(method, path, BodyType.STREAM, handler);
   }
 }

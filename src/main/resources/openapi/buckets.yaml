@@ -1,0 +1,188 @@
+tags:
+  - {name: buckets, description: Bucket settings and durability}
+
+paths:
+  /api/v1/buckets:
+    get:
+      operationId: listBuckets
+      summary: List buckets
+      tags: [buckets]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Buckets"}}
+
+  /api/v1/buckets/{name}:
+    parameters:
+      - {name: name, in: path, required: true, description: Bucket name, schema: {type: string}}
+    get:
+      operationId: getBucket
+      summary: Get a bucket
+      tags: [buckets]
+      x-permission: monitoring:read
+      responses:
+        "200":
+          description: Success
+          headers:
+            ETag: {schema: {type: string}, description: "Resource version, for use in If-Match"}
+          x-data: {$ref: "#/components/schemas/Bucket"}
+    put:
+      operationId: putBucket
+      summary: Create or update a bucket; a new layout applies to subsequent writes
+      tags: [buckets]
+      x-permission: admin
+      parameters:
+        - name: If-Match
+          in: header
+          description: Expected ETag; a mismatch returns 412
+          schema: {type: string}
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/BucketChange"}}
+      responses:
+        "200":
+          description: Success
+          headers:
+            ETag: {schema: {type: string}, description: "Resource version, for use in If-Match"}
+          x-data: {$ref: "#/components/schemas/Bucket"}
+        "201":
+          description: Created
+          headers:
+            ETag: {schema: {type: string}, description: "Resource version, for use in If-Match"}
+          x-data: {$ref: "#/components/schemas/Bucket"}
+    delete:
+      operationId: deleteBucket
+      summary: Delete an empty bucket
+      tags: [buckets]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/BucketDeleted"}}
+
+  /api/v1/durability:
+    get:
+      operationId: getDurability
+      summary: Get the number of further shard losses that each bucket tolerates
+      tags: [buckets]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/DurabilityReport"}}
+
+components:
+  schemas:
+    Bucket:
+      type: object
+      properties:
+        name: {type: string}
+        layout:
+          type: object
+          properties:
+            k: {type: integer, minimum: 1, maximum: 16}
+            m: {type: integer, minimum: 0, maximum: 8}
+          required: [k, m]
+          additionalProperties: false
+        class: {type: string, enum: [critical, important, standard]}
+        strategy: {type: string}
+        on_shortage: {type: string, enum: [degrade, refuse]}
+        warning: {type: [string, "null"]}
+        created_at: {type: string, format: date-time}
+        version: {type: integer}
+        versioning:
+          type: [string, "null"]
+          enum: [Enabled, Suspended, null]
+          description: Null if versioning was never enabled
+      required:
+        [name, layout, class, strategy, on_shortage, warning, created_at, version, versioning]
+      additionalProperties: false
+
+    Buckets:
+      type: object
+      properties:
+        buckets: {type: array, items: {$ref: "#/components/schemas/Bucket"}}
+      required: [buckets]
+      additionalProperties: false
+
+    BucketChange:
+      type: object
+      properties:
+        layout:
+          type: object
+          properties:
+            k: {type: integer, minimum: 1, maximum: 16}
+            m: {type: integer, minimum: 0, maximum: 8}
+          required: [k, m]
+          additionalProperties: false
+        class: {type: string, enum: [critical, important, standard]}
+        strategy:
+          type: string
+          enum:
+            [RoundRobin, SizeBased, LeastLoaded, CostAware, LatencyAware, Replicated,
+             ConsistentHash]
+        on_shortage: {type: string, enum: [degrade, refuse]}
+        versioning:
+          type: string
+          enum: [Enabled, Suspended]
+          description: >-
+            Enabled keeps overwritten and deleted objects; versioning can be suspended but not
+            disabled
+      additionalProperties: false
+
+    BucketDeleted:
+      type: object
+      properties:
+        name: {type: string}
+        deleted: {type: boolean}
+      required: [name, deleted]
+      additionalProperties: false
+
+    DurabilityReport:
+      type: object
+      properties:
+        objects: {type: integer}
+        bytes: {type: integer}
+        at: {type: string, format: date-time}
+        buckets:
+          type: array
+          items:
+            type: object
+            properties:
+              bucket: {type: string}
+              layout:
+                type: object
+                properties:
+                  k: {type: integer, minimum: 1, maximum: 16}
+                  m: {type: integer, minimum: 0, maximum: 8}
+                required: [k, m]
+                additionalProperties: false
+              objects: {type: integer}
+              bytes: {type: integer}
+              survives_losses: {type: integer}
+              objects_by_spare:
+                type: object
+                additionalProperties: {type: integer}
+                description: >-
+                  Object counts by the number of further losses tolerated; -1 means currently
+                  unreadable
+              oldest_verified: {type: [string, "null"], format: date-time}
+              unreachable_origins:
+                type: array
+                items: {type: string}
+                description: Unreachable origins that store shards of this bucket
+              warning: {type: [string, "null"]}
+            required:
+              [bucket, layout, objects, bytes, survives_losses, objects_by_spare, oldest_verified,
+               unreachable_origins, warning]
+            additionalProperties: false
+        shared_devices:
+          type: array
+          description: >-
+            Devices that store origins of several failure domains. survives_losses counts these
+            origins separately.
+          items:
+            type: object
+            properties:
+              device: {type: string}
+              origins: {type: array, items: {type: string}}
+              warning: {type: string}
+            required: [device, origins, warning]
+            additionalProperties: false
+      required: [objects, bytes, at, buckets, shared_devices]
+      additionalProperties: false

@@ -1,0 +1,101 @@
+tags:
+  - {name: catalog, description: Journal status and catalog recovery}
+
+paths:
+  /admin/catalog:
+    get:
+      operationId: getCatalog
+      summary: Get the state of the catalog, its journal and the latest rebuild
+      tags: [catalog]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Catalog"}}
+
+  /admin/catalog/rebuild:
+    post:
+      operationId: rebuildCatalog
+      summary: Rebuild the catalog from the origins
+      tags: [catalog]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/RebuildRequest"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Catalog"}}
+
+components:
+  schemas:
+    Catalog:
+      type: object
+      properties:
+        state:
+          type: string
+          description: The fence state; free means that the catalog is in service
+          enum: [free, unexamined, lost, behind, forked, other-cluster, rebuilding]
+        reason: {type: [string, "null"], description: Why the catalog is fenced; otherwise null}
+        journal_seq:
+          type: integer
+          description: Sequence number of the last change replicated to enough origins
+        copies: {type: integer, description: Target number of journal replicas}
+        origins:
+          type: array
+          description: Origins that the journal is written to
+          items: {type: string}
+        warning: {type: [string, "null"], description: Current problem with journal replication}
+        rebuild: {anyOf: [{$ref: "#/components/schemas/Rebuild"}, {type: "null"}]}
+      required: [state, reason, journal_seq, copies, origins, warning, rebuild]
+      additionalProperties: false
+
+    Rebuild:
+      type: object
+      properties:
+        dry_run: {type: boolean, description: Only report what would be restored}
+        phase:
+          type: string
+          enum: [reading, loading, replaying, adopting, finishing, done, failed]
+        from_seq:
+          type: integer
+          description: Last sequence number in the catalog before the rebuild
+        to_seq: {type: integer, description: Last sequence number found on the origins}
+        seq: {type: integer, description: Last sequence number replayed}
+        snapshot_seq:
+          type: integer
+          description: Sequence number of the snapshot loaded; 0 if none
+        sources: {type: array, description: Origins whose journals were read, items: {type: string}}
+        gaps:
+          type: array
+          description: Changes not found on any reachable origin
+          items: {type: string}
+        refused:
+          type: array
+          description: Rejected journal files and records, with reasons
+          items: {type: string}
+        uncertain:
+          type: array
+          description: Complete but unjournaled object versions that were restored
+          items: {type: string}
+        not_adopted:
+          type: array
+          description: Unjournaled object versions that were not restored, with reasons
+          items: {type: string}
+        counts:
+          type: object
+          description: Counts of the catalog's contents after the rebuild
+          additionalProperties: {type: integer}
+        started: {type: string, format: date-time}
+        ended: {type: [string, "null"], format: date-time}
+        error: {type: [string, "null"], description: Why the rebuild failed}
+      required:
+        [dry_run, phase, from_seq, to_seq, seq, snapshot_seq, sources, gaps, refused, uncertain,
+         not_adopted, counts, started, ended, error]
+      additionalProperties: false
+
+    RebuildRequest:
+      type: object
+      properties:
+        dry_run: {type: boolean, description: Only report what would be restored}
+        accept_gap:
+          type: boolean
+          description: Continue although changes are missing or may be on unreadable origins
+        from_empty: {type: boolean, description: Discard the current catalog first}
+      additionalProperties: false

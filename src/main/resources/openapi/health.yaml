@@ -1,0 +1,117 @@
+tags:
+  - {name: health, description: Probes and component health}
+
+paths:
+  /status/health:
+    get:
+      operationId: getSystemStatus
+      summary: Get the status of the node and its subsystems
+      tags: [health]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/SystemHealth"}}
+
+  /api/v1/health:
+    get:
+      operationId: getHealth
+      summary: Get component health
+      tags: [health]
+      x-permission: public
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Health"}}
+        "503":
+          description: The node is unhealthy
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/Health"}}
+
+  /livez:
+    get:
+      operationId: getLiveness
+      summary: Liveness probe
+      tags: [health]
+      x-permission: public
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ProbeStatus"}}
+
+  /readyz:
+    get:
+      operationId: getReadiness
+      summary: Readiness probe
+      tags: [health]
+      x-permission: public
+      responses:
+        "200":
+          description: Success
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ProbeStatus"}}
+        "503":
+          description: The node is not ready
+          content:
+            application/json: {schema: {$ref: "#/components/schemas/ProbeStatus"}}
+
+components:
+  schemas:
+    Subsystem:
+      type: object
+      properties:
+        status:
+          type: string
+          enum: [Idle, Scanning, Healing, Running, Paused, Stopped, Degraded, Failed]
+        last_check: {type: string, format: date-time}
+        error_message: {type: [string, "null"]}
+      required: [status, last_check, error_message]
+      additionalProperties: false
+
+    SystemHealth:
+      type: object
+      properties:
+        status: {type: string, enum: [Running, Stopped, Degraded]}
+        version: {type: string}
+        uptime_seconds: {type: [integer, "null"]}
+        subsystems:
+          type: object
+          properties:
+            scanner: {$ref: "#/components/schemas/Subsystem"}
+            heal: {$ref: "#/components/schemas/Subsystem"}
+            gc: {$ref: "#/components/schemas/Subsystem"}
+            metrics: {$ref: "#/components/schemas/Subsystem"}
+            catalog: {$ref: "#/components/schemas/Subsystem"}
+            origins: {$ref: "#/components/schemas/Subsystem"}
+            journal: {$ref: "#/components/schemas/Subsystem"}
+            federation: {$ref: "#/components/schemas/Subsystem"}
+          required: [scanner, heal, gc, metrics, catalog, origins, journal, federation]
+          additionalProperties: false
+      required: [status, version, uptime_seconds, subsystems]
+      additionalProperties: false
+
+    Health:
+      type: object
+      properties:
+        status: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
+        timestamp: {type: string, format: date-time}
+        version: {type: string}
+        components:
+          type: object
+          additionalProperties:
+            type: object
+            properties:
+              status: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
+              message: {type: [string, "null"]}
+              last_check: {type: string, format: date-time}
+            required: [status, message, last_check]
+            additionalProperties: false
+      required: [status, timestamp]
+      additionalProperties: false
+
+    ProbeStatus:
+      type: object
+      properties:
+        status: {type: string}
+      required: [status]
+      additionalProperties: false

@@ -1,0 +1,80 @@
+tags:
+  - {name: metrics, description: Metrics of this node}
+
+paths:
+  /metrics/system:
+    get:
+      operationId: queryMetrics
+      summary: Query metrics over a period; counters are reported as increases
+      tags: [metrics]
+      x-permission: monitoring:read
+      parameters:
+        - name: period
+          in: query
+          description: Time window; default 1h, maximum 24h
+          schema: {$ref: "#/components/schemas/Duration", default: "1h"}
+        - name: metrics
+          in: query
+          description: Comma-separated metric names, with or without unit suffix; default all
+          explode: false
+          schema: {type: array, items: {type: string}}
+        - name: format
+          in: query
+          description: Response format; default json
+          schema: {type: string, enum: [json, csv], default: json}
+      responses:
+        "200":
+          description: Success
+          content:
+            text/csv: {schema: {type: string}}
+          x-data: {$ref: "#/components/schemas/Metrics"}
+
+  /metrics/prometheus:
+    get:
+      operationId: getPrometheusMetrics
+      summary: Export metrics in Prometheus text format
+      tags: [metrics]
+      x-permission: monitoring:read
+      responses:
+        "200":
+          description: Success
+          content:
+            text/plain: {schema: {type: string}}
+
+  /metrics:
+    get:
+      operationId: getMetrics
+      summary: Alias of /metrics/prometheus
+      tags: [metrics]
+      x-permission: monitoring:read
+      responses:
+        "200":
+          description: Success
+          content:
+            text/plain: {schema: {type: string}}
+
+components:
+  schemas:
+    Metrics:
+      type: object
+      properties:
+        period: {$ref: "#/components/schemas/Duration"}
+        timestamp_range:
+          type: object
+          properties:
+            start: {type: string, format: date-time}
+            end: {type: string, format: date-time}
+          required: [start, end]
+          additionalProperties: false
+        metrics:
+          type: object
+          additionalProperties:
+            type: object
+            properties:
+              value: {type: number}
+              unit: {type: string}
+              labels: {type: object, additionalProperties: {type: string}}
+            required: [value, unit, labels]
+            additionalProperties: false
+      required: [period, timestamp_range, metrics]
+      additionalProperties: false

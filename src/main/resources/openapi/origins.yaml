@@ -1,0 +1,653 @@
+tags:
+  - {name: origins, description: Storage backends}
+
+paths:
+  /api/v1/origins:
+    get:
+      operationId: listOrigins
+      summary: List origins
+      tags: [origins]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Origins"}}
+    post:
+      operationId: createOrigin
+      summary: Test and add an origin
+      tags: [origins]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/CreateOriginRequest"}}
+      responses:
+        "201": {description: Success, x-data: {$ref: "#/components/schemas/OriginView"}}
+
+  /api/v1/origins/{id}:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    get:
+      operationId: getOrigin
+      summary: Get an origin
+      tags: [origins]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OriginView"}}
+    patch:
+      operationId: updateOrigin
+      summary: Update an origin
+      tags: [origins]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/OriginChange"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OriginView"}}
+    delete:
+      operationId: removeOrigin
+      summary: Remove a drained origin; its id cannot be reused
+      tags: [origins]
+      x-permission: admin
+      parameters:
+        - name: force
+          in: query
+          description: Remove the origin even if it stores shards, which are then lost
+          schema: {type: boolean, default: false}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OriginRemoved"}}
+
+  /api/v1/origins/{id}/check:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    post:
+      operationId: checkOrigin
+      summary: Probe an origin now
+      tags: [origins]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Origin"}}
+
+  /api/v1/origins/{id}/replace:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    post:
+      operationId: replaceOrigin
+      summary: Initialize a blank origin; its previous shards count as missing
+      tags: [origins]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Origin"}}
+
+  /api/v1/origins/{id}/leave-safe-mode:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    post:
+      operationId: leaveSafeMode
+      summary: Force an origin out of safe mode
+      tags: [origins]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Origin"}}
+
+  /api/v1/origins/{id}/mark-lost:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    post:
+      operationId: markOriginLost
+      summary: Mark an unreachable origin as lost and rebuild its shards elsewhere immediately
+      tags: [origins]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OutageReport"}}
+
+  /api/v1/origins/{id}/unmark-lost:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    post:
+      operationId: unmarkOriginLost
+      summary: Revert mark-lost
+      tags: [origins]
+      x-permission: admin
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OutageReport"}}
+
+  /api/v1/outages:
+    get:
+      operationId: listOutages
+      summary: List origin outages and anything blocking the rebuild
+      tags: [origins]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OutageReport"}}
+
+  /api/v1/origins/{id}/stats:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    get:
+      operationId: getOriginStats
+      summary: Get an origin's I/O and usage statistics
+      tags: [origins]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OriginStats"}}
+
+  /api/v1/origins/{id}/drain:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    get:
+      operationId: getDrain
+      summary: Get drain progress
+      tags: [origins]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Drain"}}
+    post:
+      operationId: drainOrigin
+      summary: Start, pause, resume or cancel moving all data off an origin
+      tags: [origins]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/DrainRequest"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Drain"}}
+
+  /api/v1/origins/{id}/rebalance:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    post:
+      operationId: rebalanceOrigin
+      summary: Rebalance one origin
+      tags: [origins]
+      x-permission: admin
+      requestBody:
+        content:
+          application/json: {schema: {$ref: "#/components/schemas/RebalanceRequest"}}
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/Rebalance"}}
+
+  /api/v1/origins/{id}/health:
+    parameters:
+      - {name: id, in: path, required: true, description: Origin id, schema: {type: string}}
+    get:
+      operationId: getOriginHealth
+      summary: Get an origin's health details
+      tags: [origins]
+      x-permission: monitoring:read
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OriginHealth"}}
+    post:
+      operationId: overrideOriginHealth
+      summary: Temporarily override an origin's health
+      tags: [origins]
+      x-permission: admin
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                state:
+                  type: string
+                  enum: [healthy, unhealthy, measured]
+                  description: The health to report, or measured to clear the override
+                until: {type: string, format: date-time}
+                for:
+                  $ref: "#/components/schemas/Duration"
+                  description: Duration such as 10m; alternative to until
+              required: [state]
+              additionalProperties: false
+      responses:
+        "200": {description: Success, x-data: {$ref: "#/components/schemas/OriginHealth"}}
+
+components:
+  schemas:
+    Origin:
+      type: object
+      properties:
+        role:
+          type: string
+          enum: [shards, files]
+          description: Whether the origin stores shards or the plain files of federated buckets
+        id: {type: string}
+        kind: {type: string, enum: [local, nfs, smb, s3, sftp]}
+        path: {type: string}
+        domain: {type: string}
+        priority: {type: integer}
+        health: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
+        marker: {type: string, enum: [ours, new, blank, foreign, unreadable, key-mismatch]}
+        incarnation: {type: [string, "null"]}
+        writable: {type: boolean}
+        device:
+          type: [string, "null"]
+          description: The disk that stores a local shard origin, if known.
+        total_bytes:
+          type: [integer, "null"]
+          description: Null if the origin does not report its capacity.
+        free_bytes:
+          type: [integer, "null"]
+          description: Null if the origin does not report its capacity.
+        free_inodes: {type: integer}
+        latency_p50_ms: {type: number}
+        latency_p99_ms: {type: number}
+        consecutive_failures: {type: integer}
+        last_check: {type: string, format: date-time}
+        reason: {type: [string, "null"]}
+        safe_mode_reason:
+          type: [string, "null"]
+          description: >-
+            Why the origin is in safe mode, which blocks writes and deletes; otherwise null
+        flags:
+          type: array
+          items: {type: string, enum: [hung, full, read-only, misconfigured, draining]}
+          description: Conditions that restrict the origin's use, independent of its health
+      required:
+        [id, kind, path, domain, priority, health, marker, incarnation, writable, total_bytes,
+         free_bytes, free_inodes, latency_p50_ms, latency_p99_ms, consecutive_failures, last_check,
+         reason, safe_mode_reason, flags]
+      additionalProperties: false
+
+    Origins:
+      type: object
+      properties:
+        origins: {type: array, items: {$ref: "#/components/schemas/Origin"}}
+      required: [origins]
+      additionalProperties: false
+
+    OutageReport:
+      type: object
+      properties:
+        origins:
+          type: array
+          items:
+            type: object
+            properties:
+              id: {type: string}
+              state: {type: string, enum: [away, absent, lost, returning]}
+              since: {type: string}
+            required: [id, state, since]
+            additionalProperties: false
+        blocked_by: {type: [string, "null"], enum: [NO_SPARE_DOMAIN, TOO_MANY_ABSENT, null]}
+        segments_waiting: {type: integer}
+        message: {type: [string, "null"]}
+      required: [origins, blocked_by, segments_waiting, message]
+      additionalProperties: false
+
+    Drain:
+      type: object
+      properties:
+        id: {type: string}
+        state: {type: string, enum: [none, running, blocked, paused, drained]}
+        started_at: {type: [string, "null"]}
+        segments_left: {type: integer}
+        bytes_left: {type: integer}
+        moved: {type: integer}
+        bytes_moved: {type: integer}
+        blocked_reason:
+          type: [string, "null"]
+          description: Why the drain cannot finish, and the commands that resolve it
+      required:
+        [id, state, started_at, segments_left, bytes_left, moved, bytes_moved, blocked_reason]
+      additionalProperties: false
+
+    Rebalance:
+      type: object
+      properties:
+        state: {type: string, enum: [none, running, paused, done]}
+        origin: {type: [string, "null"]}
+        started_at: {type: [string, "null"]}
+        moved: {type: integer}
+        bytes_moved: {type: integer}
+        fill: {type: object, additionalProperties: {type: number}}
+      required: [state, origin, started_at, moved, bytes_moved, fill]
+      additionalProperties: false
+
+    OriginView:
+      type: object
+      properties:
+        role:
+          type: string
+          enum: [shards, files]
+          description: Whether the origin stores shards or the plain files of federated buckets
+        id: {type: string}
+        kind: {type: string, enum: [local, nfs, smb, s3, sftp]}
+        path: {type: string}
+        domain: {type: string}
+        priority: {type: integer}
+        health: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
+        marker: {type: string, enum: [ours, new, blank, foreign, unreadable, key-mismatch]}
+        incarnation: {type: [string, "null"]}
+        writable: {type: boolean}
+        device:
+          type: [string, "null"]
+          description: The disk that stores a local shard origin, if known.
+        total_bytes:
+          type: [integer, "null"]
+          description: Null if the origin does not report its capacity.
+        free_bytes:
+          type: [integer, "null"]
+          description: Null if the origin does not report its capacity.
+        free_inodes: {type: integer}
+        latency_p50_ms: {type: number}
+        latency_p99_ms: {type: number}
+        consecutive_failures: {type: integer}
+        last_check: {type: string, format: date-time}
+        reason: {type: [string, "null"]}
+        safe_mode_reason:
+          type: [string, "null"]
+          description: >-
+            Why the origin is in safe mode, which blocks writes and deletes; otherwise null
+        flags:
+          type: array
+          items: {type: string, enum: [hung, full, read-only, misconfigured, draining]}
+          description: Conditions that restrict the origin's use, independent of its health
+        origin_type: {type: string, enum: [local, nfs, smb, s3, sftp]}
+        settings: {type: object, additionalProperties: {type: string}}
+        credentials:
+          type: array
+          items: {type: string}
+          description: Names of the stored credentials; their values are never returned
+        source: {type: string, enum: [file, runtime]}
+        enabled: {type: boolean}
+        capacity: {type: integer}
+        used: {type: integer}
+        cost_per_gb: {type: number}
+        avg_latency_ms: {type: number}
+        size_threshold: {type: [integer, "null"]}
+        healthy: {type: boolean}
+        read_enabled: {type: boolean}
+        write_enabled: {type: boolean}
+        reserve_bytes: {type: integer}
+        weight: {type: number}
+        drain: {anyOf: [{$ref: "#/components/schemas/Drain"}, {type: "null"}]}
+      required:
+        [id, kind, path, domain, priority, health, marker, incarnation, writable, total_bytes,
+         free_bytes, free_inodes, latency_p50_ms, latency_p99_ms, consecutive_failures, last_check,
+         reason, safe_mode_reason, flags, origin_type, settings, credentials, source, enabled,
+         capacity, used, cost_per_gb, avg_latency_ms, size_threshold, healthy, read_enabled,
+         write_enabled, reserve_bytes, weight, drain]
+      additionalProperties: false
+
+    OriginChange:
+      type: object
+      properties:
+        host: {type: string}
+        share: {type: string}
+        user: {type: string}
+        path: {type: string}
+        bucket: {type: string}
+        region: {type: string}
+        endpoint: {type: string}
+        prefix: {type: string}
+        ca_file: {type: string}
+        checksums: {type: [string, boolean]}
+        payloads: {type: [string, boolean]}
+        known_hosts: {type: string}
+        key_file: {type: string}
+        mount_point: {type: string}
+        watch:
+          type: [string, boolean]
+          description: >-
+            Whether to detect external changes: true, false, or a polling interval such as 60s for
+            backends without notifications
+        workgroup: {type: string}
+        password_file: {type: string}
+        password_env: {type: string}
+        passphrase_file: {type: string}
+        passphrase_env: {type: string}
+        access_key_file: {type: string}
+        access_key_env: {type: string}
+        secret_key_file: {type: string}
+        secret_key_env: {type: string}
+        session_token_file: {type: string}
+        session_token_env: {type: string}
+        port: {type: integer, minimum: 1, maximum: 65535}
+        encrypt: {type: boolean}
+        path_style: {type: boolean}
+        priority: {type: integer, minimum: 0}
+        domain: {type: string}
+        enabled: {type: boolean}
+        read_enabled: {type: boolean}
+        write_enabled: {type: boolean}
+        reserve_bytes:
+          type: [integer, string]
+          description: A number of bytes, or a size such as 500GB or 64MiB.
+          minimum: 0
+        capacity:
+          type: [integer, string]
+          description: A number of bytes, or a size such as 500GB or 64MiB.
+          minimum: 0
+        cost_per_gb: {type: number, minimum: 0}
+        size_threshold:
+          type: [integer, string]
+          description: A number of bytes, or a size such as 500GB or 64MiB.
+          minimum: -1
+        weight: {type: number, minimum: 0}
+        credentials:
+          type: object
+          writeOnly: true
+          properties:
+            password: {type: string, writeOnly: true}
+            passphrase: {type: string, writeOnly: true}
+            access_key: {type: string, writeOnly: true}
+            secret_key: {type: string, writeOnly: true}
+            session_token: {type: string, writeOnly: true}
+          additionalProperties: false
+          description: Write-only credentials
+      additionalProperties: false
+
+    CreateOriginRequest:
+      type: object
+      properties:
+        role:
+          type: string
+          enum: [shards, files]
+          description: >-
+            Either shards (the default), or files to register existing files for federated buckets;
+            a file origin never stores shards
+        host: {type: string}
+        share: {type: string}
+        user: {type: string}
+        path: {type: string}
+        bucket: {type: string}
+        region: {type: string}
+        endpoint: {type: string}
+        prefix: {type: string}
+        ca_file: {type: string}
+        checksums: {type: [string, boolean]}
+        payloads: {type: [string, boolean]}
+        known_hosts: {type: string}
+        key_file: {type: string}
+        mount_point: {type: string}
+        watch:
+          type: [string, boolean]
+          description: >-
+            Whether to detect external changes: true, false, or a polling interval such as 60s for
+            backends without notifications
+        workgroup: {type: string}
+        password_file: {type: string}
+        password_env: {type: string}
+        passphrase_file: {type: string}
+        passphrase_env: {type: string}
+        access_key_file: {type: string}
+        access_key_env: {type: string}
+        secret_key_file: {type: string}
+        secret_key_env: {type: string}
+        session_token_file: {type: string}
+        session_token_env: {type: string}
+        port: {type: integer, minimum: 1, maximum: 65535}
+        encrypt: {type: boolean}
+        path_style: {type: boolean}
+        priority: {type: integer, minimum: 0}
+        domain: {type: string}
+        enabled: {type: boolean}
+        read_enabled: {type: boolean}
+        write_enabled: {type: boolean}
+        reserve_bytes:
+          type: [integer, string]
+          description: A number of bytes, or a size such as 500GB or 64MiB.
+          minimum: 0
+        capacity:
+          type: [integer, string]
+          description: A number of bytes, or a size such as 500GB or 64MiB.
+          minimum: 0
+        cost_per_gb: {type: number, minimum: 0}
+        size_threshold:
+          type: [integer, string]
+          description: A number of bytes, or a size such as 500GB or 64MiB.
+          minimum: -1
+        weight: {type: number, minimum: 0}
+        credentials:
+          type: object
+          writeOnly: true
+          properties:
+            password: {type: string, writeOnly: true}
+            passphrase: {type: string, writeOnly: true}
+            access_key: {type: string, writeOnly: true}
+            secret_key: {type: string, writeOnly: true}
+            session_token: {type: string, writeOnly: true}
+          additionalProperties: false
+          description: Write-only credentials
+        id: {type: string, minLength: 1}
+        origin_type: {type: string, enum: [local, nfs, smb, s3, sftp]}
+        kind: {type: string, enum: [local, nfs, smb, s3, sftp]}
+      required: [id]
+      additionalProperties: false
+
+    OriginRemoved:
+      type: object
+      properties:
+        id: {type: string}
+        removed: {type: boolean}
+        segments_lost: {type: integer}
+      required: [id, removed, segments_lost]
+      additionalProperties: false
+
+    OriginStats:
+      type: object
+      properties:
+        id: {type: string}
+        reads: {type: integer}
+        writes: {type: integer}
+        bytes_read: {type: integer}
+        bytes_written: {type: integer}
+        errors: {type: integer}
+        last_health_check: {type: string, format: date-time}
+        capacity: {type: integer}
+        used: {type: integer}
+        live_bytes: {type: integer}
+        dead_bytes: {type: integer}
+        segments: {type: integer}
+        avg_latency_ms: {type: number}
+        latency_p99_ms: {type: number}
+        healthy: {type: boolean}
+      required:
+        [id, reads, writes, bytes_read, bytes_written, errors, last_health_check, capacity, used,
+         live_bytes, dead_bytes, segments, avg_latency_ms, latency_p99_ms, healthy]
+      additionalProperties: false
+
+    DrainRequest:
+      type: object
+      properties:
+        action: {type: string, enum: [start, pause, resume, cancel]}
+      additionalProperties: false
+
+    RebalanceRequest:
+      type: object
+      properties:
+        action: {type: string, enum: [start, cancel]}
+      additionalProperties: false
+
+    OriginHealth:
+      type: object
+      properties:
+        id: {type: string}
+        health: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
+        measured:
+          type: string
+          enum: [healthy, degraded, unhealthy, unknown]
+          description: Health without any override
+        forced_until: {type: [string, "null"], format: date-time}
+        flags:
+          type: array
+          items: {type: string, enum: [hung, full, read-only, misconfigured, draining]}
+          description: Conditions that restrict the origin's use, independent of its health
+        reason: {type: [string, "null"]}
+        consecutive_failures: {type: integer}
+        consecutive_successes: {type: integer}
+        fall: {type: integer, description: Consecutive failures that mark the origin unhealthy}
+        rise: {type: integer, description: Consecutive successful probes required for recovery}
+        ejections:
+          type: integer
+          description: Number of recent transitions out of the healthy state
+        ejected_until:
+          type: [string, "null"]
+          format: date-time
+          description: Earliest time at which the origin can recover
+        next_probe: {type: [string, "null"], format: date-time}
+        probes:
+          type: object
+          properties:
+            done: {type: integer}
+            failed: {type: integer}
+            last_at: {type: [string, "null"], format: date-time}
+            last_ms: {type: number}
+          required: [done, failed, last_at, last_ms]
+          additionalProperties: false
+        work:
+          type: object
+          properties:
+            done: {type: integer}
+            failed: {type: integer}
+            slow: {type: integer}
+            samples: {type: integer}
+            p50_ms: {type: number}
+            p95_ms: {type: number}
+            p99_ms: {type: number}
+            threads: {type: integer}
+            stuck_threads: {type: integer}
+          required: [done, failed, slow, samples, p50_ms, p95_ms, p99_ms, threads, stuck_threads]
+          additionalProperties: false
+        last_errors:
+          type: array
+          items:
+            type: object
+            properties:
+              at: {type: string, format: date-time}
+              operation: {type: string, enum: [read, write, list, probe]}
+              code: {type: string}
+              message: {type: string}
+            required: [at, operation, code, message]
+            additionalProperties: false
+        transitions:
+          type: array
+          items:
+            type: object
+            properties:
+              at: {type: string, format: date-time}
+              from: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
+              to: {type: string, enum: [healthy, degraded, unhealthy, unknown]}
+              reason: {type: string}
+            required: [at, from, to, reason]
+            additionalProperties: false
+        breakers:
+          type: array
+          items:
+            type: object
+            properties:
+              operation: {type: string, enum: [read, write, list]}
+              state: {type: string, enum: [closed, open, half-open]}
+              calls: {type: integer}
+              failures: {type: integer}
+              slow: {type: integer}
+              refused: {type: integer}
+              openings: {type: integer}
+              open_until: {type: [string, "null"], format: date-time}
+            required: [operation, state, calls, failures, slow, refused, openings, open_until]
+            additionalProperties: false
+      required:
+        [id, health, measured, forced_until, flags, reason, consecutive_failures,
+         consecutive_successes, fall, rise, ejections, ejected_until, next_probe, probes, work,
+         last_errors, transitions, breakers]
+      additionalProperties: false

@@ -1,0 +1,4 @@
+@NullMarked
+package io.kintsugi.rest.openapi;
+
+import org.jspecify.annotations.NullMarked;
