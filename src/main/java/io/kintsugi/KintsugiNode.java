@@ -1,17 +1,23 @@
 package io.kintsugi;
 
 import io.kintsugi.config.NodeConfig;
+import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.SecretFile;
 import io.kintsugi.config.StartupException;
+import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
+import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.contract.origin.OriginLifecycle;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.VertxEnvironment;
 import io.kintsugi.erasure.KernelSelector;
 import io.kintsugi.format.ClusterKey;
 import io.kintsugi.sql.DataDirectoryLock;
 import io.kintsugi.sql.embedded.EmbeddedPgServer;
+import io.kintsugi.web.HttpServerRegistry;
 import io.vertx.core.DeploymentOptions;
 import io.vertx.core.Future;
 import io.vertx.core.Promise;
@@ -86,10 +92,12 @@ final class KintsugiNode {
     KintsugiNode node = null;
     try {
       SecretFile.write(postgresFile(config), uri + "\n");
+      installSuppliedClusterKey(config);
       if (postgres != null) {
         postgres.startWatchdog();
       }
       node = new KintsugiNode(config, lock, postgres, Vertx.vertx(vertxOptions()));
+      node.enableTls();
       node.deployAll(deploymentConfig, cancelled);
       // Warm up in the background after startup; the scalar kernel is used in the meantime.
       KernelSelector.warmUp();
@@ -117,7 +125,52 @@ final class KintsugiNode {
   }
 
   private static Path keyFile(NodeConfig config) {
-    return config.dataDir().resolve("cluster.key");
+    return config.clusterKeyFile();
+  }
+
+  private void enableTls() {
+    if (config.tls() == null) {
+      return;
+    }
+    var certificate = TlsCertificate.load(config.tls());
+    // Clients reject an expired certificate, but scans and heals should still run.
+    certificate.findValidityProblem(Instant.now()).ifPresent(LOG::error);
+    var engine = HttpServerRegistry.TlsEngine.preferred();
+    HttpServerRegistry.of(vertx).enableTls(engine, certificate.toKeyCertOptions());
+    LOG.info(
+        "TLS enabled engine={} expires={} sha256={}",
+        engine,
+        certificate.expiresAt(),
+        certificate.fingerprint());
+  }
+
+  /// Blocks until all listeners present the certificate.
+  void replaceCertificate(TlsCertificate certificate) {
+    HttpServerRegistry.of(vertx).replaceCertificate(certificate.toKeyCertOptions()).await();
+    LOG.info(
+        "Certificate loaded expires={} sha256={}",
+        certificate.expiresAt(),
+        certificate.fingerprint());
+  }
+
+  /// Checks a cluster key from the environment against the data directory's key. A key given by
+  /// value is stored there, because the verticles read it from a file.
+  private static void installSuppliedClusterKey(NodeConfig config) {
+    var supplied = config.secrets().clusterKey();
+    if (supplied == null) {
+      return;
+    }
+    var stored = config.dataDir().resolve("cluster.key");
+    if (Files.exists(stored, LinkOption.NOFOLLOW_LINKS)) {
+      if (!SecretFile.read(stored).strip().equalsIgnoreCase(supplied.revealHex())) {
+        throw new StartupException(
+            "KINTSUGI_CLUSTER_KEY differs from "
+                + stored
+                + ". Keep only the key that the origins were written with.");
+      }
+    } else if (config.secrets().clusterKeyFile() == null) {
+      SecretFile.write(stored, supplied.revealHex() + "\n");
+    }
   }
 
   /// Generates a cluster key if there is none, unless existing origins were written with one.
@@ -147,14 +200,25 @@ final class KintsugiNode {
 
   /// Covers origins that are remote or down, whose marker files cannot be checked.
   private boolean catalogHasOrigins() {
-    if (deployments.isEmpty()) {
-      return false;
-    }
+    return !deployments.isEmpty() && !listOriginRows().rows().isEmpty();
+  }
+
+  private OriginRows listOriginRows() {
     var bus = VertxEnvironment.of(vertx, new JsonObject()).bus();
-    return !bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows())
-        .await()
-        .rows()
-        .isEmpty();
+    return bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows()).await();
+  }
+
+  /// Returns the number of origins that determines the layout of new buckets.
+  int poolSize() {
+    int configured = config.shardOrigins().size();
+    try {
+      var rows = listOriginRows().rows();
+      long removed = rows.stream().filter(row -> row.state() == OriginLifecycle.REMOVED).count();
+      return Math.max(rows.size(), configured) - (int) removed;
+    } catch (KintsugiException e) {
+      LOG.debug("Cannot list origins, counting only the configured ones", e);
+      return configured;
+    }
   }
 
   private void deployAll(VerticleDeploymentConfig deploymentConfig, Future<Void> cancelled) {
@@ -242,6 +306,7 @@ final class KintsugiNode {
   private JsonObject configFor(VerticleDeploymentConfig.Entry entry) {
     var json = new JsonObject();
     json.put("node", config.node())
+        .put("mode", config.mode().label())
         .put("life", processInstanceId)
         .put("version", BuildVersion.TEXT);
     switch (entry.name()) {
@@ -259,7 +324,7 @@ final class KintsugiNode {
       case "gc" -> json.put("compactPercent", config.compactBelowPercent());
       case "cache" ->
           json.put("folder", config.dataDir().resolve("cache").toString())
-              .put("mode", config.cacheMode())
+              .put("content", config.cacheMode())
               .put("limitBytes", config.cacheBytes());
       case "federation" -> json.put("metadataBytes", config.metadataCacheBytes());
       case "metrics" -> {
@@ -279,9 +344,11 @@ final class KintsugiNode {
   }
 
   private void addS3Config(JsonObject json) {
-    json.put("hosts", new JsonArray(config.hosts()))
-        .put("port", config.s3Port())
-        .put("accessKey", config.s3AccessKey());
+    json.put("hosts", new JsonArray(config.hosts())).put("port", config.s3Port());
+    if (config.mode() == NodeMode.SERVE && !config.hasS3Key()) {
+      return;
+    }
+    json.put("accessKey", config.s3AccessKey());
     var secret = config.s3Secret();
     var file = config.s3SecretFile();
     if (secret != null) {
@@ -340,8 +407,34 @@ final class KintsugiNode {
   /// Returns the base URL of a gateway (`rest` or `s3`), if it is deployed.
   Optional<String> url(String gateway) {
     var ports = vertx.sharedData().<String, Integer>getLocalMap("kintsugi.ports");
+    var scheme = config.tls() == null ? "http" : "https";
+    var listenHost = config.hosts().getFirst();
+    var host =
+        switch (listenHost) {
+          case "0.0.0.0", "::" -> "127.0.0.1";
+          default -> listenHost.contains(":") ? "[" + listenHost + "]" : listenHost;
+        };
     return Optional.ofNullable(ports.get(gateway))
-        .map(port -> "http://%s:%d".formatted(config.hosts().getFirst(), port));
+        .map(port -> "%s://%s:%d".formatted(scheme, host, port));
+  }
+
+  /// Reports the node as not ready, gives load balancers time to notice, and then closes the
+  /// listeners and waits for the requests in progress.
+  void drain() throws InterruptedException {
+    var shutdown = config.shutdown();
+    publishStates(false);
+    LOG.info(
+        "Draining requests delayMillis={} timeoutMillis={}",
+        shutdown.delay().toMillis(),
+        shutdown.drainTimeout().toMillis());
+    Thread.sleep(shutdown.delay());
+    try {
+      HttpServerRegistry.of(vertx)
+          .drain(shutdown.drainTimeout())
+          .await(shutdown.drainTimeout().plusSeconds(1).toMillis(), TimeUnit.MILLISECONDS);
+    } catch (TimeoutException | RuntimeException e) {
+      LOG.warn("Requests did not finish before the drain timeout cause=\"{}\"", e.toString());
+    }
   }
 
   /// Stops the gateways first and the database last. Each step has a timeout.

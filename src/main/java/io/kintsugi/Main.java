@@ -1,13 +1,16 @@
 package io.kintsugi;
 
 import io.kintsugi.config.NodeConfig;
+import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.NodeOptions;
+import io.kintsugi.config.ServeOptions;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.vertx.core.Promise;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
@@ -17,7 +20,8 @@ import java.util.concurrent.TimeoutException;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 
-/// Entry point of the server process. Runs a node until SIGTERM or Ctrl-C.
+/// Entry point of the server process. `dev` (the default) and `serve` run a node until SIGTERM or
+/// Ctrl-C; `config check` only validates the settings.
 public final class Main {
   private static final long STARTUP_CANCEL_TIMEOUT_SECONDS = 25;
 
@@ -31,10 +35,24 @@ public final class Main {
   }
 
   private static int run(String[] args) throws InterruptedException {
-    var options = new NodeOptions();
+    var command = args.length == 0 || args[0].startsWith("-") ? "" : args[0];
+    boolean checkOnly = command.equals("config");
+    if (checkOnly && (args.length == 1 || !args[1].equals("check"))) {
+      System.err.println("Usage: kintsugi config check [the options and disks of serve]");
+      return 2;
+    }
+    var options = checkOnly || command.equals("serve") ? new ServeOptions() : new NodeOptions();
     var commandLine = new CommandLine(options);
+    if (checkOnly) {
+      commandLine
+          .setCommandName("kintsugi config check")
+          .getCommandSpec()
+          .usageMessage()
+          .description("Validates the settings of serve without starting a node.");
+    }
+    int commandWords = checkOnly ? 2 : command.equals("serve") || command.equals("dev") ? 1 : 0;
     try {
-      commandLine.parseArgs(args);
+      commandLine.parseArgs(Arrays.copyOfRange(args, commandWords, args.length));
       if (commandLine.isUsageHelpRequested()) {
         commandLine.usage(System.out);
         return 0;
@@ -44,8 +62,18 @@ public final class Main {
         return 0;
       }
       var config = options.resolve(System.getenv());
+      if (checkOnly) {
+        ConfigChecker.check(config).forEach(System.out::println);
+        return 0;
+      }
+      // A node that shares an external database may be a gateway for the disks of other nodes.
+      if (config.shardOrigins().isEmpty() && config.postgresUri() == null) {
+        throw new StartupException(
+            "No disks are configured. Name one directory per disk, as in: kintsugi serve --data"
+                + " /var/lib/kintsugi /mnt/a /mnt/b /mnt/c");
+      }
       exitWithParent(System.getenv());
-      serve(config);
+      serve(options, config);
       return 0;
     } catch (CommandLine.ParameterException e) {
       System.err.println("kintsugi: " + e.getMessage());
@@ -89,7 +117,7 @@ public final class Main {
             });
   }
 
-  private static void serve(NodeConfig config) throws InterruptedException {
+  private static void serve(NodeOptions options, NodeConfig config) throws InterruptedException {
     LoggingConfigurator.apply(config.node(), config.logFormat(), config.logLevels());
     CrashPoint.armed()
         .ifPresent(
@@ -98,6 +126,17 @@ public final class Main {
     var started = new CompletableFuture<KintsugiNode>();
     var cancelled = Promise.<Void>promise();
     Runtime.getRuntime().addShutdownHook(new Thread(() -> stop(started, cancelled), "stop"));
+    var reloader =
+        new ConfigReloader(
+            config,
+            () -> options.resolve(System.getenv()),
+            certificate -> started.join().replaceCertificate(certificate));
+    // In development mode, SIGHUP keeps its meaning: closing the terminal stops the node.
+    if (config.mode() == NodeMode.SERVE) {
+      ConfigReloader.onHangup(() -> {
+        var _ = started.thenRun(reloader::reload);
+      });
+    }
     KintsugiNode node;
     try {
       node = KintsugiNode.start(config, cancelled.future());
@@ -105,6 +144,10 @@ public final class Main {
     } catch (RuntimeException | Error e) {
       started.completeExceptionally(e);
       throw e;
+    }
+    options.watchedFile(System.getenv()).ifPresent(reloader::watch);
+    if (config.mode() == NodeMode.SERVE) {
+      printDeploymentSummary(config, node);
     }
     if (config.usesDevCredentials()) {
       System.out.println(
@@ -119,11 +162,29 @@ public final class Main {
     new CountDownLatch(1).await();
   }
 
+  private static void printDeploymentSummary(NodeConfig config, KintsugiNode node) {
+    if (!config.shardOrigins().isEmpty()) {
+      LayoutReport.describe(node.poolSize(), config.shardOrigins()).forEach(System.out::println);
+    }
+    if ("root".equals(System.getProperty("user.name"))) {
+      System.out.println("warning: running as root; use an unprivileged account instead");
+    }
+    var tls = config.tls();
+    if (tls != null && tls.selfSigned()) {
+      System.out.println("self-signed certificate for clients to trust: " + tls.certificateFile());
+    }
+  }
+
   /// Stops the node or cancels its startup. A failed startup has already cleaned up.
   private static void stop(CompletableFuture<KintsugiNode> started, Promise<Void> cancelled) {
     cancelled.complete();
     try {
-      started.get(STARTUP_CANCEL_TIMEOUT_SECONDS, TimeUnit.SECONDS).stop();
+      var node = started.get(STARTUP_CANCEL_TIMEOUT_SECONDS, TimeUnit.SECONDS);
+      try {
+        node.drain();
+      } finally {
+        node.stop();
+      }
     } catch (ExecutionException | TimeoutException e) {
       LoggerFactory.getLogger(Main.class).debug("Startup did not complete, nothing to stop", e);
     } catch (InterruptedException e) {

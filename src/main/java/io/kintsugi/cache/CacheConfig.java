@@ -38,7 +38,7 @@ record CacheConfig(Path directory, Mode mode, long limitBytes) {
       throw new IllegalArgumentException("cache: limitBytes must not be negative");
     }
     return new CacheConfig(
-        Path.of(directory), parseMode(config.getString("mode", "remote")), limitBytes);
+        Path.of(directory), parseMode(config.getString("content", "remote")), limitBytes);
   }
 
   private static Mode parseMode(String wireName) {
@@ -48,6 +48,6 @@ record CacheConfig(Path directory, Mode mode, long limitBytes) {
       }
     }
     throw new IllegalArgumentException(
-        "cache: mode must be one of " + List.of("off", "remote", "all") + ", not " + wireName);
+        "cache: content must be one of " + List.of("off", "remote", "all") + ", not " + wireName);
   }
 }

@@ -27,7 +27,9 @@ import picocli.CommandLine.ScopeType;
     synopsisSubcommandLabel = "COMMAND",
     description = "Manages a Kintsugi self-healing object storage node.",
     commandListHeading =
-        "%nCommands:%n  dev              Runs a development node in the foreground.%n",
+        "%nCommands:%n  dev              Runs a development node in the foreground.%n"
+            + "  serve            Runs a production node in the foreground.%n"
+            + "  config check     Validates the settings of serve.%n",
     exitCodeListHeading = "%nExit codes:%n",
     exitCodeList = {"0:success", "1:failed", "2:invalid usage", "3:data is lost"})
 public final class KintsugiCli implements Callable<Integer> {

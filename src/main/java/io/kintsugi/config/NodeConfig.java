@@ -6,6 +6,7 @@ import io.kintsugi.core.Secret;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /// Validated startup configuration of a node, as resolved by [NodeOptions]. Settings changed at
@@ -15,10 +16,10 @@ import org.jspecify.annotations.Nullable;
 /// @param hosts listen addresses
 /// @param httpPort REST port; 0 picks a free port
 /// @param s3Port S3 port; 0 picks a free port
+/// @param tls null if the listeners use plain HTTP
 /// @param s3Secret secret from the environment; overrides `s3SecretFile`. If both are null,
-///   [#DEV_SECRET_KEY] applies
+///   [#DEV_SECRET_KEY] applies in development mode
 /// @param postgresUri external database, or null to run the embedded server
-/// @param origins contains at least one shard origin
 /// @param checkTimeoutMillis health probe timeout, or null for the default
 /// @param unhealthyThresholds consecutive failures that mark an origin unhealthy, by origin kind;
 ///   missing kinds use the default
@@ -31,11 +32,15 @@ import org.jspecify.annotations.Nullable;
 /// @param logFormat text or json
 /// @param logLevels log level by feature, or for `root`
 public record NodeConfig(
+    NodeMode mode,
     String node,
     Path dataDir,
     List<String> hosts,
     int httpPort,
     int s3Port,
+    @Nullable TlsConfig tls,
+    ShutdownConfig shutdown,
+    SuppliedSecrets secrets,
     String s3AccessKey,
     @Nullable Secret s3Secret,
     @Nullable Path s3SecretFile,
@@ -80,8 +85,16 @@ public record NodeConfig(
     }
   }
 
+  public boolean hasS3Key() {
+    return s3Secret != null || s3SecretFile != null;
+  }
+
   public boolean usesDevCredentials() {
-    return s3Secret == null && s3SecretFile == null;
+    return mode == NodeMode.DEV && !hasS3Key();
+  }
+
+  public Path clusterKeyFile() {
+    return Objects.requireNonNullElse(secrets.clusterKeyFile(), dataDir.resolve("cluster.key"));
   }
 
   public List<OriginDefinition> shardOrigins() {

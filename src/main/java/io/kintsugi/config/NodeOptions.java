@@ -3,17 +3,21 @@ package io.kintsugi.config;
 import io.kintsugi.BuildVersion;
 import io.kintsugi.contract.origin.OriginDefinition;
 import io.kintsugi.contract.origin.OriginKind;
+import io.kintsugi.core.KintsugiException;
 import io.kintsugi.core.Secret;
+import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.kintsugi.web.DurationFormat;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
 /// Command-line options of `kintsugi dev`. [#resolve] merges them into a [NodeConfig]: flags
@@ -25,9 +29,10 @@ import picocli.CommandLine.Option;
     version = "kintsugi " + BuildVersion.TEXT,
     description =
         "Runs a development node in the foreground, with an embedded database and local origins.")
-public final class NodeOptions {
+public sealed class NodeOptions permits ServeOptions {
   private static final long BYTES_PER_GB = 1_000_000_000;
   private static final long BYTES_PER_MB = 1_000_000;
+  private static final int MIN_S3_SECRET_LENGTH = 8;
   private static final int DEFAULT_CACHE_GB = 10;
   private static final int DEFAULT_METADATA_CACHE_MB = 100;
 
@@ -40,6 +45,8 @@ public final class NodeOptions {
   @Option(names = "--s3-port", description = "S3 port (KINTSUGI_S3_PORT), default 9001.")
   private @Nullable String s3Port;
 
+  @Mixin private ListenerOptions listeners = new ListenerOptions();
+
   @Option(
       names = "--postgres",
       description =
@@ -49,7 +56,8 @@ public final class NodeOptions {
 
   @Option(
       names = "--origins",
-      description = "Number of local origins in the data directory (KINTSUGI_ORIGINS), default 8.")
+      description =
+          "Number of local origins in the data directory (KINTSUGI_ORIGINS), default 8 for dev.")
   private @Nullable String origins;
 
   @Option(
@@ -84,6 +92,25 @@ public final class NodeOptions {
       description = "Log levels by feature, such as scan=debug,root=info (KINTSUGI_LOG_LEVELS).")
   private @Nullable String logLevels;
 
+  @Option(
+      names = "--watch",
+      description = "Reloads the configuration file and the certificate whenever they change.")
+  private boolean watch;
+
+  NodeMode mode() {
+    return NodeMode.DEV;
+  }
+
+  /// Returns the local origins that are given outside the configuration file.
+  List<TomlConfig.OriginTable> diskTables(Map<String, String> env) {
+    return List.of();
+  }
+
+  /// Returns the configuration file if `--watch` was given. The file need not exist yet.
+  public Optional<Path> watchedFile(Map<String, String> env) {
+    return watch ? Optional.of(TomlConfig.locate(config, env)) : Optional.empty();
+  }
+
   public NodeConfig resolve(Map<String, String> env) {
     var file = TomlConfig.load(config, env);
     var server = Optional.ofNullable(file.server());
@@ -92,8 +119,18 @@ public final class NodeOptions {
         Path.of(resolveString(data, env, "DATA", file.data(), "./data"))
             .toAbsolutePath()
             .normalize();
-    var hosts = server.map(TomlConfig.Server::hosts).orElse(List.of("127.0.0.1", "::1"));
+    var hosts = listeners.resolveHosts(mode(), env, file);
+    var s3AccessKey =
+        Optional.ofNullable(SuppliedSecrets.read(env, "KINTSUGI_S3_ACCESS_KEY"))
+            .or(() -> s3.map(TomlConfig.S3::accessKey));
+    var s3Secret = Optional.ofNullable(SuppliedSecrets.read(env, "KINTSUGI_S3_SECRET_KEY"));
+    var s3SecretFile = s3.map(TomlConfig.S3::secretFile).map(Path::of);
+    if (mode() == NodeMode.SERVE) {
+      s3Secret = s3Secret.or(() -> s3SecretFile.map(path -> SecretFile.read(path).strip()));
+      requireProductionS3Key(s3AccessKey.orElse(null), s3Secret.orElse(null));
+    }
     return new NodeConfig(
+        mode(),
         resolveString(null, env, "NODE", file.node(), "node-1"),
         dataDir,
         hosts,
@@ -111,17 +148,12 @@ public final class NodeOptions {
             "S3_PORT",
             getOrNull(server, TomlConfig.Server::s3Port),
             9001),
-        resolveString(
-            null,
-            env,
-            "S3_ACCESS_KEY",
-            s3.map(TomlConfig.S3::accessKey).orElse(null),
-            NodeConfig.DEV_ACCESS_KEY),
-        Optional.of(resolveString(null, env, "S3_SECRET_KEY", null, "").strip())
-            .filter(secret -> !secret.isEmpty())
-            .map(Secret::new)
-            .orElse(null),
-        s3.map(TomlConfig.S3::secretFile).map(Path::of).orElse(null),
+        listeners.resolveTls(mode(), env, file, hosts, dataDir),
+        ListenerOptions.resolveShutdown(mode(), env, file),
+        SuppliedSecrets.resolve(env),
+        s3AccessKey.orElse(NodeConfig.DEV_ACCESS_KEY),
+        s3Secret.map(Secret::new).orElse(null),
+        s3SecretFile.orElse(null),
         resolvePostgresUri(env, file),
         resolveOrigins(env, file, dataDir),
         OriginConfigParser.parsePool(file),
@@ -162,6 +194,23 @@ public final class NodeOptions {
         Path.of(resolveString(verticles, env, "VERTICLES", null, "verticles.json")));
   }
 
+  private static void requireProductionS3Key(@Nullable String accessKey, @Nullable String secret) {
+    if (NodeConfig.DEV_SECRET_KEY.equals(secret)) {
+      throw new StartupException(
+          "Refusing the development S3 key, which is publicly known. Set another"
+              + " KINTSUGI_S3_SECRET_KEY, or unset the key to have one generated.");
+    }
+    if ((accessKey == null) != (secret == null)) {
+      throw new StartupException(
+          "KINTSUGI_S3_ACCESS_KEY ([s3] access_key) and KINTSUGI_S3_SECRET_KEY ([s3] secret_file)"
+              + " must be set together");
+    }
+    if (secret != null && secret.length() < MIN_S3_SECRET_LENGTH) {
+      throw new StartupException(
+          "The S3 secret key must have at least " + MIN_S3_SECRET_LENGTH + " characters");
+    }
+  }
+
   private static <T, R> @Nullable R getOrNull(Optional<T> table, Function<T, @Nullable R> field) {
     return table.isEmpty() ? null : field.apply(table.get());
   }
@@ -170,8 +219,8 @@ public final class NodeOptions {
     if (postgres != null) {
       return postgres;
     }
-    var fromEnv = env.get("KINTSUGI_POSTGRES");
-    if (fromEnv != null && !fromEnv.isEmpty()) {
+    var fromEnv = SuppliedSecrets.read(env, "KINTSUGI_POSTGRES");
+    if (fromEnv != null) {
       return fromEnv;
     }
     var uriFile = getOrNull(Optional.ofNullable(file.postgres()), TomlConfig.Postgres::uriFile);
@@ -221,14 +270,21 @@ public final class NodeOptions {
 
   private List<OriginDefinition> resolveOrigins(
       Map<String, String> env, TomlConfig file, Path dataDir) {
-    var tables = file.origins();
-    var configured =
-        tables == null ? List.<OriginDefinition>of() : OriginConfigParser.parseOrigins(tables);
+    var tables = new ArrayList<>(Objects.requireNonNullElse(file.origins(), List.of()));
+    var disks = diskTables(env);
+    if (origins != null && !disks.isEmpty()) {
+      throw new StartupException("--origins and disk directories are mutually exclusive");
+    }
+    tables.addAll(disks);
+    var configured = OriginConfigParser.parseOrigins(tables);
     if (configured.stream().anyMatch(origin -> !origin.holdsFiles())) {
       if (origins != null) {
         throw new StartupException(
             "--origins and [[origins]] in the configuration file are mutually exclusive");
       }
+      return configured;
+    }
+    if (mode() == NodeMode.SERVE && resolveString(origins, env, "ORIGINS", null, "").isEmpty()) {
       return configured;
     }
     int count = resolveInt("--origins", origins, env, "ORIGINS", null, NodeConfig.DEV_ORIGIN_COUNT);
@@ -261,10 +317,15 @@ public final class NodeOptions {
         levels.put(pair.substring(0, separator).strip(), pair.substring(separator + 1).strip());
       }
     }
+    try {
+      levels.forEach(LoggingConfigurator::requireValidLevel);
+    } catch (KintsugiException e) {
+      throw new StartupException("Invalid log levels: " + e.text(), e);
+    }
     return levels;
   }
 
-  private static String resolveString(
+  static String resolveString(
       @Nullable String flag,
       Map<String, String> env,
       String envSuffix,

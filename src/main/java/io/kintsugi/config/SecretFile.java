@@ -2,7 +2,9 @@ package io.kintsugi.config;
 
 import io.kintsugi.common.OwnerOnlyFiles;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermission;
 
@@ -11,9 +13,13 @@ import java.nio.file.attribute.PosixFilePermission;
 public final class SecretFile {
   private SecretFile() {}
 
-  static String read(Path file) {
+  public static String read(Path file) {
     try {
       return Files.readString(file);
+    } catch (NoSuchFileException e) {
+      throw new StartupException("Cannot read " + file + ": the file does not exist", e);
+    } catch (AccessDeniedException e) {
+      throw new StartupException("Cannot read " + file + ": permission denied", e);
     } catch (IOException e) {
       throw new StartupException("Cannot read " + file + ": " + e.getMessage(), e);
     }

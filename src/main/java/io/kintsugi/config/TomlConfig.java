@@ -27,6 +27,8 @@ record TomlConfig(
     @Nullable String node,
     @Nullable String data,
     @Nullable Server server,
+    @Nullable Tls tls,
+    @Nullable Shutdown shutdown,
     @Nullable S3 s3,
     @Nullable Postgres postgres,
     @Nullable Log log,
@@ -38,12 +40,25 @@ record TomlConfig(
     @JsonProperty("cache_dir") @Nullable String cacheDir,
     @Nullable List<OriginTable> origins) {
   static final TomlConfig EMPTY =
-      new TomlConfig(null, null, null, null, null, null, null, null, null, null, null, null, null);
+      new TomlConfig(
+          null, null, null, null, null, null, null, null, null, null, null, null, null, null, null);
 
   record Server(
       @Nullable List<String> hosts,
       @JsonProperty("http_port") @Nullable Integer httpPort,
       @JsonProperty("s3_port") @Nullable Integer s3Port) {}
+
+  record Tls(
+      @Nullable Boolean enabled,
+      @JsonProperty("cert_file") @Nullable String certFile,
+      @JsonProperty("key_file") @Nullable String keyFile,
+      @Nullable List<String> names,
+      @JsonProperty("allow_plain_http") @Nullable Boolean allowPlainHttp) {
+    static final Tls EMPTY = new Tls(null, null, null, null, null);
+  }
+
+  record Shutdown(
+      @Nullable String delay, @JsonProperty("drain_timeout") @Nullable String drainTimeout) {}
 
   record S3(
       @JsonProperty("access_key") @Nullable String accessKey,
@@ -137,18 +152,24 @@ record TomlConfig(
     }
   }
 
+  private static final Path DEFAULT_FILE = Path.of("kintsugi.toml");
+
   private static final TomlMapper MAPPER =
       TomlMapper.builder().enable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES).build();
 
   /// Loads the file given by the flag, else by KINTSUGI_CONFIG, else `./kintsugi.toml` if it
   /// exists.
   static TomlConfig load(@Nullable String flag, Map<String, String> env) {
+    var file = locate(flag, env);
+    return file.equals(DEFAULT_FILE) && Files.notExists(file) ? EMPTY : read(file);
+  }
+
+  static Path locate(@Nullable String flag, Map<String, String> env) {
     var configuredPath = flag != null ? flag : env.get("KINTSUGI_CONFIG");
-    if (configuredPath != null && !configuredPath.isEmpty()) {
-      return read(Path.of(configuredPath));
-    }
-    var defaultPath = Path.of("kintsugi.toml");
-    return Files.exists(defaultPath) ? read(defaultPath) : EMPTY;
+    // The absolute path distinguishes an explicit `kintsugi.toml`, which must exist.
+    return configuredPath == null || configuredPath.isEmpty()
+        ? DEFAULT_FILE
+        : Path.of(configuredPath).toAbsolutePath();
   }
 
   static TomlConfig read(Path file) {

@@ -8,7 +8,9 @@ import io.vertx.core.Future;
 import io.vertx.core.VerticleBase;
 import io.vertx.core.http.HttpServerOptions;
 import io.vertx.core.http.HttpServerRequest;
+import io.vertx.core.http.HttpVersion;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -78,6 +80,8 @@ public final class S3Verticle extends VerticleBase {
         .setMaxInitialLineLength(MAX_REQUEST_LINE_BYTES)
         .setCompressionSupported(false)
         .setHttp2ClearTextEnabled(false)
+        // HTTP/1.1 only, like Amazon S3: timeouts and aborts act on the whole connection.
+        .setAlpnVersions(List.of(HttpVersion.HTTP_1_1))
         .setHandle100ContinueAutomatically(false);
   }
 }

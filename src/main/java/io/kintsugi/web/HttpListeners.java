@@ -17,7 +17,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /// Binds HTTP servers to the same port on several addresses. The servers close with the verticle
-/// that created them.
+/// that created them, and take their TLS settings from the [HttpServerRegistry].
 public final class HttpListeners {
   private static final Logger LOG = LoggerFactory.getLogger(HttpListeners.class);
 
@@ -44,7 +44,7 @@ public final class HttpListeners {
       Handler<HttpServerRequest> handler,
       Handler<HttpServerRequest> invalidRequestHandler) {
     this.vertx = vertx;
-    this.options = options;
+    this.options = HttpServerRegistry.of(vertx).withTls(options);
     this.hosts = List.copyOf(hosts);
     this.portOption = portOption;
     this.handler = handler;
@@ -83,8 +83,12 @@ public final class HttpListeners {
                     KintsugiException.of(
                         FailureCode.UNAVAILABLE,
                         "Cannot listen: this machine has none of the addresses " + hosts))
-                : Future.succeededFuture(chosen),
+                : Future.succeededFuture(chosen).onSuccess(_ -> register(servers)),
         cause -> close(servers).transform(_ -> retryIfPortInUse(port, attemptsLeft, cause)));
+  }
+
+  private void register(List<HttpServer> servers) {
+    servers.forEach(server -> HttpServerRegistry.of(vertx).register(server, options));
   }
 
   private Future<Integer> retryIfPortInUse(int port, int attemptsLeft, Throwable cause) {

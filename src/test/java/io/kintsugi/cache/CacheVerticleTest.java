@@ -64,7 +64,7 @@ class CacheVerticleTest {
     var config =
         new JsonObject()
             .put("folder", directory.resolve("cache").toString())
-            .put("mode", mode)
+            .put("content", mode)
             .put("limitBytes", LIMIT_BYTES);
     deployment =
         vertx

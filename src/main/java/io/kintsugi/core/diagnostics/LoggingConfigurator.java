@@ -65,6 +65,19 @@ public final class LoggingConfigurator {
 
   /// Sets the level of one feature, or of `root`.
   public static void setLevel(String name, String level) {
+    requireValidLevel(name, level);
+    logger(DEPRECATED_ALIASES.getOrDefault(name, name))
+        .setLevel(Level.valueOf(level.toUpperCase(Locale.ROOT)));
+  }
+
+  /// Makes a feature inherit the root level again, or sets `root` back to its default.
+  public static void resetLevel(String name) {
+    logger(DEPRECATED_ALIASES.getOrDefault(name, name))
+        .setLevel(name.equals(ROOT) ? Level.INFO : null);
+  }
+
+  /// Throws INVALID_REQUEST for an unknown feature or level.
+  public static void requireValidLevel(String name, String level) {
     var feature = DEPRECATED_ALIASES.getOrDefault(name, name);
     var levelName = level.toLowerCase(Locale.ROOT);
     if (!LEVELS.contains(levelName)) {
@@ -76,7 +89,6 @@ public final class LoggingConfigurator {
           FailureCode.INVALID_REQUEST,
           "Unknown feature " + feature + ". Use a name from verticles.json, node or root.");
     }
-    logger(feature).setLevel(Level.valueOf(levelName.toUpperCase(Locale.ROOT)));
   }
 
   /// Checks for the package itself, because the feature may not have created a logger yet.

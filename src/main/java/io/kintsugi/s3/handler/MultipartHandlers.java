@@ -90,7 +90,8 @@ public final class MultipartHandlers {
       S3RequestContext context, S3Operation.CompleteUpload complete, String etag) {
     var host = context.head().header("host");
     var location =
-        "http://"
+        context.exchange().request().scheme()
+            + "://"
             + (host == null ? "" : host)
             + "/"
             + SigV4.uriEncode(complete.bucket() + "/" + complete.key(), true);

@@ -9,6 +9,7 @@ import java.net.URL;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.util.Map;
 import org.apache.commons.compress.archivers.tar.TarArchiveEntry;
 import org.apache.commons.compress.archivers.tar.TarArchiveInputStream;
 import org.apache.commons.compress.compressors.xz.XZCompressorInputStream;
@@ -18,7 +19,12 @@ import org.apache.commons.compress.compressors.xz.XZCompressorInputStream;
 public final class PgBinaries {
   public static final String VERSION = "17.11";
 
-  private static final String ARCHIVE = "/postgres-linux-x86_64.txz";
+  /// Class path resources by `os.name` and `os.arch`.
+  private static final Map<String, String> ARCHIVES =
+      Map.of(
+          "Linux-amd64", "/postgres-linux-x86_64.txz",
+          "Linux-aarch64", "/postgres-linux-arm_64.txz");
+
   private static final String TEMP_PREFIX = "unpacking-";
   private static final String FINGERPRINT_FILE = ".unpacked";
   private static final int EXECUTABLE_BITS = 0111;
@@ -49,14 +55,25 @@ public final class PgBinaries {
     return home;
   }
 
+  /// Throws [DatabaseSetupException] if there are no binaries for this machine.
+  public static void requireSupportedPlatform() {
+    findArchive();
+  }
+
   private static URL findArchive() {
-    var os = System.getProperty("os.name") + "-" + System.getProperty("os.arch");
-    var archive = PgBinaries.class.getResource(ARCHIVE);
-    if (archive == null || !os.equals("Linux-amd64")) {
+    return findArchive(System.getProperty("os.name") + "-" + System.getProperty("os.arch"));
+  }
+
+  static URL findArchive(String platform) {
+    var name = ARCHIVES.get(platform);
+    var archive = name == null ? null : PgBinaries.class.getResource(name);
+    if (archive == null) {
       throw new DatabaseSetupException(
           DatabaseSetupException.Code.UNSUPPORTED_PLATFORM,
-          "The embedded PostgreSQL is not available for " + os,
-          "Use --postgres to connect to an external server.");
+          "The embedded PostgreSQL is not available for "
+              + platform
+              + ", only for Linux on amd64 and arm64",
+          "Set KINTSUGI_POSTGRES or --postgres to the URI of an external server.");
     }
     return archive;
   }

@@ -1,0 +1,87 @@
+package io.kintsugi;
+
+import io.kintsugi.catalog.bucket.BucketValidator;
+import io.kintsugi.contract.origin.OriginDefinition;
+import io.kintsugi.contract.origin.OriginKind;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.Function;
+
+/// Tells the operator which layout new buckets get, how many lost origins it survives, and which
+/// origins would be lost together because they are on the same device.
+final class LayoutReport {
+  private LayoutReport() {}
+
+  /// @param originCount the size of the pool, which includes origins added at run time
+  static List<String> describe(int originCount, List<OriginDefinition> configured) {
+    return describe(originCount, configured, LayoutReport::findDevice);
+  }
+
+  static List<String> describe(
+      int originCount, List<OriginDefinition> configured, Function<Path, Optional<String>> device) {
+    var layout = BucketValidator.defaultLayout(originCount);
+    var lines = new ArrayList<String>();
+    lines.add(
+        "layout %s on %s: %s"
+            .formatted(
+                layout,
+                origins(originCount),
+                layout.m() == 0
+                    ? "no redundancy; damage is detected but cannot be repaired"
+                    : "new buckets survive the loss of " + origins(layout.m())));
+    var pathsByDevice = new LinkedHashMap<String, List<String>>();
+    for (var origin : configured) {
+      if (origin.kind() == OriginKind.LOCAL) {
+        var path = origin.settings().getOrDefault("path", "");
+        device
+            .apply(Path.of(path))
+            .ifPresent(
+                name -> pathsByDevice.computeIfAbsent(name, _ -> new ArrayList<>()).add(path));
+      }
+    }
+    for (var paths : pathsByDevice.values()) {
+      if (paths.size() > 1) {
+        lines.add(
+            "warning: %s are on the same device; its failure loses %s at once%s"
+                .formatted(
+                    String.join(", ", paths),
+                    origins(paths.size()),
+                    paths.size() > layout.m() ? ", which is more than the layout survives" : ""));
+      }
+    }
+    return lines;
+  }
+
+  private static String origins(int count) {
+    return count + (count == 1 ? " origin" : " origins");
+  }
+
+  /// Identifies the device on which the path is, or would be created. Partitions of one disk count
+  /// as the same device.
+  private static Optional<String> findDevice(Path path) {
+    var existing = path;
+    while (existing.getParent() != null && !Files.exists(existing)) {
+      existing = existing.getParent();
+    }
+    try {
+      // The bit layout of Linux's dev_t; see makedev(3).
+      long id = (Long) Files.getAttribute(existing, "unix:dev");
+      long major = ((id >>> 8) & 0xfff) | ((id >>> 32) & 0xfffff000L);
+      long minor = (id & 0xff) | ((id >>> 12) & 0xffffff00L);
+      var number = major + ":" + minor;
+      var sysfs = Path.of("/sys/dev/block", number);
+      return Optional.of(
+          Files.exists(sysfs.resolve("partition"))
+              ? Files.readString(sysfs.toRealPath().resolveSibling("dev")).strip()
+              : number);
+    } catch (IOException _) {
+      // The origin's health check reports an unreadable disk.
+      return Optional.empty();
+    }
+  }
+}

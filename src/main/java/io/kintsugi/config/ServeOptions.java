@@ -1,0 +1,52 @@
+package io.kintsugi.config;
+
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Parameters;
+
+/// Command-line options of `kintsugi serve` and `kintsugi config check`: those of `dev`, with
+/// production defaults, plus the disks.
+@Command(
+    name = "kintsugi serve",
+    description = "Runs a production node in the foreground, with TLS and access control.")
+public final class ServeOptions extends NodeOptions {
+  private static final int MAX_ID_LENGTH = 63;
+
+  @Parameters(
+      paramLabel = "[ID=]DIRECTORY",
+      description =
+          "One directory per disk, empty on first use (KINTSUGI_DISKS, comma-separated). The origin"
+              + " id is derived from the path unless given.")
+  private List<String> disks = new ArrayList<>();
+
+  @Override
+  NodeMode mode() {
+    return NodeMode.SERVE;
+  }
+
+  @Override
+  List<TomlConfig.OriginTable> diskTables(Map<String, String> env) {
+    var arguments =
+        disks.isEmpty() ? ListenerOptions.resolveList(null, env, "DISKS", List.of()) : disks;
+    return arguments.stream().map(ServeOptions::toTable).toList();
+  }
+
+  private static TomlConfig.OriginTable toTable(String argument) {
+    int separator = argument.matches("[^/]+=.+") ? argument.indexOf('=') : -1;
+    var path = Path.of(argument.substring(separator + 1)).toAbsolutePath().normalize();
+    var table = new TomlConfig.OriginTable();
+    table.id = separator < 0 ? originId(path) : argument.substring(0, separator);
+    table.set("path", path);
+    return table;
+  }
+
+  /// Depends only on the path, so that disks can be added, removed and listed in any order.
+  private static String originId(Path path) {
+    var id = path.toString().toLowerCase(Locale.ROOT).replaceAll("[^a-z0-9]+", "-");
+    return id.substring(Math.max(0, id.length() - MAX_ID_LENGTH)).replaceAll("^-|-$", "");
+  }
+}

@@ -1,0 +1,82 @@
+package io.kintsugi.config;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/// Tests the validation of supplied certificates and the life cycle of the self-signed one.
+class TlsCertificateTest {
+  private static final Instant NOW = Instant.now();
+
+  @TempDir private Path directory;
+
+  private String selfSignedFingerprint(Instant now, String... names) {
+    var config =
+        new TlsConfig(
+            directory.resolve("cert.pem"), directory.resolve("key.pem"), true, List.of(names));
+    return SelfSignedCertificates.loadOrGenerate(config, now).fingerprint();
+  }
+
+  @Test
+  void selfSignedCertificateIsKeptUntilItExpiresOrLacksAName() {
+    var first = selfSignedFingerprint(NOW, "s3.example.org");
+    assertThat(SecretFile.isReadableByOthers(directory.resolve("key.pem"))).isFalse();
+    assertThat(selfSignedFingerprint(NOW.plus(Duration.ofDays(800)), "s3.example.org"))
+        .isEqualTo(first);
+    var renamed = selfSignedFingerprint(NOW, "203.0.113.7");
+    assertThat(renamed).isNotEqualTo(first);
+    assertThat(selfSignedFingerprint(NOW, "203.0.113.7")).isEqualTo(renamed);
+    assertThat(selfSignedFingerprint(NOW.plus(Duration.ofDays(830)))).isNotEqualTo(renamed);
+  }
+
+  @Test
+  void rejectsKeyOfAnotherCertificate() {
+    var one = TestCertificates.generate(directory.resolve("one"), NOW);
+    var other = TestCertificates.generate(directory.resolve("other"), NOW);
+    var mixed = new TlsConfig(one.certificateFile(), other.keyFile(), false, List.of());
+    assertThatThrownBy(() -> TlsCertificate.load(mixed))
+        .hasMessageContaining("does not belong to the certificate");
+  }
+
+  @Test
+  void rejectsTruncatedFilesWithoutQuotingThem() throws IOException {
+    var config = TestCertificates.generate(directory, NOW);
+    Files.writeString(config.keyFile(), Files.readString(config.keyFile()).substring(0, 80));
+    assertThatThrownBy(() -> TlsCertificate.load(config))
+        .hasMessage(config.keyFile() + " is not an unencrypted PEM private key");
+    var certificate = Files.readString(config.certificateFile());
+    Files.writeString(config.certificateFile(), certificate + certificate.substring(0, 200));
+    assertThatThrownBy(() -> TlsCertificate.load(config))
+        .hasMessage(config.certificateFile() + " is not a PEM certificate chain");
+  }
+
+  @Test
+  void acceptsKeyAndCertificateInOneFile() throws IOException {
+    var config = TestCertificates.generate(directory, NOW);
+    var combined =
+        Files.writeString(
+            directory.resolve("combined.pem"),
+            Files.readString(config.keyFile()) + Files.readString(config.certificateFile()));
+    assertThat(
+            TlsCertificate.load(new TlsConfig(combined, combined, false, List.of())).fingerprint())
+        .isEqualTo(TlsCertificate.load(config).fingerprint());
+  }
+
+  @Test
+  void reportsCertificateOutsideItsValidityPeriod() {
+    var certificate = TlsCertificate.load(TestCertificates.generate(directory, NOW));
+    assertThat(certificate.findValidityProblem(NOW)).isEmpty();
+    assertThat(certificate.findValidityProblem(NOW.plus(Duration.ofDays(900))).orElseThrow())
+        .contains("expired");
+    assertThat(certificate.findValidityProblem(NOW.minus(Duration.ofDays(2))).orElseThrow())
+        .contains("not valid before");
+  }
+}
