@@ -23,6 +23,7 @@
     <errorprone.version>2.50.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
     <jmh.version>1.37</jmh.version>
+    <release.format>tar.gz</release.format>
     <test.forks>3</test.forks>
     <it.excluded>long</it.excluded>
     <it.forks>2</it.forks>
@@ -188,6 +189,24 @@
             <path><groupId>com.uber.nullaway</groupId><artifactId>nullaway</artifactId><version>${nullaway.version}</version></path>
           </annotationProcessorPaths>
         </configuration>
+      </plugin></plugins></build>
+    </profile>
+    <!-- The release archive. bin/kintsugi builds with -Drelease.skip. -->
+    <profile>
+      <id>release</id>
+      <activation><property><name>!release.skip</name></property></activation>
+      <build><plugins><plugin>
+        <groupId>org.apache.maven.plugins</groupId><artifactId>maven-assembly-plugin</artifactId><version>3.8.0</version>
+        <configuration>
+          <descriptors><descriptor>src/assembly/release.xml</descriptor></descriptors>
+          <formats><format>${release.format}</format></formats>
+          <appendAssemblyId>false</appendAssemblyId>
+          <attach>false</attach>
+          <tarLongFileMode>posix</tarLongFileMode>
+          <overrideUid>0</overrideUid><overrideUserName>root</overrideUserName>
+          <overrideGid>0</overrideGid><overrideGroupName>root</overrideGroupName>
+        </configuration>
+        <executions><execution><phase>package</phase><goals><goal>single</goal></goals></execution></executions>
       </plugin></plugins></build>
     </profile>
     <!-- A separate output directory, so that bin/verify can run the linters while the tests run. -->

@@ -1,20 +1,29 @@
-# Sourced by the other scripts. find_jdk25 sets JAVA_HOME, regardless of the `java` on the PATH.
+# Sourced by the other scripts. Both functions set JAVA_HOME to a Java 25 installation.
 
 # The JDK encodes file names according to the locale; non-ASCII names require UTF-8.
 if [ "$(locale charmap 2>/dev/null || true)" != UTF-8 ]; then
   export LC_ALL=C.UTF-8
 fi
 
-find_jdk25() {
-  local jdk
-  for jdk in "${JAVA25_HOME:-}" "${JAVA_HOME:-}" /usr/lib/jvm/temurin-25-jdk* /usr/lib/jvm/*-25-* /usr/lib/jvm/*25* \
-      "$HOME"/.sdkman/candidates/java/25* /opt/*jdk*25*; do
-    if [ -n "$jdk" ] && [ -x "$jdk/bin/javac" ] && grep -q '^JAVA_VERSION="25' "$jdk/release" 2>/dev/null; then
-      JAVA_HOME=$jdk
-      export JAVA_HOME
+# The argument is the tool that the installation must contain.
+find_java_home() {
+  local candidate on_path
+  on_path=$(readlink -f "$(command -v java)" 2>/dev/null) || true
+  for candidate in "${JAVA25_HOME:-}" "${JAVA_HOME:-}" /usr/lib/jvm/temurin-25-jdk* /usr/lib/jvm/*-25-* \
+      /usr/lib/jvm/*25* "${HOME:-}"/.sdkman/candidates/java/25* /opt/*jdk*25* "${on_path%/bin/java}"; do
+    if [ -n "$candidate" ] && [ -x "$candidate/bin/$1" ] \
+        && grep -q '^JAVA_VERSION="25' "$candidate/release" 2>/dev/null; then
+      export JAVA_HOME=$candidate
       return 0
     fi
   done
-  echo "kintsugi: no JDK 25 found; install one or set JAVA25_HOME" >&2
   return 1
+}
+
+find_jdk25() {
+  find_java_home javac || { echo "kintsugi: no JDK 25 found; install one or set JAVA25_HOME" >&2; return 1; }
+}
+
+find_java_runtime() {
+  find_java_home java || { echo "kintsugi: no Java 25 runtime found; install one or set JAVA_HOME" >&2; return 1; }
 }

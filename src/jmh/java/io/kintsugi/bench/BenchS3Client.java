@@ -114,6 +114,10 @@ final class BenchS3Client {
     return request;
   }
 
+  URI base() {
+    return base;
+  }
+
   /// Opens a connection for use by one thread.
   S3Connection connect() throws IOException {
     return new S3Connection(this, base);

@@ -85,16 +85,16 @@ public final class TlsCertificate {
     var message = file + " is not a PEM certificate chain";
     // A combined file also contains the key, which the certificate parser would reject.
     var certificates = pem.replaceAll("(?s)-----BEGIN (?!CERTIFICATE).*?-----END [^-]*-----", "");
-    if (!certificates.contains("-----BEGIN CERTIFICATE-----")) {
-      throw new StartupException(message);
-    }
     try {
-      return CertificateFactory.getInstance("X.509")
-          .generateCertificates(new ByteArrayInputStream(certificates.strip().getBytes(US_ASCII)))
-          .stream()
-          .map(X509Certificate.class::cast)
-          .findFirst()
-          .orElseThrow(() -> new StartupException(message));
+      var chain =
+          CertificateFactory.getInstance("X.509")
+              .generateCertificates(
+                  new ByteArrayInputStream(certificates.strip().getBytes(US_ASCII)));
+      // The parser silently drops an incomplete last certificate.
+      if (chain.isEmpty() || chain.size() != certificates.split("-----BEGIN", -1).length - 1) {
+        throw new StartupException(message);
+      }
+      return (X509Certificate) chain.iterator().next();
     } catch (CertificateException e) {
       throw new StartupException(message, e);
     }

@@ -14,33 +14,33 @@ import org.junit.jupiter.api.io.TempDir;
 
 /// Tests the validation of supplied certificates and the life cycle of the self-signed one.
 class TlsCertificateTest {
-  private static final Instant NOW = Instant.now();
+  private final Instant now = Instant.now();
 
   @TempDir private Path directory;
 
-  private String selfSignedFingerprint(Instant now, String... names) {
+  private String selfSignedFingerprint(Instant time, String... names) {
     var config =
         new TlsConfig(
             directory.resolve("cert.pem"), directory.resolve("key.pem"), true, List.of(names));
-    return SelfSignedCertificates.loadOrGenerate(config, now).fingerprint();
+    return SelfSignedCertificates.loadOrGenerate(config, time).fingerprint();
   }
 
   @Test
   void selfSignedCertificateIsKeptUntilItExpiresOrLacksAName() {
-    var first = selfSignedFingerprint(NOW, "s3.example.org");
+    var first = selfSignedFingerprint(now, "s3.example.org");
     assertThat(SecretFile.isReadableByOthers(directory.resolve("key.pem"))).isFalse();
-    assertThat(selfSignedFingerprint(NOW.plus(Duration.ofDays(800)), "s3.example.org"))
+    assertThat(selfSignedFingerprint(now.plus(Duration.ofDays(800)), "s3.example.org"))
         .isEqualTo(first);
-    var renamed = selfSignedFingerprint(NOW, "203.0.113.7");
+    var renamed = selfSignedFingerprint(now, "203.0.113.7");
     assertThat(renamed).isNotEqualTo(first);
-    assertThat(selfSignedFingerprint(NOW, "203.0.113.7")).isEqualTo(renamed);
-    assertThat(selfSignedFingerprint(NOW.plus(Duration.ofDays(830)))).isNotEqualTo(renamed);
+    assertThat(selfSignedFingerprint(now, "203.0.113.7")).isEqualTo(renamed);
+    assertThat(selfSignedFingerprint(now.plus(Duration.ofDays(830)))).isNotEqualTo(renamed);
   }
 
   @Test
   void rejectsKeyOfAnotherCertificate() {
-    var one = TestCertificates.generate(directory.resolve("one"), NOW);
-    var other = TestCertificates.generate(directory.resolve("other"), NOW);
+    var one = TestCertificates.generate(directory.resolve("one"), now);
+    var other = TestCertificates.generate(directory.resolve("other"), now);
     var mixed = new TlsConfig(one.certificateFile(), other.keyFile(), false, List.of());
     assertThatThrownBy(() -> TlsCertificate.load(mixed))
         .hasMessageContaining("does not belong to the certificate");
@@ -48,7 +48,7 @@ class TlsCertificateTest {
 
   @Test
   void rejectsTruncatedFilesWithoutQuotingThem() throws IOException {
-    var config = TestCertificates.generate(directory, NOW);
+    var config = TestCertificates.generate(directory, now);
     Files.writeString(config.keyFile(), Files.readString(config.keyFile()).substring(0, 80));
     assertThatThrownBy(() -> TlsCertificate.load(config))
         .hasMessage(config.keyFile() + " is not an unencrypted PEM private key");
@@ -60,7 +60,7 @@ class TlsCertificateTest {
 
   @Test
   void acceptsKeyAndCertificateInOneFile() throws IOException {
-    var config = TestCertificates.generate(directory, NOW);
+    var config = TestCertificates.generate(directory, now);
     var combined =
         Files.writeString(
             directory.resolve("combined.pem"),
@@ -72,11 +72,11 @@ class TlsCertificateTest {
 
   @Test
   void reportsCertificateOutsideItsValidityPeriod() {
-    var certificate = TlsCertificate.load(TestCertificates.generate(directory, NOW));
-    assertThat(certificate.findValidityProblem(NOW)).isEmpty();
-    assertThat(certificate.findValidityProblem(NOW.plus(Duration.ofDays(900))).orElseThrow())
+    var certificate = TlsCertificate.load(TestCertificates.generate(directory, now));
+    assertThat(certificate.findValidityProblem(now)).isEmpty();
+    assertThat(certificate.findValidityProblem(now.plus(Duration.ofDays(900))).orElseThrow())
         .contains("expired");
-    assertThat(certificate.findValidityProblem(NOW.minus(Duration.ofDays(2))).orElseThrow())
+    assertThat(certificate.findValidityProblem(now.minus(Duration.ofDays(2))).orElseThrow())
         .contains("not valid before");
   }
 }

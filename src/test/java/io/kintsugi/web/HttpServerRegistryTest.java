@@ -71,7 +71,7 @@ class HttpServerRegistryTest {
 
   /// Responds with the class of the connection's TLS session, which identifies the engine.
   private void handle(HttpServerRequest request) {
-    if (request.path().equals("/hold")) {
+    if ("/hold".equals(request.path())) {
       heldRequest.complete(request);
     } else {
       request.response().end(request.sslSession().getClass().getName());

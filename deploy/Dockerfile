@@ -1,0 +1,29 @@
+# Build from the repository root, after `mvn package`:
+#   docker build -f deploy/Dockerfile -t kintsugi .
+FROM eclipse-temurin:25-jre-noble AS unpack
+ADD target/kintsugi-*.tar.gz /release/
+RUN mv /release/kintsugi-* /opt/kintsugi
+
+FROM eclipse-temurin:25-jre-noble
+# tini reaps the embedded PostgreSQL, which detaches from the node. New named volumes take their
+# owner from the mount points that are created here.
+# hadolint ignore=DL3008
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends curl tini \
+    && rm -rf /var/lib/apt/lists/* \
+    && groupadd --gid 10001 kintsugi \
+    && useradd --no-log-init --uid 10001 --gid 10001 --home-dir /var/lib/kintsugi \
+        --shell /usr/sbin/nologin kintsugi \
+    && install -d -o kintsugi -g kintsugi -m 0750 /var/lib/kintsugi /mnt/a /mnt/b /mnt/c /mnt/d
+COPY --from=unpack /opt/kintsugi /opt/kintsugi
+
+ENV PATH=/opt/kintsugi/bin:$PATH \
+    KINTSUGI_DATA=/var/lib/kintsugi
+USER 10001:10001
+WORKDIR /var/lib/kintsugi
+VOLUME /var/lib/kintsugi
+EXPOSE 9000 9001
+HEALTHCHECK --interval=30s --timeout=10s --start-period=120s \
+    CMD ["sh", "-c", "url=localhost:${KINTSUGI_HTTP_PORT:-9000}/readyz; curl -fsk https://$url || curl -fs http://$url"]
+ENTRYPOINT ["tini", "--", "/opt/kintsugi/bin/kintsugi"]
+CMD ["serve"]
