@@ -6,6 +6,9 @@ import io.kintsugi.config.SecretFile;
 import io.kintsugi.config.StartupException;
 import io.kintsugi.config.TlsCertificate;
 import io.kintsugi.config.VerticleDeploymentConfig;
+import io.kintsugi.contract.access.AccessContract;
+import io.kintsugi.contract.access.AccessContract.CreateInitialCredentials;
+import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.contract.catalog.CatalogOriginContract;
 import io.kintsugi.contract.catalog.CatalogOriginContract.ListOriginRows;
 import io.kintsugi.contract.catalog.CatalogOriginContract.OriginRows;
@@ -208,6 +211,20 @@ final class KintsugiNode {
     return bus.request(CatalogOriginContract.LIST_ORIGIN_ROWS, new ListOriginRows()).await();
   }
 
+  /// Issues the administrator's credentials that were neither configured nor issued before. Called
+  /// after startup, so that a failed start cannot lose them.
+  InitialCredentials createInitialCredentials() {
+    if (deployments.stream().noneMatch(deployment -> deployment.name().equals("access"))) {
+      return new InitialCredentials(null, null, null);
+    }
+    var request =
+        new CreateInitialCredentials(config.secrets().adminToken() == null, !config.hasS3Key());
+    return VertxEnvironment.of(vertx, new JsonObject())
+        .bus()
+        .request(AccessContract.CREATE_INITIAL_CREDENTIALS.at(config.node()), request)
+        .await();
+  }
+
   /// Returns the number of origins that determines the layout of new buckets.
   int poolSize() {
     int configured = config.shardOrigins().size();
@@ -317,10 +334,7 @@ final class KintsugiNode {
               .put("orphanGraceMillis", config.gcOrphanGraceMillis())
               .put("originCount", config.shardOrigins().size())
               .put("poolStrategy", config.pool().strategy().label());
-      case "access" ->
-          json.put("postgresFile", postgresFile(config).toString())
-              .put("keyFile", keyFile(config).toString())
-              .put("dataDir", config.dataDir().toString());
+      case "access" -> addAccessConfig(json);
       case "gc" -> json.put("compactPercent", config.compactBelowPercent());
       case "cache" ->
           json.put("folder", config.dataDir().resolve("cache").toString())
@@ -341,6 +355,16 @@ final class KintsugiNode {
       default -> {}
     }
     return json.mergeIn(new JsonObject(entry.config()), true);
+  }
+
+  private void addAccessConfig(JsonObject json) {
+    json.put("postgresFile", postgresFile(config).toString())
+        .put("keyFile", keyFile(config).toString())
+        .put("dataDir", config.dataDir().toString());
+    var token = config.secrets().adminToken();
+    if (token != null) {
+      json.put("adminToken", token.reveal());
+    }
   }
 
   private void addS3Config(JsonObject json) {

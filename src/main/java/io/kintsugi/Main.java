@@ -5,6 +5,7 @@ import io.kintsugi.config.NodeMode;
 import io.kintsugi.config.NodeOptions;
 import io.kintsugi.config.ServeOptions;
 import io.kintsugi.config.StartupException;
+import io.kintsugi.contract.access.AccessContract.InitialCredentials;
 import io.kintsugi.core.diagnostics.CrashPoint;
 import io.kintsugi.core.diagnostics.LoggingConfigurator;
 import io.vertx.core.Promise;
@@ -148,6 +149,7 @@ public final class Main {
     options.watchedFile(System.getenv()).ifPresent(reloader::watch);
     if (config.mode() == NodeMode.SERVE) {
       printDeploymentSummary(config, node);
+      printInitialCredentials(node.createInitialCredentials());
     }
     if (config.usesDevCredentials()) {
       System.out.println(
@@ -172,6 +174,21 @@ public final class Main {
     var tls = config.tls();
     if (tls != null && tls.selfSigned()) {
       System.out.println("self-signed certificate for clients to trust: " + tls.certificateFile());
+    }
+  }
+
+  /// Writes to standard output, because logs go to standard error and must not contain secrets.
+  private static void printInitialCredentials(InitialCredentials credentials) {
+    if (credentials.token() == null && credentials.accessKey() == null) {
+      return;
+    }
+    System.out.println("administrator credentials, shown only once; store them now:");
+    if (credentials.token() != null) {
+      System.out.println("  KINTSUGI_TOKEN=" + credentials.token());
+    }
+    if (credentials.accessKey() != null) {
+      System.out.println("  AWS_ACCESS_KEY_ID=" + credentials.accessKey());
+      System.out.println("  AWS_SECRET_ACCESS_KEY=" + credentials.secretKey());
     }
   }
 
