@@ -77,6 +77,10 @@ final class HealScheduler {
   /// One batch can transfer data while the other commits.
   private static final int MAX_CONCURRENT_BATCHES = 2;
 
+  /// Throttled repairs share one rate, so more workers would not be faster. They would finish at
+  /// the same moment, and their combined fsyncs would stall the clients' writes.
+  private static final int MAX_THROTTLED_WORKERS = 2;
+
   private final RuntimeEnvironment env;
   private final KeyRing keys;
   private final WriteSessionManager sessions;
@@ -396,8 +400,11 @@ final class HealScheduler {
     return workerLimit(policy) - activeSingleRepairs() - activeBatches;
   }
 
-  private static int workerLimit(HealPolicy policy) {
-    return Math.min(policy.maxWorkers(), policy.maxConcurrentHeals());
+  private int workerLimit(HealPolicy policy) {
+    int limit = Math.min(policy.maxWorkers(), policy.maxConcurrentHeals());
+    return throttle.isActive() && running.values().stream().noneMatch(SegmentRepair::isUrgent)
+        ? Math.min(limit, MAX_THROTTLED_WORKERS)
+        : limit;
   }
 
   private int activeSingleRepairs() {

@@ -201,6 +201,21 @@ class HealSchedulerTimingTest {
   }
 
   @Test
+  void runsTwoThrottledHealsAtATime() throws Exception {
+    startUnderLoad(1_000);
+    for (int i = 1; i <= 6; i++) {
+      storeDamaged(i, HealMode.BACKGROUND);
+    }
+    wake();
+    assertNotHealed();
+    assertThat(advance(Duration.ZERO)).as("running heals").isBetween(0, 2);
+    advance(Duration.ofSeconds(2));
+    for (int i = 1; i <= 6; i++) {
+      assertHealedWhileClockIsStopped();
+    }
+  }
+
+  @Test
   void runningHealSpeedsUpWhenLoadEnds() throws Exception {
     startUnderLoad(1_000);
     storeDamaged(1, HealMode.BACKGROUND);

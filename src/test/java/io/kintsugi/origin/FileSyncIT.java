@@ -176,6 +176,20 @@ class FileSyncIT {
   }
 
   @Test
+  void copyOutOfPrivateRootStaysPrivate() throws Exception {
+    var root = fixture.root("source");
+    Files.setAttribute(Files.writeString(root.resolve("letter"), "secret"), "unix:mode", 0644);
+    Files.setAttribute(root, "unix:mode", 0700);
+    try {
+      fixture.copy("source", "local", "letter");
+    } finally {
+      Files.setAttribute(root, "unix:mode", 0755);
+    }
+
+    assertThat(permissions(fixture.root("local").resolve("letter"))).isEqualTo("rw-------");
+  }
+
+  @Test
   void repairKeepsObjectMetadata() throws Exception {
     Files.writeString(fixture.root("source").resolve("page"), "intact");
     fixture.copy("source", "s3", "page");

@@ -138,7 +138,7 @@ public final class OriginFileReadContract {
 
   public record GetPathAttributes(String path) {}
 
-  /// The attributes of a file and of its ancestors below the root, as far as they exist.
+  /// The attributes of a file and of its ancestors up to the root, as far as they exist.
   ///
   /// @param levels by distance from the file: 0 is the file itself and 1 its directory
   public record PathAttributes(Map<Integer, UserFileAttributes> levels) {

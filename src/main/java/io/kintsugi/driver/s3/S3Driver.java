@@ -165,7 +165,10 @@ public final class S3Driver implements StorageDriver {
   }
 
   @Override
-  public UserFileAttributes readAttributes(String name) throws DriverException {
+  public @Nullable UserFileAttributes readAttributes(String name) throws DriverException {
+    if (name.isEmpty()) {
+      return null;
+    }
     var metadata = bucket.requireSuccess(name, bucket.head(name)).objectMetadata();
     return new UserFileAttributes(UserFileAttributes.OWNER_ONLY.mode(), null, null, metadata);
   }

@@ -3,7 +3,6 @@ package io.kintsugi.driver.sftp;
 import java.io.Closeable;
 import java.io.IOException;
 import org.apache.sshd.client.session.ClientSession;
-import org.apache.sshd.sftp.client.RawSftpClient;
 import org.apache.sshd.sftp.client.SftpClient;
 import org.apache.sshd.sftp.client.extensions.SftpClientExtension;
 import org.apache.sshd.sftp.client.extensions.openssh.OpenSSHFsyncExtension;
@@ -18,14 +17,14 @@ import org.jspecify.annotations.Nullable;
 record SftpConnection(
     ClientSession session,
     SftpClient sftp,
-    RawSftpClient raw,
+    TimeoutSftpClientFactory.Client raw,
     @Nullable OpenSSHPosixRenameExtension posixRename,
     @Nullable OpenSSHFsyncExtension fsync,
     @Nullable OpenSSHStatPathExtension statVfs,
     int chunkBytes)
     implements Closeable {
   static SftpConnection of(ClientSession session, SftpClient sftp) throws IOException {
-    if (!(sftp instanceof RawSftpClient raw)) {
+    if (!(sftp instanceof TimeoutSftpClientFactory.Client raw)) {
       throw new IOException("the SFTP client does not support raw requests");
     }
     return new SftpConnection(

@@ -40,13 +40,26 @@ final class SftpDirectoryLister {
     try {
       client.mkdir(path);
     } catch (IOException e) {
-      var existing =
-          SftpErrorMapper.classify("", e) instanceof DriverError.Io
-              ? statOrNull(client, path)
-              : null;
-      if (existing == null || !existing.isDirectory()) {
-        throw e;
-      }
+      rethrowUnlessDirectoryExists(client, path, e);
+    }
+  }
+
+  static void createPrivateDirectory(SftpConnection connection, String path) throws IOException {
+    try {
+      connection.raw().createPrivateDirectory(path);
+    } catch (IOException e) {
+      rethrowUnlessDirectoryExists(connection.sftp(), path, e);
+    }
+  }
+
+  private static void rethrowUnlessDirectoryExists(
+      SftpClient client, String path, IOException failure) throws IOException {
+    var existing =
+        SftpErrorMapper.classify("", failure) instanceof DriverError.Io
+            ? statOrNull(client, path)
+            : null;
+    if (existing == null || !existing.isDirectory()) {
+      throw failure;
     }
   }
 

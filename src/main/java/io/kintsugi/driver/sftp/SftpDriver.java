@@ -148,6 +148,16 @@ public final class SftpDriver implements StorageDriver {
   }
 
   @Override
+  public void createPrivateDirectory(String directory) throws DriverException {
+    callIdempotent(
+        directory,
+        connection -> {
+          SftpDirectoryLister.createPrivateDirectory(connection, path(directory));
+          return true;
+        });
+  }
+
+  @Override
   public void removeDirectory(String directory) throws DriverException {
     callIdempotent(
         directory,
@@ -164,6 +174,13 @@ public final class SftpDriver implements StorageDriver {
     var tempName = TempFileNames.newSibling(name);
     var file = create(tempName);
     return new AtomicFileWriter(this, tempName, file, () -> replace(tempName, name));
+  }
+
+  @Override
+  public ReplaceHandle createPrivateReplacing(String name, long sizeBytes) throws DriverException {
+    var tempName = TempFileNames.newSibling(name);
+    return new AtomicFileWriter(
+        this, tempName, createPrivate(tempName), () -> replace(tempName, name));
   }
 
   @Override
@@ -192,7 +209,7 @@ public final class SftpDriver implements StorageDriver {
       throws DriverException {
     var tempName = TempFileNames.newSibling(name);
     return SftpFileAssembler.begin(
-        this, name, tempName, create(tempName), base == null ? null : path(base));
+        this, name, tempName, createPrivate(tempName), base == null ? null : path(base));
   }
 
   @Override
@@ -206,18 +223,28 @@ public final class SftpDriver implements StorageDriver {
   }
 
   private SftpFile create(String name) throws DriverException {
-    return open(name, false, connection -> openNew(connection, name));
+    return create(name, connection -> connection.sftp().open(path(name), CREATE_NEW));
   }
 
-  private CloseableHandle openNew(SftpConnection connection, String name)
+  private SftpFile create(String name, Operation<CloseableHandle> creation) throws DriverException {
+    return open(name, false, connection -> openNew(connection, name, creation));
+  }
+
+  /// The mode is part of the request, because a later change would not affect open descriptors.
+  private SftpFile createPrivate(String name) throws DriverException {
+    return create(name, connection -> connection.raw().createPrivateFile(path(name)));
+  }
+
+  private CloseableHandle openNew(
+      SftpConnection connection, String name, Operation<CloseableHandle> creation)
       throws IOException, DriverException {
     try {
-      return connection.sftp().open(path(name), CREATE_NEW);
+      return creation.call(connection);
     } catch (IOException e) {
       var error = SftpErrorMapper.classify(name, e);
       if (error instanceof DriverError.NotFound && !PathValidator.parent(name).isEmpty()) {
         SftpDirectoryLister.createDirectory(connection.sftp(), path(PathValidator.parent(name)));
-        return connection.sftp().open(path(name), CREATE_NEW);
+        return creation.call(connection);
       }
       if (error instanceof DriverError.Io
           && SftpDirectoryLister.statOrNull(connection.sftp(), path(name)) != null) {

@@ -55,6 +55,12 @@ final class SmbConnectionFactory implements ConnectionPool.Factory<SmbConnection
     var client = newClient(sockets);
     try {
       var connection = client.connect(settings.host(), settings.port());
+      // SMBJ would silently continue without encryption.
+      if (settings.encrypt() && !connection.getConnectionContext().supportsEncryption()) {
+        throw new DriverException(
+            new DriverError.Misconfigured(
+                "", "encrypt is set, but the server does not offer encryption"));
+      }
       var session =
           connection.authenticate(
               new AuthenticationContext(

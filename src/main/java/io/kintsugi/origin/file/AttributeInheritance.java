@@ -31,6 +31,10 @@ public record AttributeInheritance(String path, PathAttributes counterpart, Purp
   public static PathAttributes readPath(StorageDriver driver, String path) throws DriverException {
     var levels = new HashMap<Integer, UserFileAttributes>();
     var name = "";
+    var root = find(driver, name, StorageDriver.Kind.DIRECTORY);
+    if (root != null) {
+      levels.put(level(path, name) + 1, root.portable());
+    }
     for (var segment : path.split("/", -1)) {
       name = name.isEmpty() ? segment : name + "/" + segment;
       int level = level(path, name);

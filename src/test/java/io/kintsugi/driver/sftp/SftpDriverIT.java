@@ -14,6 +14,7 @@ import io.kintsugi.driver.support.ConnectionPoolSettings;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -74,6 +75,21 @@ class SftpDriverIT extends DriverConformance {
     driver.createRoot();
     assertThat(driver.limitations()).containsExactly("SFTP cannot flush directories");
     assertThat(driver.watch("", _ -> {})).isNull();
+  }
+
+  @Test
+  void createsPrivateFilesAndDirectoriesWithTheirFinalMode() throws Exception {
+    driver.createRoot();
+    driver.createPrivateDirectory("home");
+    try (var _ = driver.createPrivateReplacing("home/a", 1);
+        var _ = driver.createAssembling("home/b", null, 1);
+        var files = Files.walk(localRoot().resolve("home"))) {
+      var modes = new ArrayList<String>();
+      for (var file : files.toList()) {
+        modes.add(PosixFilePermissions.toString(Files.getPosixFilePermissions(file)));
+      }
+      assertThat(modes).containsExactly("rwx------", "rw-------", "rw-------");
+    }
   }
 
   @Test

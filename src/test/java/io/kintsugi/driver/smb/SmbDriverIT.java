@@ -229,22 +229,32 @@ class SmbDriverIT extends DriverConformance {
   @Test
   void supportsEncryption() throws Exception {
     driver.createRoot();
-    var plain = server.settings(root);
-    var settings =
-        new SmbSettings(
-            plain.host(),
-            plain.port(),
-            plain.share(),
-            plain.root(),
-            plain.user(),
-            plain.domain(),
-            new Secret(SambaServer.PASSWORD),
-            true,
-            plain.pool());
-    try (var encrypted = new SmbDriver(settings)) {
+    try (var encrypted = new SmbDriver(withEncryption(server.settings(root)))) {
       encrypted.createSmall("x", new byte[] {1, 2, 3});
       assertThat(driver.readSmall("x", 10)).containsExactly(1, 2, 3);
     }
+  }
+
+  @Test
+  void refusesUnencryptedConnectionWhenEncryptionIsRequested() throws Exception {
+    var home = Files.createDirectory(directory.resolve("unencrypted"));
+    try (var plain = SambaServer.start(home, "server smb encrypt = off");
+        var refused = new SmbDriver(withEncryption(plain.settings("x")))) {
+      assertFailsWith(DriverError.Misconfigured.class, refused::createRoot);
+    }
+  }
+
+  private static SmbSettings withEncryption(SmbSettings plain) {
+    return new SmbSettings(
+        plain.host(),
+        plain.port(),
+        plain.share(),
+        plain.root(),
+        plain.user(),
+        plain.domain(),
+        new Secret(SambaServer.PASSWORD),
+        true,
+        plain.pool());
   }
 
   @Test
